@@ -44,14 +44,14 @@ use request::{Decision, Request};
 
 /// Requests of a batch that are processed together: enough to hide a memory access behind the work
 /// for the others.
-const STAGED: usize = 32;
+const CHUNK_REQUESTS: usize = 32;
 
 /// Answers one request.
 pub fn decide(index: &Index, request: &Request<'_>) -> Decision {
-    if !Index::is_call_of_place(request) {
-        return index.decide(request, &index.begin(request));
+    if !Index::is_store_or_till_call(request) {
+        return index.decide(request, &index.start_person_check(request));
     }
-    let mut check = index.start(request);
+    let mut check = index.start_till_check(request);
     check.prefetch();
     check.match_endpoint(request);
     index.finish(&check)
@@ -64,46 +64,46 @@ pub fn decide_noting(
     request: &Request<'_>,
     recent: &RecentUses,
 ) -> (Decision, bool) {
-    if !Index::is_call_of_place(request) {
-        let pending = index.begin(request);
-        let (decision, found) = index.decide_noting(request, &pending);
-        return (decision, is_new(found, || recent.is_new(request, pending.trace())));
+    if !Index::is_store_or_till_call(request) {
+        let pending = index.start_person_check(request);
+        let (decision, usage) = index.decide_noting(request, &pending);
+        return (decision, is_new(usage, || recent.is_new(request, pending.trace())));
     }
-    let mut check = index.start(request);
+    let mut check = index.start_till_check(request);
     check.prefetch();
     check.match_endpoint(request);
-    let (decision, found) = index.finish_noting(&check);
-    (decision, is_new(found, || recent.is_new(request, check.trace())))
+    let (decision, usage) = index.finish_noting(&check);
+    (decision, is_new(usage, || recent.is_new(request, check.trace())))
 }
 
 /// Returns whether a use is new: by the marks in the index, or by the recent uses if there are no
 /// marks.
 #[inline(always)]
-fn is_new(found: Use, sift: impl FnOnce() -> bool) -> bool {
-    match found {
+fn is_new(usage: Use, ask_recent_uses: impl FnOnce() -> bool) -> bool {
+    match usage {
         Use::Seen => false,
         Use::New => true,
-        Use::Untracked => sift(),
+        Use::Untracked => ask_recent_uses(),
     }
 }
 
 /// Answers requests in their order, appending to `out`.
 pub fn decide_batch(index: &Index, requests: &[Request<'_>], out: &mut Vec<Decision>) {
     out.reserve(requests.len());
-    for staged in requests.chunks(STAGED) {
+    for chunk in requests.chunks(CHUNK_REQUESTS) {
         // Other requests have no bucket to prefetch.
-        if !staged.iter().all(Index::is_call_of_place) {
-            out.extend(staged.iter().map(|request| decide(index, request)));
+        if !chunk.iter().all(Index::is_store_or_till_call) {
+            out.extend(chunk.iter().map(|request| decide(index, request)));
             continue;
         }
-        let mut checks = [const { None }; STAGED];
-        for (check, request) in checks.iter_mut().zip(staged) {
-            *check = Some(index.start(request));
+        let mut checks = [const { None }; CHUNK_REQUESTS];
+        for (check, request) in checks.iter_mut().zip(chunk) {
+            *check = Some(index.start_till_check(request));
         }
         for check in checks.iter().flatten() {
             check.prefetch_head();
         }
-        for (check, request) in checks.iter_mut().flatten().zip(staged) {
+        for (check, request) in checks.iter_mut().flatten().zip(chunk) {
             check.match_endpoint(request);
             check.prefetch_entry();
         }

@@ -75,7 +75,7 @@ impl RecentUses {
     /// Records a permitted request. Returns whether it was new.
     #[inline(never)]
     pub(crate) fn is_new(&self, request: &Request<'_>, trace: Trace) -> bool {
-        self.note(self.print(request, trace))
+        self.note(self.fingerprint(request, trace))
     }
 
     /// Records the use of something by its name, such as a credential. Returns whether it was new.
@@ -92,7 +92,7 @@ impl RecentUses {
         FoldHasher::with_seed(0, &self.seed)
     }
 
-    fn print(&self, request: &Request<'_>, trace: Trace) -> u64 {
+    fn fingerprint(&self, request: &Request<'_>, trace: Trace) -> u64 {
         let mut hasher = self.hasher();
         hasher.write(request.org.as_bytes());
         let (kind, id) = match request.subject {
@@ -142,19 +142,19 @@ impl RecentUses {
 
     /// Returns the bucket of a fingerprint, and the slot in it where the fingerprint usually is.
     #[inline]
-    fn place(&self, print: u64) -> Option<(&[AtomicU64; WAYS], &AtomicU64)> {
-        let Bucket(ways) = self
-            .buckets
-            .get(usize::try_from(print >> 1).unwrap_or(0) & self.mask.load(Ordering::Relaxed))?;
-        Some((ways, ways.get(usize::try_from(print >> 61).unwrap_or(0) % WAYS)?))
+    fn place(&self, fingerprint: u64) -> Option<(&[AtomicU64; WAYS], &AtomicU64)> {
+        let Bucket(ways) = self.buckets.get(
+            usize::try_from(fingerprint >> 1).unwrap_or(0) & self.mask.load(Ordering::Relaxed),
+        )?;
+        Some((ways, ways.get(usize::try_from(fingerprint >> 61).unwrap_or(0) % WAYS)?))
     }
 
     /// Records a fingerprint. Returns whether it was new. An empty slot is 0, which no fingerprint
     /// is.
-    fn note(&self, print: u64) -> bool {
-        let print = print | 1;
-        let Some((ways, home)) = self.place(print) else { return true };
-        if ways.iter().any(|way| way.load(Ordering::Relaxed) == print) {
+    fn note(&self, fingerprint: u64) -> bool {
+        let fingerprint = fingerprint | 1;
+        let Some((ways, home)) = self.place(fingerprint) else { return true };
+        if ways.iter().any(|way| way.load(Ordering::Relaxed) == fingerprint) {
             return false;
         }
         let empty = |way: &&AtomicU64| way.load(Ordering::Relaxed) == 0;
@@ -162,7 +162,7 @@ impl RecentUses {
             .filter(empty)
             .or_else(|| ways.iter().find(empty))
             .unwrap_or(home)
-            .store(print, Ordering::Relaxed);
+            .store(fingerprint, Ordering::Relaxed);
         self.grow();
         true
     }

@@ -50,8 +50,8 @@ impl<'a> MatchedEndpoint<'a> {
             !matches!(canonical_segments(ours.canonical()).last(), Some(Part::Literal(_)));
         let readings = readings(path, by_suffix).ok_or(Reason::PathMalformed)?;
         let is_other = |text: &String| {
-            [false, true].into_iter().any(|folds| {
-                let theirs = winners(platform, org, method, text, folds);
+            [false, true].into_iter().any(|ignores_case| {
+                let theirs = winners(platform, org, method, text, ignores_case);
                 !theirs.is_empty() && theirs.iter().all(|endpoint| endpoint.id() != ours.id())
             })
         };
@@ -302,14 +302,14 @@ fn winners<'a>(
     org: &'a OrgState,
     method: &str,
     path: &str,
-    folds: bool,
+    ignores_case: bool,
 ) -> Vec<MatchedEndpoint<'a>> {
-    let spelt = |text: &str| if folds { fold(text) } else { text.to_owned() };
-    let path = spelt(path);
+    let normalise = |text: &str| if ignores_case { fold(text) } else { text.to_owned() };
+    let path = normalise(path);
     let of_method = |method: &str| {
         let (mut best, mut winners) = (String::new(), Vec::new());
         for endpoint in endpoints(platform, org).filter(|endpoint| endpoint.method() == method) {
-            let template = spelt(endpoint.canonical());
+            let template = normalise(endpoint.canonical());
             if !takes(&template, &path) {
                 continue;
             }

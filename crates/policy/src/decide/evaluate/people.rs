@@ -352,7 +352,7 @@ impl<'a> Evaluator<'a, '_> {
         }
         let permit = Ok((permit, Obligations::empty()));
         let attempt = |(role, right)| {
-            self.placed(
+            self.at_places(
                 Basis::Privilege(vec![right], Some(role)),
                 &Reach::Everywhere,
                 None,
@@ -370,7 +370,7 @@ impl<'a> Evaluator<'a, '_> {
 
     /// Tries a grant that holds at certain places. `member_at` is the place of the placed
     /// membership that it comes from.
-    fn placed(
+    fn at_places(
         &self,
         basis: Basis<'a>,
         held_at: &Reach,
@@ -416,7 +416,7 @@ impl<'a> Evaluator<'a, '_> {
 
         let permit = Ok((Reason::PermitScope, Obligations::empty()));
         let attempt = |held: HeldRule<'a>| {
-            self.placed(Basis::Rule(held), &rule.terms.reach(), held.member_at(), false, permit)
+            self.at_places(Basis::Rule(held), &rule.terms.reach(), held.member_at(), false, permit)
         };
         let attempts: Vec<Attempt<'a>> = in_force.map(attempt).collect();
         if attempts.is_empty() {
@@ -447,7 +447,7 @@ impl<'a> Evaluator<'a, '_> {
             } else {
                 Ok((Reason::PermitScope, Obligations::empty()))
             };
-            self.placed(
+            self.at_places(
                 Basis::Scope(held.clone()),
                 &Reach::of_grant(&held.places),
                 *member_at,
@@ -568,7 +568,7 @@ impl<'a> Evaluator<'a, '_> {
                 .is_some_and(|info| info.domain == node)
         };
         let opens = |GrantedScope { held, member_at }: &GrantedScope<'a>, obligations| {
-            self.placed(
+            self.at_places(
                 Basis::Scope(held.clone()),
                 &Reach::of_grant(&held.places),
                 *member_at,
@@ -611,7 +611,7 @@ impl<'a> Evaluator<'a, '_> {
         let permit = Ok((Reason::PermitSet, Obligations::empty()));
         let is_read = permission.action == Action::View;
         let attempt = |set: EffectiveSet<'a>| {
-            self.placed(
+            self.at_places(
                 Basis::Permission(permission.clone(), Some(set)),
                 &Reach::of_grant(&set.grant.places),
                 set.member_at,

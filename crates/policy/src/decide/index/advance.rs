@@ -40,9 +40,10 @@ impl Index {
                 (None, None) => {}
             }
         }
-        let gates = changes.iter().any(|change| gate(&change.before).0 || gate(&change.after).0);
+        let any_suspended =
+            changes.iter().any(|change| gate(&change.before).0 || gate(&change.after).0);
         for change in changes.iter().filter(|change| gate(&change.before) != gate(&change.after)) {
-            self.put_stores_below(state_after, change, gates);
+            self.put_stores_below(state_after, change, any_suspended);
         }
         self.refresh(state_after, stale);
     }
@@ -81,8 +82,8 @@ impl Index {
     }
 
     /// Updates the stores of a zone or a concept that was suspended, resumed or moved. A move
-    /// matters only if a place is suspended now, or was before these changes (`gates`).
-    fn put_stores_below(&mut self, state: &State, change: &Delta, gates: bool) {
+    /// matters only if a place is suspended now, or was before these changes (`any_suspended`).
+    fn put_stores_below(&mut self, state: &State, change: &Delta, any_suspended: bool) {
         let place = match change.after.as_ref().or(change.before.as_ref()) {
             Some(Stored::Zone(zone)) => Place::Zone(zone.code.clone()),
             Some(Stored::Concept(concept)) => Place::Concept(concept.code.clone()),
@@ -91,7 +92,7 @@ impl Index {
         let org = change
             .org()
             .and_then(|org| state.orgs.get(org))
-            .filter(|org| gates || org.suspended_places > 0);
+            .filter(|org| any_suspended || org.suspended_places > 0);
         if let Some(org) = org {
             org.stores_in(&place)
                 .iter()
@@ -153,7 +154,7 @@ impl Index {
             let narrowed = places.peek().is_some()
                 && (record.is_narrowed()
                     || of_org.iter().any(|(_, what)| what.names_narrowed(org)));
-            if *first == Stale::All || narrowed {
+            if *first == Stale::Resources || narrowed {
                 record.refresh(&state.platform, org);
             } else {
                 if renamed || of_org.iter().any(|(_, what)| *what == Stale::Endpoints) {
@@ -246,7 +247,7 @@ fn is_of_platform(change: &Delta) -> bool {
 /// and applications see `Touched`.
 fn stale_by(id: &ObjectId) -> Option<(OrgCode, Stale)> {
     match id {
-        ObjectId::Resource(org, _) => Some((org.clone(), Stale::All)),
+        ObjectId::Resource(org, _) => Some((org.clone(), Stale::Resources)),
         ObjectId::Endpoint(org, _) => Some((org.clone(), Stale::Endpoints)),
         ObjectId::Group(org, group) => Some((org.clone(), Stale::Group(group.clone()))),
         ObjectId::Org(_) | ObjectId::Store(..) | ObjectId::Till(..) => None,
@@ -271,14 +272,14 @@ fn stale_by(id: &ObjectId) -> Option<(OrgCode, Stale)> {
     }
 }
 
-/// Part of an org's record that must be read again. `Whole` includes all others; `All` includes
-/// `Endpoints` and `Group`.
+/// Part of an org's record that must be read again. `Whole` includes all others; `Resources`
+/// includes `Endpoints` and `Group`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Stale {
     /// Everything except stores and tills.
     Whole,
     /// Resources, and so the cells of every group and of every endpoint.
-    All,
+    Resources,
     Endpoints,
     Group(GroupId),
     /// Users and applications, or objects that they refer to.
@@ -289,13 +290,13 @@ impl Stale {
     fn people(&self) -> Option<&Touched> {
         match self {
             Self::People(touched) => Some(touched),
-            Self::Whole | Self::All | Self::Endpoints | Self::Group(_) => None,
+            Self::Whole | Self::Resources | Self::Endpoints | Self::Group(_) => None,
         }
     }
 
     fn names_narrowed(&self, org: &OrgState) -> bool {
         match self {
-            Self::Whole | Self::All | Self::Endpoints | Self::People(_) => false,
+            Self::Whole | Self::Resources | Self::Endpoints | Self::People(_) => false,
             Self::Group(group) => org.groups.get(group).is_some_and(|group| group.is_narrowed()),
         }
     }

@@ -4,7 +4,7 @@
 //! ```text
 //! leaf    count:u16  tag:u8 × count  bound:u16 × (count + 1)  entry × count
 //! entry   flags:u8  org:varint  code length:u8  code  slot of the group plus one, 0 inherits:varint  tills
-//! tills   (length and active bit:u8  code) × n; or the number of a crowd:u32
+//! tills   (length and active bit:u8  code) × n; or the number of their table:u32
 //! site    length:u8  0xff  zone, concept and name, each plus one:varint, at the entry's end; absent where all are none
 //! ```
 //!
@@ -25,7 +25,7 @@ const HEAD: usize = 2;
 
 const KNOWN: u8 = 1;
 const OPEN: u8 = 2;
-const CROWDED: u8 = 4;
+const HAS_TILL_TABLE: u8 = 4;
 const OBSERVES: u8 = 8;
 const TILL_ACTIVE: u8 = 1 << 7;
 
@@ -80,13 +80,13 @@ impl<'a> Entry<'a> {
     pub fn own_tills(self) -> Tills<'a> {
         match self.tills() {
             Tills::Here(_) => Tills::Here(self.split_site().0),
-            crowd @ Tills::Crowd(_) => crowd,
+            table @ Tills::Table(_) => table,
         }
     }
 
     /// Splits the bytes before the site from those of the site.
     fn split_site(self) -> (&'a [u8], &'a [u8]) {
-        let first = if self.flags & CROWDED != 0 { size_of::<u32>() } else { 0 };
+        let first = if self.flags & HAS_TILL_TABLE != 0 { size_of::<u32>() } else { 0 };
         let tills = tills(self.tills.get(first..).unwrap_or_default())
             .take_while(|(code, _)| code.first() != Some(&NO_TEXT));
         let before = first + tills.map(|(code, _)| code.len() + 1).sum::<usize>();
@@ -127,7 +127,9 @@ impl<'a> Entry<'a> {
     #[inline(always)]
     pub fn tills(self) -> Tills<'a> {
         match self.tills.first_chunk() {
-            Some(number) if self.flags & CROWDED != 0 => Tills::Crowd(u32::from_le_bytes(*number)),
+            Some(number) if self.flags & HAS_TILL_TABLE != 0 => {
+                Tills::Table(u32::from_le_bytes(*number))
+            }
             Some(_) | None => Tills::Here(self.tills),
         }
     }
@@ -161,8 +163,8 @@ pub struct Site {
 pub enum Tills<'a> {
     /// In the entry itself.
     Here(&'a [u8]),
-    /// Too many tills for an entry. The number identifies their table, a "crowd".
-    Crowd(u32),
+    /// Too many tills for an entry. The number identifies their table.
+    Table(u32),
 }
 
 /// The key of an entry: its org's number and the store's code.
@@ -267,7 +269,7 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
         flags |= if record.open { OPEN } else { 0 };
         flags |= if record.observes { OBSERVES } else { 0 };
     }
-    flags |= if matches!(tills, Tills::Crowd(_)) { CROWDED } else { 0 };
+    flags |= if matches!(tills, Tills::Table(_)) { HAS_TILL_TABLE } else { 0 };
     out.push(flags);
     write_number(out, key.org);
     out.push(u8::try_from(key.store.len()).unwrap_or(u8::MAX));
@@ -278,7 +280,7 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
     );
     match tills {
         Tills::Here(bytes) => out.extend(bytes),
-        Tills::Crowd(number) => out.extend(number.to_le_bytes()),
+        Tills::Table(number) => out.extend(number.to_le_bytes()),
     }
     let site = record.map(|record| record.site).unwrap_or_default();
     if site != Site::default() {
@@ -475,7 +477,7 @@ mod tests {
                 observes: i % 4 == 1,
                 site,
             });
-            let tills = if i == 3 { Tills::Crowd(7) } else { Tills::Here(&tills_bytes) };
+            let tills = if i == 3 { Tills::Table(7) } else { Tills::Here(&tills_bytes) };
             let mut bytes = Vec::new();
             write(
                 &mut bytes,

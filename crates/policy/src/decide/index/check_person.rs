@@ -24,7 +24,7 @@ use crate::model::permission::ADMINISTRATION;
 
 /// A store or a till that is looked for.
 #[derive(Clone, Copy)]
-struct Sought<'a> {
+struct StoreLookup<'a> {
     key: Key<'a>,
     till: Option<&'a [u8]>,
     probe: Probe<'a>,
@@ -37,7 +37,7 @@ enum RequestedPlace<'a> {
     Org,
     Zone(&'a str),
     Concept(&'a str),
-    Store(Sought<'a>),
+    Store(StoreLookup<'a>),
     /// A till's id without a store.
     MalformedTill,
     /// A text that names no place.
@@ -49,7 +49,7 @@ enum RequestedPlace<'a> {
 pub(crate) struct PendingCheck<'a> {
     org: Option<&'a Slot>,
     person: Option<&'a PrincipalRecord>,
-    said: RequestedPlace<'a>,
+    place: RequestedPlace<'a>,
     endpoint: Match,
 }
 
@@ -68,16 +68,16 @@ impl Index {
     /// a store or a till. Prefetches the memory that the decision will need, and matches the
     /// endpoint meanwhile.
     #[inline(always)]
-    pub(crate) fn begin<'a>(&'a self, request: &Request<'a>) -> PendingCheck<'a> {
+    pub(crate) fn start_person_check<'a>(&'a self, request: &Request<'a>) -> PendingCheck<'a> {
         let Some(org) = self.orgs.get(request.org) else {
             return PendingCheck {
                 org: None,
                 person: None,
-                said: RequestedPlace::Nothing,
+                place: RequestedPlace::Nothing,
                 endpoint: Match::Unknown,
             };
         };
-        let said = self.requested_place(org.number, request.context.place);
+        let place = self.requested_place(org.number, request.context.place);
         let person = match request.subject {
             Subject::User(id) => org.record.people.user(id),
             Subject::Application(id) => org.record.people.application(id),
@@ -86,8 +86,8 @@ impl Index {
         if let Some(person) = person {
             prefetch::value(person);
         }
-        if let RequestedPlace::Store(sought) = said {
-            sought.probe.prefetch();
+        if let RequestedPlace::Store(lookup) = place {
+            lookup.probe.prefetch();
         }
         let endpoint = match request.ask {
             Ask::Endpoint { method, path } => org.record.matcher.find(method, path),
@@ -95,7 +95,7 @@ impl Index {
                 Match::Unknown
             }
         };
-        PendingCheck { org: Some(org), person, said, endpoint }
+        PendingCheck { org: Some(org), person, place, endpoint }
     }
 
     #[inline(never)]
@@ -116,7 +116,7 @@ impl Index {
             let decision = self.decide(request, pending);
             return (decision, Use::Untracked.if_permitted(decision));
         }
-        let uses = Uses::new(Marking::Looked);
+        let uses = Uses::new(Marking::Read);
         let decision = self.evaluate(request, pending, &uses).unwrap_or_else(Decision::from);
         let found = uses.found.get().if_permitted(decision);
         if found == Use::New {
@@ -157,13 +157,13 @@ impl Index {
             }
             Subject::Store(id) => {
                 return self
-                    .admit(self.seek(number, id.as_bytes(), None))
+                    .open_store(self.store_lookup(number, id.as_bytes(), None))
                     .and_then(|_open| Err(nothing_held(request.ask)));
             }
             Subject::Till(id) => {
                 let (store, till) = split_till(id.as_bytes()).ok_or(Reason::TillUnknown)?;
                 return self
-                    .admit(self.seek(number, store, Some(till)))
+                    .open_store(self.store_lookup(number, store, Some(till)))
                     .and_then(|_open| Err(nothing_held(request.ask)));
             }
         };
@@ -173,15 +173,16 @@ impl Index {
         if person.key_expired && !request.context.by_token {
             return Err(Reason::KeyExpired);
         }
-        let applies = matches!(request.subject, Subject::Application(_));
+        let is_application = matches!(request.subject, Subject::Application(_));
         let called = match request.ask {
             Ask::Endpoint { path, .. } => {
-                let (target, route) = way_in(org, pending.endpoint)?;
+                let (target, route) = endpoint_and_route(org, pending.endpoint)?;
                 if route.open {
-                    let obligations = if applies { route.always() } else { Obligations::empty() };
+                    let obligations =
+                        if is_application { route.always() } else { Obligations::empty() };
                     return Ok(Decision { obligations, ..Reason::PermitOpen.into() });
                 }
-                if applies
+                if is_application
                     && route.by_type.is_some()
                     && is_forbidden(org, route, path, request.context.body_type)
                 {
@@ -207,23 +208,23 @@ impl Index {
             .flat_map(|(_, route)| &route.scopes)
             .for_each(|scope| person.own.prefetch(scope_key(*scope)));
         let administers = administers(request.ask);
-        let at = self.gate(org, pending.said, administers)?;
-        let me = request.subject;
+        let at = self.check_place(org, pending.place, administers)?;
+        let subject = request.subject;
         uses.found.set(Use::Seen);
-        let who = Evaluator {
+        let evaluator = Evaluator {
             org,
             person,
-            me,
+            subject,
             permission,
             at,
             administers,
             context: request.context,
             uses,
         };
-        Ok(if applies {
-            who.application(request.ask, called)
+        Ok(if is_application {
+            evaluator.application(request.ask, called)
         } else {
-            who.user(request.ask, called)
+            evaluator.user(request.ask, called)
         })
     }
 
@@ -239,12 +240,16 @@ impl Index {
         };
         let is = |name: &str| level.trim().eq_ignore_ascii_case(name);
         if is("store") {
-            RequestedPlace::Store(self.seek(org, code.as_bytes(), None))
+            RequestedPlace::Store(self.store_lookup(org, code.as_bytes(), None))
         } else if is("till") {
-            let seek = |(store, till): (&'a str, &'a str)| {
-                RequestedPlace::Store(self.seek(org, store.as_bytes(), Some(till.as_bytes())))
+            let store_lookup = |(store, till): (&'a str, &'a str)| {
+                RequestedPlace::Store(self.store_lookup(
+                    org,
+                    store.as_bytes(),
+                    Some(till.as_bytes()),
+                ))
             };
-            code.rsplit_once('/').map_or(RequestedPlace::MalformedTill, seek)
+            code.rsplit_once('/').map_or(RequestedPlace::MalformedTill, store_lookup)
         } else if is("zone") {
             RequestedPlace::Zone(code)
         } else if is("concept") {
@@ -254,18 +259,23 @@ impl Index {
         }
     }
 
-    fn seek<'a>(&'a self, org: u32, store: &'a [u8], till: Option<&'a [u8]>) -> Sought<'a> {
+    fn store_lookup<'a>(
+        &'a self,
+        org: u32,
+        store: &'a [u8],
+        till: Option<&'a [u8]>,
+    ) -> StoreLookup<'a> {
         let key = Key { org, store };
-        Sought { key, till, probe: self.subjects.probe(key) }
+        StoreLookup { key, till, probe: self.subjects.probe(key) }
     }
 
     /// Step 6 for a store or a till: it must exist and be active.
-    fn admit<'a>(&self, sought: Sought<'a>) -> Result<Entry<'a>, Reason> {
-        let entry = sought.find().ok_or(Reason::StoreUnknown)?;
+    fn open_store<'a>(&self, lookup: StoreLookup<'a>) -> Result<Entry<'a>, Reason> {
+        let entry = lookup.find().ok_or(Reason::StoreUnknown)?;
         if !entry.is_open() {
             return Err(Reason::StoreInactive);
         }
-        match sought.till.map(|till| self.subjects.till(entry.tills(), till)) {
+        match lookup.till.map(|till| self.subjects.till(entry.tills(), till)) {
             None | Some(TillState::Active) => Ok(entry),
             Some(TillState::Unknown) => Err(Reason::TillUnknown),
             Some(TillState::Suspended) => Err(Reason::TillSuspended),
@@ -274,30 +284,34 @@ impl Index {
 
     /// Step 6 for users and applications: a named place must exist. It must also be open, except
     /// for administration.
-    fn gate(
+    fn check_place(
         &self,
         org: &OrgRecord,
-        said: RequestedPlace<'_>,
+        place: RequestedPlace<'_>,
         administers: bool,
     ) -> Result<At, Reason> {
         let here = |zones, concepts, store| At::Here(CoveringPlaces::new(zones, concepts, store));
-        let entry = match said {
-            RequestedPlace::Nothing => return Ok(At::Unsaid),
+        let entry = match place {
+            RequestedPlace::Nothing => return Ok(At::Unspecified),
             RequestedPlace::Org => return Ok(here(&NO_ANCESTORS, &NO_ANCESTORS, None)),
             RequestedPlace::Zone(code) => {
-                return Ok(here(enter(org.zones.known(code), administers)?, &NO_ANCESTORS, None));
+                return Ok(here(
+                    check_zone_or_concept(org.zones.known(code), administers)?,
+                    &NO_ANCESTORS,
+                    None,
+                ));
             }
             RequestedPlace::Concept(code) => {
                 return Ok(here(
                     &NO_ANCESTORS,
-                    enter(org.concepts.known(code), administers)?,
+                    check_zone_or_concept(org.concepts.known(code), administers)?,
                     None,
                 ));
             }
-            RequestedPlace::Store(sought) if administers => {
-                sought.find().ok_or(Reason::StoreUnknown)?
+            RequestedPlace::Store(lookup) if administers => {
+                lookup.find().ok_or(Reason::StoreUnknown)?
             }
-            RequestedPlace::Store(sought) => self.admit(sought)?,
+            RequestedPlace::Store(lookup) => self.open_store(lookup)?,
             RequestedPlace::MalformedTill if administers => return Err(Reason::StoreUnknown),
             RequestedPlace::MalformedTill => return Err(Reason::TillUnknown),
             RequestedPlace::Invalid => return Err(Reason::PlaceUnknown),
@@ -309,7 +323,7 @@ impl Index {
     }
 }
 
-impl<'a> Sought<'a> {
+impl<'a> StoreLookup<'a> {
     /// Returns the store's entry, if the store exists.
     fn find(self) -> Option<Entry<'a>> {
         self.probe.find(self.key).filter(|entry| entry.is_known())
@@ -317,7 +331,10 @@ impl<'a> Sought<'a> {
 }
 
 /// Step 6 for a zone or a concept. Returns its ancestors.
-fn enter(found: Option<(&Ancestors, bool)>, administers: bool) -> Result<&Ancestors, Reason> {
+fn check_zone_or_concept(
+    found: Option<(&Ancestors, bool)>,
+    administers: bool,
+) -> Result<&Ancestors, Reason> {
     let (all, open) = found.ok_or(Reason::PlaceUnknown)?;
     if open || administers { Ok(all) } else { Err(Reason::StoreInactive) }
 }
@@ -341,7 +358,7 @@ fn nothing_held(ask: Ask<'_>) -> Reason {
 }
 
 /// Step 4: returns the matched endpoint and its routes.
-fn way_in(org: &OrgRecord, found: Match) -> Result<(Target, &Route), Reason> {
+fn endpoint_and_route(org: &OrgRecord, found: Match) -> Result<(Target, &Route), Reason> {
     let target = match found {
         Match::Malformed => return Err(Reason::PathMalformed),
         Match::Unknown => return Err(Reason::EndpointUnknown),

@@ -22,7 +22,7 @@ pub(crate) struct Check<'a> {
     /// The till's code; `None` if the subject is a store.
     till: Option<&'a [u8]>,
     /// A till's id without a slash names no store.
-    named: bool,
+    names_store: bool,
     probe: Option<Probe<'a>>,
     endpoint: Match,
 }
@@ -30,15 +30,15 @@ pub(crate) struct Check<'a> {
 impl Index {
     /// Returns whether a request is an endpoint call by a store or a till. Most requests are.
     #[inline(always)]
-    pub(crate) fn is_call_of_place(request: &Request<'_>) -> bool {
+    pub(crate) fn is_store_or_till_call(request: &Request<'_>) -> bool {
         matches!(request.subject, Subject::Store(_) | Subject::Till(_))
             && matches!(request.ask, Ask::Endpoint { .. })
     }
 
     /// Finds the org, and where the store would be.
     #[inline(always)]
-    pub(crate) fn start<'a>(&'a self, request: &Request<'a>) -> Check<'a> {
-        let (store, till, named) = match request.subject {
+    pub(crate) fn start_till_check<'a>(&'a self, request: &Request<'a>) -> Check<'a> {
+        let (store, till, names_store) = match request.subject {
             Subject::Store(store) => (store.as_bytes(), None, true),
             Subject::Till(id) => match split_till(id.as_bytes()) {
                 Some((store, till)) => (store, Some(till), true),
@@ -48,9 +48,10 @@ impl Index {
         };
         let org = self.orgs.get(request.org);
         let key = Key { org: org.map_or(u32::MAX, |org| org.number), store };
-        let probe = if named && org.is_some() { Some(self.subjects.probe(key)) } else { None };
+        let probe =
+            if names_store && org.is_some() { Some(self.subjects.probe(key)) } else { None };
         let org = org.map(|org| &*org.record);
-        Check { org, key, till, named, probe, endpoint: Match::Unknown }
+        Check { org, key, till, names_store, probe, endpoint: Match::Unknown }
     }
 
     /// Decides a check whose endpoint has been matched. The rules are applied in the same order as
@@ -76,8 +77,8 @@ impl Index {
 
     /// Step 6: the store and the till must be known and active.
     #[inline(always)]
-    fn entry<'a>(&self, check: &Check<'a>) -> Result<bucket::Entry<'a>, Reason> {
-        if !check.named {
+    fn active_store<'a>(&self, check: &Check<'a>) -> Result<bucket::Entry<'a>, Reason> {
+        if !check.names_store {
             return Err(Reason::TillUnknown);
         }
         let Some(entry) = check.probe.and_then(|probe| probe.find(check.key)) else {
@@ -116,7 +117,7 @@ impl Index {
         if route.closed {
             return Err(Reason::EndpointUnmapped);
         }
-        let entry = self.entry(check)?;
+        let entry = self.active_store(check)?;
         let inherits = entry.group_plus_one() == 0;
         let group = if inherits { org.default } else { entry.group_plus_one() };
         // Every cell shows whether the group exists.
@@ -149,7 +150,7 @@ impl Index {
         let Some(cell) = target.cell else {
             return Ok((self.without_resource(org, check, target.route)?, Use::Untracked));
         };
-        let entry = self.entry(check)?;
+        let entry = self.active_store(check)?;
         // The processor can't predict which group and which answer it will be, so the code below
         // avoids branches.
         let inherits = entry.group_plus_one() == 0;

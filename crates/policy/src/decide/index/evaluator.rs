@@ -25,7 +25,7 @@ struct Outcomes {
 }
 
 impl Outcomes {
-    fn closed(reason: Reason) -> Self {
+    fn denied(reason: Reason) -> Self {
         Self { permit: None, deny: Some(reason) }
     }
 
@@ -42,7 +42,7 @@ impl Outcomes {
         }
     }
 
-    fn take(&mut self, other: Self) {
+    fn merge(&mut self, other: Self) {
         if let Some((reason, obligations)) = other.permit {
             self.permit(reason, obligations);
         }
@@ -65,7 +65,7 @@ impl Outcomes {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum At {
     /// The request names no place.
-    Unsaid,
+    Unspecified,
     /// At a place, given with all places that cover it.
     Here(CoveringPlaces),
 }
@@ -75,8 +75,8 @@ impl At {
     #[inline(always)]
     fn lies_in(&self, place_id: PlaceId) -> bool {
         match self {
-            Self::Unsaid => place_id == PlaceId::ORG,
-            Self::Here(above) => above.has(place_id),
+            Self::Unspecified => place_id == PlaceId::ORG,
+            Self::Here(covering) => covering.has(place_id),
         }
     }
 
@@ -99,7 +99,7 @@ struct Operation {
 pub(super) struct Evaluator<'a> {
     pub(super) org: &'a OrgRecord,
     pub(super) person: &'a PrincipalRecord,
-    pub(super) me: Subject<'a>,
+    pub(super) subject: Subject<'a>,
     /// Key of the requested permission, or `NOBODY` if the request is about something else.
     pub(super) permission: u32,
     pub(super) at: At,
@@ -114,7 +114,7 @@ pub(super) struct Evaluator<'a> {
 pub(super) enum Marking {
     Ignored,
     /// Reports whether any mark is missing.
-    Looked,
+    Read,
     /// Sets all marks. Only used once it is known that the request is permitted.
     Set,
 }
@@ -140,7 +140,7 @@ impl Uses {
     fn held(&self, held: Held<'_>, at: u32) {
         match self.marking {
             Marking::Ignored => {}
-            Marking::Looked => self.found(held.was_used(at)),
+            Marking::Read => self.found(held.was_used(at)),
             Marking::Set => held.mark(at),
         }
     }
@@ -149,7 +149,7 @@ impl Uses {
     fn flag(&self, mark: &AtomicBool) {
         match self.marking {
             Marking::Ignored => {}
-            Marking::Looked => {
+            Marking::Read => {
                 self.found(if mark.load(Ordering::Relaxed) { Use::Seen } else { Use::New })
             }
             Marking::Set => mark.store(true, Ordering::Relaxed),
@@ -163,42 +163,42 @@ impl Evaluator<'_> {
             self.uses.flag(self.person.itself());
             return self.owner(ask).into();
         }
-        let mut tally = Outcomes::default();
+        let mut outcomes = Outcomes::default();
         let otherwise = match (called, ask) {
             (Some((_, route)), _) => {
-                self.scopes_of_call(route, &mut tally);
+                self.scopes_of_call(route, &mut outcomes);
                 for permission in &route.permissions {
-                    tally.take(self.permission(permission.key, permission.is_read));
+                    outcomes.merge(self.permission(permission.key, permission.is_read));
                 }
                 if route.endpoint_privilege.is_some() || !route.privileges.is_empty() {
                     let wanted =
                         || route.privileges.iter().copied().chain(route.endpoint_privilege);
                     match self.own_places(route.is_read) {
                         Ok(obligations) if self.has_any(wanted()) => {
-                            tally.permit(Reason::PermitPrivilege, obligations)
+                            outcomes.permit(Reason::PermitPrivilege, obligations)
                         }
                         Err(reason)
                             if wanted()
                                 .any(|privilege| self.person.privilege(privilege).is_some()) =>
                         {
-                            tally.deny(reason)
+                            outcomes.deny(reason)
                         }
-                        Ok(_) | Err(_) => tally.deny(Reason::PrivilegeMissing),
+                        Ok(_) | Err(_) => outcomes.deny(Reason::PrivilegeMissing),
                     }
                 }
                 Reason::PermissionMissing
             }
             (None, Ask::Module { action, .. }) => {
-                tally.take(self.permission(self.permission, action == Action::View));
+                outcomes.merge(self.permission(self.permission, action == Action::View));
                 Reason::PermissionMissing
             }
             (None, Ask::Rule { rule }) => return self.rule(rule).into(),
             (None, Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. }) => {
-                self.scopes_of_ask(ask, &mut tally);
+                self.scopes_of_ask(ask, &mut outcomes);
                 Reason::ScopeMissing
             }
         };
-        tally.decision(Obligations::empty(), otherwise)
+        outcomes.decision(Obligations::empty(), otherwise)
     }
 
     /// Whether any of several privileges is held.
@@ -249,41 +249,41 @@ impl Evaluator<'_> {
     }
 
     pub(super) fn application(&self, ask: Ask<'_>, called: Option<(Target, &Route)>) -> Decision {
-        let mut tally = Outcomes::default();
+        let mut outcomes = Outcomes::default();
         let Some((target, route)) = called else {
             return match ask {
                 Ask::Module { .. } => Reason::PermissionMissing.into(),
                 Ask::Rule { .. } => Reason::ScopeMissing.into(),
                 Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => {
-                    self.scopes_of_ask(ask, &mut tally);
-                    tally.decision(Obligations::empty(), Reason::ScopeMissing)
+                    self.scopes_of_ask(ask, &mut outcomes);
+                    outcomes.decision(Obligations::empty(), Reason::ScopeMissing)
                 }
             };
         };
         match route.endpoint_privilege {
             Some(privilege) if self.has_any(std::iter::once(privilege)) => {
-                tally.permit(Reason::PermitEndpointPrivilege, Obligations::empty())
+                outcomes.permit(Reason::PermitEndpointPrivilege, Obligations::empty())
             }
-            Some(_) => tally.deny(Reason::PrivilegeMissing),
+            Some(_) => outcomes.deny(Reason::PrivilegeMissing),
             None => {}
         }
         if !route.privileges.is_empty() {
             if self.has_any(route.privileges.iter().copied()) {
-                tally.permit(Reason::PermitPrivilege, Obligations::empty());
+                outcomes.permit(Reason::PermitPrivilege, Obligations::empty());
             } else {
-                tally.deny(Reason::PrivilegeMissing);
+                outcomes.deny(Reason::PrivilegeMissing);
             }
         }
-        self.scopes_of_call(route, &mut tally);
+        self.scopes_of_call(route, &mut outcomes);
         match self.own_group(target) {
             Some(Reason::PermitGroup) => {
                 self.uses.found(Use::Untracked);
-                tally.permit(Reason::PermitGroup, Obligations::empty());
+                outcomes.permit(Reason::PermitGroup, Obligations::empty());
             }
-            Some(deny) => tally.deny(deny),
+            Some(deny) => outcomes.deny(deny),
             None => {}
         }
-        tally.decision(route.always(), Reason::PermissionMissing)
+        outcomes.decision(route.always(), Reason::PermissionMissing)
     }
 
     /// Returns the decision of an application's own access group; `None` for an endpoint without a
@@ -311,10 +311,13 @@ impl Evaluator<'_> {
         let own = &self.person.own;
         if self.at.is_within(own) {
             Ok(Obligations::empty())
-        } else if is_read && matches!(self.at, At::Unsaid) && self.meets_open(own, PlaceId::ORG) {
+        } else if is_read
+            && matches!(self.at, At::Unspecified)
+            && self.meets_open(own, PlaceId::ORG)
+        {
             Ok(Obligations::PLACES)
         } else {
-            Err(self.elsewhere(is_read, || self.meets(own, PlaceId::ORG)))
+            Err(self.out_of_reach(is_read, || self.meets(own, PlaceId::ORG)))
         }
     }
 
@@ -325,26 +328,27 @@ impl Evaluator<'_> {
         let whole =
             || if within.everywhere { held.which(|place_id| place_id == PlaceId::ORG) } else { 0 };
         let (at, limited) = match &self.at {
-            At::Here(above) if self.at.is_within(within) => {
-                (held.which(|place_id| above.has(place_id)), false)
+            At::Here(covering) if self.at.is_within(within) => {
+                (held.which(|place_id| covering.has(place_id)), false)
             }
             At::Here(_) => (0, false),
-            At::Unsaid if is_read => {
+            At::Unspecified if is_read => {
                 (held.which(|place_id| self.meets_open(within, place_id)), whole() == 0)
             }
-            At::Unsaid => (whole(), false),
+            At::Unspecified => (whole(), false),
         };
         if at == 0 {
-            return Err(self
-                .elsewhere(is_read, || held.which(|place_id| self.meets(within, place_id)) != 0));
+            return Err(self.out_of_reach(is_read, || {
+                held.which(|place_id| self.meets(within, place_id)) != 0
+            }));
         }
         Ok((if limited { Obligations::PLACES } else { Obligations::empty() }, at))
     }
 
     /// Returns the reason for denying what isn't held at the requested place. `meets` tells whether
     /// it would be permitted without a place if no place were closed.
-    fn elsewhere(&self, is_read: bool, meets: impl FnOnce() -> bool) -> Reason {
-        if is_read && matches!(self.at, At::Unsaid) && meets() {
+    fn out_of_reach(&self, is_read: bool, meets: impl FnOnce() -> bool) -> Reason {
+        if is_read && matches!(self.at, At::Unspecified) && meets() {
             Reason::StoreInactive
         } else {
             Reason::OutOfScope
@@ -404,9 +408,9 @@ impl Evaluator<'_> {
 
     /// Tries a permission at its places, and adds masking if needed (UM-8, UM-21).
     fn permission(&self, key: u32, is_read: bool) -> Outcomes {
-        let mut tally = self.set(key, is_read);
+        let mut outcomes = self.set(key, is_read);
         if let Some(unmasked) = self.org.names.unmasked_by(key)
-            && let Some((_, obligations)) = &mut tally.permit
+            && let Some((_, obligations)) = &mut outcomes.permit
         {
             // The permission that unmasks matters only if it holds everywhere, so its use isn't
             // tracked.
@@ -417,21 +421,21 @@ impl Evaluator<'_> {
                 .is_some_and(|(_, obligations)| !obligations.contains(Obligations::PLACES));
             *obligations |= if everywhere { Obligations::empty() } else { Obligations::MASK };
         }
-        tally
+        outcomes
     }
 
     fn set(&self, key: u32, is_read: bool) -> Outcomes {
-        let mut tally = Outcomes::closed(Reason::PermissionMissing);
+        let mut outcomes = Outcomes::denied(Reason::PermissionMissing);
         for held in self.person.held(key) {
             match self.reaches(held, is_read) {
                 Ok((obligations, at)) => {
                     self.uses.held(held, at);
-                    tally.permit(Reason::PermitSet, obligations);
+                    outcomes.permit(Reason::PermitSet, obligations);
                 }
-                Err(reason) => tally.deny(reason),
+                Err(reason) => outcomes.deny(reason),
             }
         }
-        tally
+        outcomes
     }
 
     fn owns(&self, operation: Operation) -> Result<Obligations, Reason> {
@@ -441,13 +445,13 @@ impl Evaluator<'_> {
         if !operation.on_instance {
             return Ok(Obligations::OWN_ONLY);
         }
-        let is_me = |named: &str| match self.me {
+        let is_subject = |named: &str| match self.subject {
             Subject::User(id) => named.strip_prefix("user:").unwrap_or(named) == id,
             Subject::Application(id) => named.strip_prefix("application:") == Some(id),
             Subject::Store(_) | Subject::Till(_) => false,
         };
         let named = [self.context.created_by, self.context.assigned_to];
-        if named.into_iter().flatten().any(is_me) {
+        if named.into_iter().flatten().any(is_subject) {
             Ok(Obligations::empty())
         } else {
             Err(Reason::NotOwner)
@@ -464,7 +468,7 @@ impl Evaluator<'_> {
             is_create: operation.is_create && !facts.is_some_and(|facts| facts.is_read),
             ..operation
         };
-        let mut tally = Outcomes::closed(Reason::ScopeMissing);
+        let mut outcomes = Outcomes::denied(Reason::ScopeMissing);
         let wider = facts.map_or(&[][..], |facts| &facts.wider).iter().map(|wide| (*wide, false));
         for (scope, own) in wider.chain(std::iter::once((scope, own))) {
             for held in self.person.held(scope_key(scope)) {
@@ -477,39 +481,39 @@ impl Evaluator<'_> {
                     Ok((reason, owned | limited, at))
                 });
                 match permit {
-                    Err(reason) => tally.deny(reason),
+                    Err(reason) => outcomes.deny(reason),
                     Ok((reason, obligations, at)) => {
                         self.uses.held(held, at);
-                        tally.permit(reason, obligations);
+                        outcomes.permit(reason, obligations);
                     }
                 }
             }
         }
-        tally
+        outcomes
     }
 
     /// Tries scopes of which one is enough. A scope for all instances gives the reason before an
     /// own scope does (AC-17).
-    fn any_scope(&self, wanted: &[u32], operation: Operation, tally: &mut Outcomes) {
+    fn any_scope(&self, wanted: &[u32], operation: Operation, outcomes: &mut Outcomes) {
         let mut any = Outcomes::default();
         for scope in wanted {
             let one = self.scope(*scope, operation);
-            any.take(one);
+            any.merge(one);
             if let (Some((first, _)), Some((reason, _))) = (&mut any.permit, one.permit) {
                 *first = reason.min(*first);
             }
         }
-        tally.take(any);
+        outcomes.merge(any);
     }
 
-    fn scopes_of_call(&self, route: &Route, tally: &mut Outcomes) {
+    fn scopes_of_call(&self, route: &Route, outcomes: &mut Outcomes) {
         let operation = Operation {
             is_read: route.is_read,
             is_create: route.is_create,
             on_instance: route.instance,
         };
         if !route.all_scopes {
-            self.any_scope(&route.scopes, operation, tally);
+            self.any_scope(&route.scopes, operation, outcomes);
             return;
         }
         // All scopes are needed, so the result is that of the worst one. Single permits may then be
@@ -533,14 +537,14 @@ impl Evaluator<'_> {
             }
         }
         match (closed, open) {
-            (Some(deny), _) => tally.deny(deny),
-            (None, Some((reason, obligations))) => tally.permit(reason, obligations),
+            (Some(deny), _) => outcomes.deny(deny),
+            (None, Some((reason, obligations))) => outcomes.permit(reason, obligations),
             (None, None) => {}
         }
     }
 
     /// Tries the scopes for a request about a scope or an entity.
-    fn scopes_of_ask(&self, ask: Ask<'_>, tally: &mut Outcomes) {
+    fn scopes_of_ask(&self, ask: Ask<'_>, outcomes: &mut Outcomes) {
         let (names, instance) = (&self.org.names, self.context.instance);
         match ask {
             Ask::Scope { scope } => {
@@ -549,10 +553,10 @@ impl Evaluator<'_> {
                 self.any_scope(
                     &[number],
                     Operation { is_read, is_create: false, on_instance: instance },
-                    tally,
+                    outcomes,
                 );
             }
-            Ask::Entity { entity, action: EntityAction::View } => self.node(entity, tally),
+            Ask::Entity { entity, action: EntityAction::View } => self.node(entity, outcomes),
             Ask::Entity { entity, action } => {
                 let Some(facts) = names.entity(entity) else { return };
                 let (is_read, is_create) =
@@ -561,7 +565,7 @@ impl Evaluator<'_> {
                 self.any_scope(
                     wanted,
                     Operation { is_read, is_create, on_instance: instance && !is_create },
-                    tally,
+                    outcomes,
                 );
             }
             Ask::Endpoint { .. } | Ask::Module { .. } | Ask::Rule { .. } => {}
@@ -569,16 +573,16 @@ impl Evaluator<'_> {
     }
 
     /// A node of the navigation tree (AC-14).
-    fn node(&self, node: &str, tally: &mut Outcomes) {
+    fn node(&self, node: &str, outcomes: &mut Outcomes) {
         let Some(facts) = self.org.names.entity(node).filter(|facts| facts.node) else { return };
         let mut look = |key: u32, obligations: Obligations| {
             for held in self.person.held(key) {
                 match self.reaches(held, true) {
                     Ok((limited, at)) => {
                         self.uses.held(held, at);
-                        tally.permit(Reason::PermitScope, obligations | limited);
+                        outcomes.permit(Reason::PermitScope, obligations | limited);
                     }
-                    Err(reason) => tally.deny(reason),
+                    Err(reason) => outcomes.deny(reason),
                 }
             }
         };

@@ -97,9 +97,10 @@ impl<'a> Held<'a> {
     /// Returns a bit for each of its places that meets a condition. The last bit stands for all
     /// further places.
     #[inline(always)]
-    pub fn which(self, such: impl Fn(PlaceId) -> bool) -> u32 {
-        let is =
-            |place: &PlaceId| place.places(&self.within.lists).iter().any(|place| such(*place));
+    pub fn which(self, condition: impl Fn(PlaceId) -> bool) -> u32 {
+        let is = |place: &PlaceId| {
+            place.places(&self.within.lists).iter().any(|place| condition(*place))
+        };
         self.places()
             .iter()
             .zip(0u32..)
@@ -134,8 +135,8 @@ fn place(key: u32, places: usize) -> usize {
 }
 
 /// Collects what a user or an application holds.
-pub struct Maker<'a, 'b> {
-    atlas: &'a mut Interner<'b>,
+pub struct HoldingsBuilder<'a, 'b> {
+    interner: &'a mut Interner<'b>,
     /// Lists of places that were stored already.
     known: BTreeMap<&'a [Place], PlaceId>,
     lists: Vec<PlaceId>,
@@ -143,20 +144,20 @@ pub struct Maker<'a, 'b> {
     held: Vec<(u32, PlaceId)>,
 }
 
-impl<'a, 'b> Maker<'a, 'b> {
-    pub fn new(atlas: &'a mut Interner<'b>) -> Self {
-        Self { atlas, known: BTreeMap::new(), lists: Vec::new(), held: Vec::new() }
+impl<'a, 'b> HoldingsBuilder<'a, 'b> {
+    pub fn new(interner: &'a mut Interner<'b>) -> Self {
+        Self { interner, known: BTreeMap::new(), lists: Vec::new(), held: Vec::new() }
     }
 
     /// Adds keys that are held at places; none are the whole org.
     pub fn hold(&mut self, keys: impl IntoIterator<Item = u32>, places: &'a [Place]) {
         let at = match places {
             [] => PlaceId::ORG,
-            [one] => self.atlas.place_id(one),
+            [one] => self.interner.place_id(one),
             several => *self.known.entry(several).or_insert_with(|| {
                 let list = PlaceId::list(self.lists.len());
                 self.lists.push(PlaceId::length(several.len()));
-                self.lists.extend(several.iter().map(|place| self.atlas.place_id(place)));
+                self.lists.extend(several.iter().map(|place| self.interner.place_id(place)));
                 list
             }),
         };
@@ -165,7 +166,7 @@ impl<'a, 'b> Maker<'a, 'b> {
 
     /// Adds the membership of a user group, which the group's rules require.
     pub fn join(&mut self, group: &UserGroupId) {
-        self.held.push((self.atlas.membership_key(group), PlaceId::ORG));
+        self.held.push((self.interner.membership_key(group), PlaceId::ORG));
     }
 
     pub fn finish(mut self, reach: &[Place]) -> Holdings {
@@ -179,7 +180,7 @@ impl<'a, 'b> Maker<'a, 'b> {
             let [(key, at), more @ ..] = held else { continue };
             let mut at = *at;
             if !more.is_empty() {
-                let all = united(held, &self.lists)
+                let all = merged_places(held, &self.lists)
                     .unwrap_or_else(|| held.iter().map(|(_, at)| *at).collect());
                 at = PlaceId::list(self.lists.len());
                 self.lists.push(PlaceId::length(all.len()));
@@ -194,7 +195,7 @@ impl<'a, 'b> Maker<'a, 'b> {
 
         Holdings {
             everywhere: reach.contains(&Place::Org),
-            reach: self.atlas.place_ids(reach).into(),
+            reach: self.interner.place_ids(reach).into(),
             keys: keys.into(),
             lists: self.lists.into(),
         }
@@ -203,7 +204,7 @@ impl<'a, 'b> Maker<'a, 'b> {
 
 /// Merges the places of several assignments, without duplicates. `None` if they are too many for
 /// usage marks.
-fn united(held: &[(u32, PlaceId)], lists: &[PlaceId]) -> Option<Vec<PlaceId>> {
+fn merged_places(held: &[(u32, PlaceId)], lists: &[PlaceId]) -> Option<Vec<PlaceId>> {
     let mut all = BTreeSet::new();
     for place in held.iter().flat_map(|(_, at)| at.places(lists)) {
         all.insert(*place);

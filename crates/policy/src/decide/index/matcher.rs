@@ -50,11 +50,11 @@ pub struct Target {
 /// The automaton, and the tries for paths that it can't answer. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Matcher {
-    determined: Table,
+    automaton: Table,
     /// All bits are set if a template has a tail: a slash at the end of a path counts then.
     tails: u64,
     /// All bits are set if a template has a dot or a colon next to a parameter.
-    joints: u64,
+    punctuated_templates: u64,
     /// Whether states are left out. A path without a state may then still have an endpoint.
     partial: bool,
     /// Methods other than those in `METHODS`, by number.
@@ -141,7 +141,7 @@ impl Matcher {
     /// Returns a number that differs between all matchers alive at the same time: the address of
     /// its endpoints.
     pub fn identity(&self) -> u64 {
-        Arc::as_ptr(&self.determined.accepts).addr() as u64
+        Arc::as_ptr(&self.automaton.accepts).addr() as u64
     }
 
     /// Matches a request: HEAD by its own endpoints, else by GET's; every other method by its own.
@@ -153,17 +153,18 @@ impl Matcher {
         }
         // Only a long path can have too many segments.
         if bytes.len() <= 2 * PATH_SEGMENTS_MAX
-            && let Walk { odd: 0, joined, found: Some(accept) } = self.pass(method, bytes)
-            && (joined == 0 || self.is_plain_with_joints(path, accept))
+            && let Walk { special: 0, punctuation, found: Some(accept) } =
+                self.walk_as_written(method, bytes)
+            && (punctuation == 0 || self.is_punctuation_harmless(path, accept))
         {
             return Match::Endpoint(accept.target());
         }
-        self.find_odd(method, path)
+        self.find_special(method, path)
     }
 
     /// Matches a path that is long or not ordinary, or for which the automaton has no state.
     #[inline(never)]
-    fn find_odd(&self, method: &str, path: &str) -> Match {
+    fn find_special(&self, method: &str, path: &str) -> Match {
         // Gateways send the query with the path. Usually nothing else about such a path is special.
         let path = path.split('?').next().unwrap_or_default();
         if path.len() > PATH_BYTES_MAX {
@@ -198,32 +199,34 @@ impl Matcher {
     /// Walks a path that starts with a slash and doesn't have too many segments. `None` if the path
     /// isn't ordinary.
     fn walk(&self, method: &str, path: &[u8]) -> Option<Option<&Accept>> {
-        let walk = self.pass(method, path);
-        let is_plain = walk.odd == 0
-            && (walk.joined & self.joints == 0)
-            && !(walk.joined != 0 && has_dot_at_end(path));
+        let walk = self.walk_as_written(method, path);
+        let is_plain = walk.special == 0
+            && (walk.punctuation & self.punctuated_templates == 0)
+            && !(walk.punctuation != 0 && has_dot_at_end(path));
         is_plain.then_some(walk.found)
     }
 
     /// Returns whether the dots and colons in a path can't change which endpoint it matches.
     #[inline(never)]
-    fn is_plain_with_joints(&self, path: &str, accept: &Accept) -> bool {
+    fn is_punctuation_harmless(&self, path: &str, accept: &Accept) -> bool {
         let has_suffix = || suffixes(path.strip_suffix('/').unwrap_or(path)).next().is_some();
-        self.joints == 0 && !has_dot_at_end(path.as_bytes()) && !(accept.by_suffix && has_suffix())
+        self.punctuated_templates == 0
+            && !has_dot_at_end(path.as_bytes())
+            && !(accept.by_suffix && has_suffix())
     }
 
     /// Walks a path once, exactly as it is written.
     #[inline(always)]
-    fn pass(&self, method: &str, path: &[u8]) -> Walk<'_> {
-        let table = &self.determined;
-        let Signs { mut odd, joined } = signs(path);
+    fn walk_as_written(&self, method: &str, path: &[u8]) -> Walk<'_> {
+        let table = &self.automaton;
+        let Signs { mut special, punctuation } = signs(path);
         let (mut state, mut at) = (ROOT, 1);
         while at < path.len() {
             let segment = next_segment(path, at);
-            state = match table.literal::<CASE>(state, &segment, path, at, &mut odd) {
+            state = match table.literal::<CASE>(state, &segment, path, at, &mut special) {
                 0 => {
-                    // An empty segment is odd too.
-                    odd |= u64::from(segment.end == at);
+                    // An empty segment is special too.
+                    special |= u64::from(segment.end == at);
                     table.states.get(state as usize).map_or(0, |state| state.other)
                 }
                 next => next,
@@ -231,7 +234,7 @@ impl Matcher {
             at = segment.end + 1;
         }
         // Without a slash at the end of the path, `at` ends beyond the path's length.
-        odd |= u64::from(at == path.len()) & self.tails;
+        special |= u64::from(at == path.len()) & self.tails;
         let number = self.method(method);
         let accepts = table.accepts_of(state);
         let of = |number: u16| accepts.iter().find(|accept| accept.method == number);
@@ -240,7 +243,7 @@ impl Matcher {
             None if number == Some(HEAD) => of(GET),
             None => None,
         };
-        Walk { odd, joined, found }
+        Walk { special, punctuation, found }
     }
 
     #[inline(always)]
@@ -269,11 +272,11 @@ impl Matcher {
 const GET: u16 = 0;
 const HEAD: u16 = 5;
 
-/// The result of a walk. It is valid only if `odd` is zero.
+/// The result of a walk. It is valid only if `special` is zero.
 struct Walk<'a> {
-    odd: u64,
+    special: u64,
     /// Not zero if a dot or a colon is anywhere.
-    joined: u64,
+    punctuation: u64,
     found: Option<&'a Accept>,
 }
 
@@ -286,7 +289,7 @@ impl Accept {
 
 impl Table {
     /// Returns the state to which a literal segment leads; 0 if there is none. Also finds literals
-    /// that differ only in the `IGNORED` bits, and notes the path as odd.
+    /// that differ only in the `IGNORED` bits, and notes the path as special.
     #[inline(always)]
     fn literal<const IGNORED: u64>(
         &self,
@@ -294,14 +297,14 @@ impl Table {
         segment: &Segment,
         path: &[u8],
         at: usize,
-        odd: &mut u64,
+        special: &mut u64,
     ) -> u32 {
         let len = segment.end - at;
         let key = key(state, len);
-        let mut place = automaton::place(segment.hash, state, self.shift);
+        let mut slot = automaton::first_slot(segment.hash, state, self.shift);
         // The table is at most a quarter full, so an empty place comes soon.
         loop {
-            let Some(edge) = self.edges.get(place) else { return 0 };
+            let Some(edge) = self.edges.get(slot) else { return 0 };
             if edge.key == key {
                 let mut differing = (edge.first ^ segment.first) | (edge.second ^ segment.second);
                 if len > EDGE_BYTES {
@@ -309,14 +312,14 @@ impl Table {
                         self.differing(edge, path.get(at..segment.end).unwrap_or_default());
                 }
                 if differing & !IGNORED == 0 {
-                    *odd |= differing;
+                    *special |= differing;
                     return edge.to;
                 }
             }
             if edge.key == 0 {
                 return 0;
             }
-            place = (place + 1) & (self.edges.len() - 1);
+            slot = (slot + 1) & (self.edges.len() - 1);
         }
     }
 

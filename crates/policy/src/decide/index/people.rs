@@ -378,7 +378,7 @@ impl People {
         }
         self.written += (applications.len() + rules.len()) as u64;
 
-        let mut atlas = Interner {
+        let mut interner = Interner {
             org,
             zones,
             concepts,
@@ -387,7 +387,7 @@ impl People {
             new: Vec::new(),
         };
         for id in &rules {
-            self.rules.refresh(org, id, state.clock, &mut atlas);
+            self.rules.refresh(org, id, state.clock, &mut interner);
         }
 
         let mut groups = GroupKeys::new();
@@ -395,7 +395,7 @@ impl People {
             match org.users.get(&id) {
                 Some(user) => {
                     let person =
-                        principal::of_user(state, org, user, names, &mut atlas, &mut groups);
+                        principal::of_user(state, org, user, names, &mut interner, &mut groups);
                     self.written += 1 + person.capacity() as u64 / KEYS_OF_RECORD;
                     self.users.insert(id, Arc::new(person));
                 }
@@ -416,7 +416,7 @@ impl People {
                         org,
                         application,
                         names,
-                        &mut atlas,
+                        &mut interner,
                         group,
                     );
                     self.applications.insert(id, Arc::new(person));
@@ -426,6 +426,6 @@ impl People {
                 }
             }
         }
-        atlas.new
+        interner.new
     }
 }

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::holdings::{Held, Holdings, Maker};
+use super::holdings::{Held, Holdings, HoldingsBuilder};
 use super::people::Interner;
 use super::symbols::{CONTROLLED, SymbolTable, domain_key, scope_key};
 use crate::model::bundles::grants_of_set;
@@ -137,7 +137,7 @@ pub fn of_user<'a>(
     org: &'a OrgState,
     user: &'a User,
     names: &SymbolTable,
-    atlas: &mut Interner<'_>,
+    interner: &mut Interner<'_>,
     groups: &mut GroupKeys<'a>,
 ) -> PrincipalRecord {
     let more = user.more();
@@ -158,8 +158,8 @@ pub fn of_user<'a>(
     }
 
     let mut grants = UserGrants { state, org, user, names, groups };
-    let own = grants.holdings(None, &by_place.remove(&None).unwrap_or_default(), atlas);
-    let placed = by_place.iter().map(|(place, joined)| grants.holdings(*place, joined, atlas));
+    let own = grants.holdings(None, &by_place.remove(&None).unwrap_or_default(), interner);
+    let placed = by_place.iter().map(|(place, joined)| grants.holdings(*place, joined, interner));
     PrincipalRecord { own, placed: placed.collect(), ..person }
 }
 
@@ -179,11 +179,11 @@ impl UserGrants<'_, '_> {
         &mut self,
         member_at: Option<&Place>,
         joined: &[&UserGroupId],
-        atlas: &mut Interner<'_>,
+        interner: &mut Interner<'_>,
     ) -> Holdings {
         let Self { state, org, user, names, .. } = *self;
-        let mut maker = Maker::new(atlas);
-        joined.iter().for_each(|group| maker.join(group));
+        let mut builder = HoldingsBuilder::new(interner);
+        joined.iter().for_each(|group| builder.join(group));
 
         let mut any_control = false;
         for group in joined.iter().filter_map(|id| org.user_groups.get(*id)) {
@@ -192,19 +192,19 @@ impl UserGrants<'_, '_> {
                 .entry(&group.id)
                 .or_insert_with(|| keys_of_group(state, org, group, names));
             any_control |= !granted.is_empty();
-            granted.iter().for_each(|(places, keys)| maker.hold(keys.iter().copied(), places));
+            granted.iter().for_each(|(places, keys)| builder.hold(keys.iter().copied(), places));
         }
         if any_control {
-            maker.hold(keys(names.defaults_of(user.audience()), names), &[]);
+            builder.hold(keys(names.defaults_of(user.audience()), names), &[]);
         }
 
         let direct = user.more().sets.iter().filter(|_| member_at.is_none());
         let inherited = joined.iter().flat_map(|group| org.attachments.group_sets(group));
         for grant in direct.chain(inherited).filter(|grant| grant.bounds.hold(state.clock)) {
-            maker.hold(self.keys_of_set(&grant.set), &grant.places);
+            builder.hold(self.keys_of_set(&grant.set), &grant.places);
         }
 
-        maker.finish(member_at.map_or(user.more().places.as_slice(), std::slice::from_ref))
+        builder.finish(member_at.map_or(user.more().places.as_slice(), std::slice::from_ref))
     }
 
     /// The permissions of a set. An org's own set grants only what the catalogue still offers.
@@ -227,18 +227,18 @@ pub fn of_application(
     org: &OrgState,
     application: &Application,
     names: &SymbolTable,
-    atlas: &mut Interner<'_>,
+    interner: &mut Interner<'_>,
     group: u32,
 ) -> PrincipalRecord {
-    let mut maker = Maker::new(atlas);
-    maker.hold(keys(&names.closure(application.scopes.iter()), names), &[]);
+    let mut builder = HoldingsBuilder::new(interner);
+    builder.hold(keys(&names.closure(application.scopes.iter()), names), &[]);
 
     PrincipalRecord {
         active: application.active,
         key_expired: state.is_locked_out(application),
         extension: application.kind == ApplicationType::Extension,
         group,
-        own: maker.finish(&[Place::Org]),
+        own: builder.finish(&[Place::Org]),
         privileges: privileges(state, org, &application.roles, names),
         ..PrincipalRecord::default()
     }

@@ -32,7 +32,13 @@ impl RuleRecords {
     }
 
     /// Reads a rule again, and drops it unless it is in force.
-    pub fn refresh(&mut self, org: &OrgState, id: &RuleId, clock: Tick, atlas: &mut Interner<'_>) {
+    pub fn refresh(
+        &mut self,
+        org: &OrgState,
+        id: &RuleId,
+        clock: Tick,
+        interner: &mut Interner<'_>,
+    ) {
         let terms = org.rules.get(id.as_str()).map(|rule| &rule.terms);
         let Some(terms) = terms.filter(|terms| terms.bounds.hold(clock)) else {
             self.0.remove(id);
@@ -40,8 +46,8 @@ impl RuleRecords {
         };
 
         let places =
-            if terms.at.is_empty() { vec![PlaceId::ORG] } else { atlas.place_ids(&terms.at) };
-        let membership = atlas.membership_key(&terms.group);
+            if terms.at.is_empty() { vec![PlaceId::ORG] } else { interner.place_ids(&terms.at) };
+        let membership = interner.membership_key(&terms.group);
         self.0.insert(id.clone(), RuleRecord { membership, places: places.into() });
     }
 }

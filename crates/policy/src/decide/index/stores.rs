@@ -48,9 +48,9 @@ pub struct StoreTable {
     stores: usize,
     /// Tables of the stores with too many tills for an entry: whether each till is active, by its
     /// code.
-    crowds: OrdMap<u32, OrdMap<TillCode, bool>>,
+    till_tables: OrdMap<u32, OrdMap<TillCode, bool>>,
     /// The number that the next such table gets.
-    next_crowd: u32,
+    next_till_table: u32,
     /// The number of leaves written so far.
     pub written: u64,
 }
@@ -88,7 +88,7 @@ impl StoreTable {
     pub fn till(&self, tills: Tills<'_>, code: &[u8]) -> TillState {
         let active = match tills {
             Tills::Here(bytes) => bucket::till(bytes, code),
-            Tills::Crowd(number) => self.of_crowd(number, code),
+            Tills::Table(number) => self.till_in_table(number, code),
         };
         match active {
             None => TillState::Unknown,
@@ -98,8 +98,8 @@ impl StoreTable {
     }
 
     #[inline(never)]
-    fn of_crowd(&self, number: u32, code: &[u8]) -> Option<bool> {
-        self.crowds.get(&number)?.get(std::str::from_utf8(code).ok()?).copied()
+    fn till_in_table(&self, number: u32, code: &[u8]) -> Option<bool> {
+        self.till_tables.get(&number)?.get(std::str::from_utf8(code).ok()?).copied()
     }
 
     /// Sets or removes a store's own record. Its tills stay.
@@ -139,16 +139,16 @@ impl StoreTable {
                     Tills::Here(&bytes)
                 }
             }
-            Tills::Crowd(number) => {
-                let crowd = self.crowds.entry(number).or_default();
+            Tills::Table(number) => {
+                let table = self.till_tables.entry(number).or_default();
                 match active {
-                    Some(active) => crowd.insert(code.clone(), active),
-                    None => crowd.remove(code),
+                    Some(active) => table.insert(code.clone(), active),
+                    None => table.remove(code),
                 };
-                if !crowd.is_empty() {
+                if !table.is_empty() {
                     return;
                 }
-                self.crowds.remove(&number);
+                self.till_tables.remove(&number);
                 Tills::Here(&[])
             }
         };
@@ -169,8 +169,8 @@ impl StoreTable {
                 continue;
             }
             for entry in &gone {
-                if let Some(Tills::Crowd(number)) = bucket::read(entry).map(bucket::Entry::tills) {
-                    self.crowds.remove(&number);
+                if let Some(Tills::Table(number)) = bucket::read(entry).map(bucket::Entry::tills) {
+                    self.till_tables.remove(&number);
                 }
             }
             self.stores = self.stores.saturating_sub(gone.len());
@@ -271,13 +271,13 @@ impl StoreTable {
 
     /// Moves tills to a table of their own.
     fn move_to_till_table(&mut self, bytes: &[u8]) -> Tills<'static> {
-        let number = self.next_crowd;
-        self.next_crowd = self.next_crowd.wrapping_add(1);
+        let number = self.next_till_table;
+        self.next_till_table = self.next_till_table.wrapping_add(1);
         let codes = bucket::tills(bytes).filter_map(|(till, active)| {
             Some((std::str::from_utf8(till).ok()?.parse().ok()?, active))
         });
-        self.crowds.insert(number, codes.collect());
-        Tills::Crowd(number)
+        self.till_tables.insert(number, codes.collect());
+        Tills::Table(number)
     }
 }
 
@@ -359,8 +359,8 @@ impl Builder {
             rows: PersistentVec::new([]),
             buckets: 0,
             stores: 0,
-            crowds: OrdMap::new(),
-            next_crowd: 0,
+            till_tables: OrdMap::new(),
+            next_till_table: 0,
             written: 0,
         };
         Self { subjects, bytes: Vec::new(), entries: Vec::new() }

@@ -46,7 +46,7 @@ pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> M
             let target = source.target;
             let by_suffix =
                 !matches!(canonical_segments(source.template).last(), Some(Part::Literal(_)));
-            let method = number(source.method, &mut methods)?;
+            let method = method_number(source.method, &mut methods)?;
             Some((
                 source.template,
                 Accept {
@@ -72,9 +72,11 @@ pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> M
     });
     let all_if = |found: bool| if found { u64::MAX } else { 0 };
     Matcher {
-        determined: lay_out(&determined),
+        automaton: lay_out(&determined),
         tails: all_if(trie.iter().any(|node| node.tail.is_some())),
-        joints: all_if(trie.iter().flat_map(|node| node.texts.keys()).any(is_joined)),
+        punctuated_templates: all_if(
+            trie.iter().flat_map(|node| node.texts.keys()).any(has_punctuation),
+        ),
         partial,
         methods: methods.into(),
         tries: Arc::new(Tries { exact: lay_out_trie(&trie), folded: lay_out_trie(&folded) }),
@@ -82,7 +84,7 @@ pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> M
 }
 
 /// Returns whether a part's text has a dot or a colon, so that only segments with one can match it.
-fn is_joined(part: &Part<'_>) -> bool {
+fn has_punctuation(part: &Part<'_>) -> bool {
     part.as_str().contains(['.', ':'])
 }
 
@@ -111,7 +113,7 @@ fn trie<'a>(endpoints: impl Iterator<Item = (&'a str, Accept)>) -> Vec<Node<'a>>
     nodes
 }
 
-fn number(method: &str, methods: &mut Vec<Box<str>>) -> Option<u16> {
+fn method_number(method: &str, methods: &mut Vec<Box<str>>) -> Option<u16> {
     let at = METHODS.iter().position(|known| *known == method).unwrap_or_else(|| {
         let at = methods.iter().position(|known| **known == *method).unwrap_or_else(|| {
             methods.push(method.into());
@@ -170,7 +172,7 @@ fn determine<'a>(trie: &[Node<'a>], budget: Budget, partial: &mut bool) -> Optio
         };
         let all = literals.len();
         literals.retain(|folded, alike| is_alone(folded, alike));
-        let is_plain = literals.len() == all && texts.iter().all(|(text, _)| is_joined(text));
+        let is_plain = literals.len() == all && texts.iter().all(|(text, _)| has_punctuation(text));
         *partial |= !is_plain;
         for literal in literals.into_values().flatten() {
             let next = nodes.iter().flat_map(|node| {
@@ -244,7 +246,7 @@ fn lay_out(nodes: &[Node<'_>]) -> Table {
             if literal.len() > EDGE_BYTES {
                 text.extend(literal.as_bytes());
             }
-            let mut slot = place(segment.hash, numbered(at), shift);
+            let mut slot = first_slot(segment.hash, numbered(at), shift);
             while let Some(taken) = edges.get(slot)
                 && taken.key != 0
             {
@@ -266,6 +268,6 @@ fn lay_out(nodes: &[Node<'_>]) -> Table {
 
 /// Returns the slot in which the search for a literal of a state begins.
 #[inline(always)]
-pub fn place(hash: u64, state: u32, shift: u32) -> usize {
+pub fn first_slot(hash: u64, state: u32, shift: u32) -> usize {
     (hash.wrapping_add(u64::from(state).wrapping_mul(0x9e37_79b9_7f4a_7c15)) >> shift) as usize
 }

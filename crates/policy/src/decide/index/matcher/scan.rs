@@ -5,9 +5,9 @@
 #[derive(Clone, Copy, Debug)]
 pub struct Signs {
     /// Not zero if there is a character that the general rules must handle.
-    pub odd: u64,
+    pub special: u64,
     /// Not zero if there is a dot or a colon.
-    pub joined: u64,
+    pub punctuation: u64,
 }
 
 /// A segment of a path.
@@ -34,13 +34,13 @@ pub const CASE: u64 = ONES * 0x20;
 pub fn signs(path: &[u8]) -> Signs {
     let (eights, _rest) = path.as_chunks();
     let end = path.last_chunk().map_or_else(|| load(path, 0), |last| u64::from_le_bytes(*last));
-    let (odd, joined) = eights
-        .iter()
-        .map(|eight| u64::from_le_bytes(*eight))
-        .fold((oddities(end), joints(end)), |(odd, joined), word| {
-            (odd | oddities(word), joined | joints(word))
-        });
-    Signs { odd: odd & HIGHS, joined: joined & HIGHS }
+    let (special, punctuation) = eights.iter().map(|eight| u64::from_le_bytes(*eight)).fold(
+        (special_bytes(end), punctuation_bytes(end)),
+        |(special, punctuation), word| {
+            (special | special_bytes(word), punctuation | punctuation_bytes(word))
+        },
+    );
+    Signs { special: special & HIGHS, punctuation: punctuation & HIGHS }
 }
 
 /// Reads the segment that starts at a place.
@@ -76,18 +76,18 @@ fn finish_long(path: &[u8], segment: &mut Segment) {
 /// a blank, a control character, or a byte beyond ASCII. Some other rare characters are included,
 /// since one comparison finds several: `{`, and all from `!` to `'`.
 #[inline(always)]
-fn oddities(word: u64) -> u64 {
+fn special_bytes(word: u64) -> u64 {
     // Adding one sets the highest bit of no ASCII byte but 0x7f.
     let parameters = (word | (ONES * 0x44)).wrapping_add(ONES);
     let backslashes = (word ^ (ONES * 0x23)).wrapping_add(ONES);
-    // A byte that borrows from the next one is itself odd, so the result is right in any case.
+    // A byte that borrows from the next one is itself special, so the result is right in any case.
     let low = word.wrapping_sub(ONES * b'(' as u64);
     parameters | backslashes | low | word
 }
 
 /// Sets the highest bit of a byte that is a dot or a colon. `*` and `>` come along.
 #[inline(always)]
-fn joints(word: u64) -> u64 {
+fn punctuation_bytes(word: u64) -> u64 {
     ((word | (ONES * 0x14)) ^ (ONES * 0x41)).wrapping_add(ONES)
 }
 

@@ -59,7 +59,7 @@ impl Tries {
 impl Trie {
     /// Returns the best endpoints for a decoded path. There can be several only if case is ignored.
     fn winners(&self, method: Option<u16>, path: &str) -> impl Iterator<Item = &Accept> {
-        let of = |method: u16| Some((self.climb(method, path, ROOT, 0)?, method));
+        let of = |method: u16| Some((self.descend(method, path, ROOT, 0)?, method));
         let found =
             method.and_then(of).or_else(|| if method == Some(HEAD) { of(GET) } else { None });
         found.into_iter().flat_map(|(accepts, method)| {
@@ -69,7 +69,7 @@ impl Trie {
 
     /// Matches the rest of a path from a state on. Tries the steps in order of precedence, and goes
     /// back if one leads to no endpoint. No state is visited twice.
-    fn climb(&self, method: u16, path: &str, state: u32, at: usize) -> Option<&[Accept]> {
+    fn descend(&self, method: u16, path: &str, state: u32, at: usize) -> Option<&[Accept]> {
         let ends = |state: u32| {
             Some(self.table.accepts_of(state))
                 .filter(|accepts| accepts.iter().any(|accept| accept.method == method))
@@ -80,7 +80,7 @@ impl Trie {
         let segment = next_segment(path.as_bytes(), at);
         let text = path.get(at..segment.end)?;
         let on = |state: u32| {
-            if state == 0 { None } else { self.climb(method, path, state, segment.end + 1) }
+            if state == 0 { None } else { self.descend(method, path, state, segment.end + 1) }
         };
         let branch = self.branches.get(state as usize);
         // Only a tail matches an empty segment.
