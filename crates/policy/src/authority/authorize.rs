@@ -4,7 +4,9 @@
 
 use std::sync::Arc;
 
-use super::requirements::{Requirement, Requirements, of_any_outcome, of_changes, requirements};
+use super::requirements::{
+    Requirement, Requirements, change_requirements, requirements, worst_case_requirements,
+};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, sees};
 use crate::model::command::{Actor, CLUSTER_LABEL, Command, UserRow};
@@ -56,9 +58,9 @@ pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc
             Ok(format!("directory:{id}").into())
         }
         (Principal::User { org, user }, Sender::Administrator) => {
-            in_own_org(state, mutation, org)?;
+            check_own_org(state, mutation, org)?;
             let rights = viewer.admin_rights(state).ok_or_else(|| forbidden(name))?;
-            Authorizer { state, rights, name }.judge(&requirements(rights.org, mutation))?;
+            Authorizer { state, rights, name }.check(&requirements(rights.org, mutation))?;
             if let Mutation::Revert { changes, .. } = mutation {
                 super::attachments::check_undo(&rights, changes)?;
             }
@@ -113,40 +115,43 @@ fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) ->
 }
 
 /// Whether a user could submit a mutation about their own org, as far as the table says.
-pub(crate) fn may(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
+pub(crate) fn may_submit(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     let (state, name) = (rights.state, mutation.operation().name);
     match (mutation, requirements(rights.org, mutation)) {
-        (Mutation::Schedule { scheduled, .. }, _) => may_later(rights, &scheduled.mutation),
+        (Mutation::Schedule { scheduled, .. }, _) => may_schedule(rights, &scheduled.mutation),
         (Mutation::Compound { parts, edits, .. }, _) => {
             let mut targets = edits.iter().map(|edit| edit.target());
-            parts.iter().all(|part| may(rights, part))
+            parts.iter().all(|part| may_submit(rights, part))
                 && (rights.is_owner()
                     || targets.all(|it| super::attachments::may_label(rights, it)))
         }
         (_, Requirements::WhenPlanned) => rights.is_owner(),
         (_, needs) => {
-            in_own_org(state, mutation, &rights.org.org.org).is_ok()
-                && Authorizer { state, rights: *rights, name }.judge(&needs).is_ok()
+            check_own_org(state, mutation, &rights.org.org.org).is_ok()
+                && Authorizer { state, rights: *rights, name }.check(&needs).is_ok()
         }
     }
 }
 
-/// Like `may`, for a mutation that runs later, even if it would change nothing now.
-pub(crate) fn may_later(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
+/// Like `may_submit`, for a mutation that runs later, even if it would change nothing now.
+pub(crate) fn may_schedule(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     let (state, name) = (rights.state, mutation.operation().name);
     let authorizer = Authorizer { state, rights: *rights, name };
-    may(rights, mutation) && authorizer.judge(&of_any_outcome(rights.org, mutation)).is_ok()
+    may_submit(rights, mutation)
+        && authorizer.check(&worst_case_requirements(rights.org, mutation)).is_ok()
 }
 
-/// Like `may`, for any zone, concept, store or user in place of those that the command names.
+/// Like `may_submit`, for any zone, concept, store or user in place of those that the command names.
 pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     match requirements(rights.org, mutation) {
         Requirements::Holds(all) => all.iter().all(|need| match need.at {
-            Some(Place::Org) => rights.holds(need.sub, need.action, &Place::Org),
-            Some(_) | None => rights.holds_anywhere(need.sub, need.action),
+            Some(Place::Org) => rights.holds(need.sub_module, need.action, &Place::Org),
+            Some(_) | None => rights.holds_anywhere(need.sub_module, need.action),
         }),
         Requirements::Manages(_, or) => {
-            let edits = |sub| rights.holds_anywhere(sub, crate::model::permission::Action::Edit);
+            let edits = |sub_module| {
+                rights.holds_anywhere(sub_module, crate::model::permission::Action::Edit)
+            };
             rights.is_owner() || rights.is_admin() || or.is_some_and(edits)
         }
         Requirements::NoUser
@@ -154,14 +159,14 @@ pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bo
         | Requirements::WhenPlanned
         | Requirements::Suspends(_)
         | Requirements::AdminAt(_)
-        | Requirements::MakesUsers(_)
+        | Requirements::CreatesUsers(_)
         | Requirements::Revokes(_)
-        | Requirements::All(_) => may(rights, mutation),
+        | Requirements::All(_) => may_submit(rights, mutation),
     }
 }
 
 /// Checks that a command is about the user's own org. Other orgs are reported as unknown.
-fn in_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<(), Rejection> {
+fn check_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<(), Rejection> {
     let operation = mutation.operation();
     let named = match mutation {
         // All changes are checked, not only the first one: an entry about one org must not name
@@ -195,32 +200,32 @@ struct Authorizer<'a> {
 }
 
 impl Authorizer<'_> {
-    fn judge(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
+    fn check(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
         let owner = self.rights.is_owner();
         match needs {
             Requirements::NoUser => Err(forbidden(self.name)),
             Requirements::WhenPlanned => Ok(()),
-            Requirements::All(all) => all.iter().try_for_each(|one| self.judge(one)),
+            Requirements::All(all) => all.iter().try_for_each(|one| self.check(one)),
             Requirements::Owner
             | Requirements::Holds(_)
             | Requirements::Manages(..)
             | Requirements::Suspends(_)
             | Requirements::AdminAt(_)
-            | Requirements::MakesUsers(_)
+            | Requirements::CreatesUsers(_)
             | Requirements::Revokes(_)
                 if owner =>
             {
                 Ok(())
             }
             Requirements::Owner => Err(self.owner_only()),
-            Requirements::Holds(all) => self.holds(all),
+            Requirements::Holds(all) => self.check_holds(all),
             Requirements::Manages(users, or) => {
-                users.iter().try_for_each(|user| self.manages(user, *or))
+                users.iter().try_for_each(|user| self.check_manages(user, *or))
             }
-            Requirements::Suspends(users) => self.suspends(users),
-            Requirements::AdminAt(places) => self.admin_at(places),
-            Requirements::MakesUsers(rows) => self.makes(rows),
-            Requirements::Revokes(id) => self.revokes(id),
+            Requirements::Suspends(users) => self.check_suspends(users),
+            Requirements::AdminAt(places) => self.check_admin_at(places),
+            Requirements::CreatesUsers(rows) => self.check_creates_users(rows),
+            Requirements::Revokes(id) => self.check_revokes(id),
         }
     }
 
@@ -240,23 +245,23 @@ impl Authorizer<'_> {
         }
     }
 
-    fn holds(&self, all: &[Requirement]) -> Result<(), Rejection> {
+    fn check_holds(&self, all: &[Requirement]) -> Result<(), Rejection> {
         let mut hidden: Vec<&Place> = Vec::new();
         for need in all {
             let held = match &need.at {
-                Some(place) => self.rights.holds(need.sub, need.action, place),
-                None => self.rights.holds_anywhere(need.sub, need.action),
+                Some(place) => self.rights.holds(need.sub_module, need.action, place),
+                None => self.rights.holds_anywhere(need.sub_module, need.action),
             };
             match &need.at {
                 _held if held => {}
                 // If the actor holds the right nowhere, the refusal says nothing about the place.
-                Some(place) if self.rights.holds_anywhere(need.sub, need.action) => {
-                    if self.sees(place) {
-                        return Err(lacks(self.name, need, Some(place)));
+                Some(place) if self.rights.holds_anywhere(need.sub_module, need.action) => {
+                    if self.sees_place(place) {
+                        return Err(missing_permission(self.name, need, Some(place)));
                     }
                     hidden.push(place);
                 }
-                Some(_) | None => return Err(lacks(self.name, need, None)),
+                Some(_) | None => return Err(missing_permission(self.name, need, None)),
             }
         }
         let stores: Vec<&StoreCode> = hidden
@@ -270,7 +275,7 @@ impl Authorizer<'_> {
         }
     }
 
-    fn sees(&self, place: &Place) -> bool {
+    fn sees_place(&self, place: &Place) -> bool {
         // Every user may know that their own org exists.
         *place == Place::Org
             || (place.is_known(self.rights.org)
@@ -280,17 +285,19 @@ impl Authorizer<'_> {
     /// Checks that the actor may manage a user. An admin manages standard users whose places all
     /// lie within the admin's own (UM-3). Holding the sub-module `or` at all of a standard user's
     /// places is enough too.
-    fn manages(&self, user: &UserId, or: Option<AdminModule>) -> Result<(), Rejection> {
+    fn check_manages(&self, user: &UserId, or: Option<AdminModule>) -> Result<(), Rejection> {
         use crate::model::permission::Action::Edit;
-        let may_any =
-            self.rights.is_admin() || or.is_some_and(|sub| self.rights.holds_anywhere(sub, Edit));
+        let may_any = self.rights.is_admin()
+            || or.is_some_and(|sub_module| self.rights.holds_anywhere(sub_module, Edit));
         if !may_any {
             return Err(forbidden(self.name));
         }
         let Some(record) = self.rights.org.users.get(user) else {
             return Err(not_found::user(user));
         };
-        if self.rights.manages(record) || or.is_some_and(|sub| self.rights.edits_for(sub, record)) {
+        if self.rights.manages(record)
+            || or.is_some_and(|sub_module| self.rights.edits_for(sub_module, record))
+        {
             return Ok(());
         }
         let id = crate::model::ids::ObjectId::User(self.rights.org.org.org.clone(), user.clone());
@@ -298,21 +305,21 @@ impl Authorizer<'_> {
         if shown { Err(self.owner_only()) } else { Err(not_found::user(user)) }
     }
 
-    fn suspends(&self, users: &[&UserId]) -> Result<(), Rejection> {
+    fn check_suspends(&self, users: &[&UserId]) -> Result<(), Rejection> {
         if users.is_empty() || self.state.cluster_version < ClusterVersion::V2 {
             return Err(self.owner_only());
         }
-        users.iter().try_for_each(|user| self.manages(user, None))
+        users.iter().try_for_each(|user| self.check_manages(user, None))
     }
 
-    fn admin_at(&self, places: &[Place]) -> Result<(), Rejection> {
+    fn check_admin_at(&self, places: &[Place]) -> Result<(), Rejection> {
         if !self.rights.is_admin() {
             return Err(forbidden(self.name));
         }
         let own = PlaceSet::new(self.rights.org, &self.rights.user.more().places);
         match places.iter().find(|place| !own.covers(place)) {
             None => Ok(()),
-            Some(hidden) if !self.sees(hidden) => Err(not_found::place(hidden)),
+            Some(hidden) if !self.sees_place(hidden) => Err(not_found::place(hidden)),
             Some(place) => Err(Rejection::new(
                 RejectionCode::DelegationExceedsOwn,
                 format!("`{place}` is outside your own places: specify places within yours"),
@@ -320,7 +327,7 @@ impl Authorizer<'_> {
         }
     }
 
-    fn makes(&self, rows: &[UserRow]) -> Result<(), Rejection> {
+    fn check_creates_users(&self, rows: &[UserRow]) -> Result<(), Rejection> {
         if !self.rights.is_admin() {
             return Err(forbidden(self.name));
         }
@@ -333,7 +340,7 @@ impl Authorizer<'_> {
             let outside: Vec<&Place> =
                 more.places.iter().filter(|place| !self.rights.reaches(place)).collect();
             // A place that the actor doesn't see is reported as unknown.
-            if let Some(hidden) = outside.iter().find(|place| !self.sees(place)) {
+            if let Some(hidden) = outside.iter().find(|place| !self.sees_place(place)) {
                 return Err(not_found::place(hidden));
             }
             if !outside.is_empty() {
@@ -350,7 +357,7 @@ impl Authorizer<'_> {
 
     /// Users may revoke their own credentials. Those who may edit applications may also revoke
     /// applications' credentials.
-    fn revokes(&self, id: &CredentialId) -> Result<(), Rejection> {
+    fn check_revokes(&self, id: &CredentialId) -> Result<(), Rejection> {
         let Some(credential) = self.state.credentials.get(id) else {
             return Err(not_found::credential(id));
         };
@@ -399,7 +406,7 @@ pub(crate) fn check_plan(
     super::directories::check_not_owner(&rights, changes)?;
     let Some(org) = after.orgs.get(&rights.org.org.org) else { return Ok(()) };
     Authorizer { state, rights, name: submission.mutation.operation().name }
-        .holds(&of_changes(after, org, changes))?;
+        .check_holds(&change_requirements(after, org, changes))?;
     super::action_tables::check(&rights, org, changes)?;
     super::rules::check(&rights, org, changes)?;
     super::group_sets::check(&rights, org, changes)?;
@@ -438,10 +445,13 @@ pub(crate) fn check_self_lockout(
     Ok(())
 }
 
-fn lacks(name: &str, need: &Requirement, place: Option<&Place>) -> Rejection {
+fn missing_permission(name: &str, need: &Requirement, place: Option<&Place>) -> Rejection {
     let at = place.map(|place| format!(" at `{place}`")).unwrap_or_default();
-    let message =
-        format!("`{name}` requires the permission `{}:{}`{at}", need.sub.module(), need.action);
+    let message = format!(
+        "`{name}` requires the permission `{}:{}`{at}",
+        need.sub_module.module(),
+        need.action
+    );
     Rejection::new(RejectionCode::Forbidden, message)
 }
 

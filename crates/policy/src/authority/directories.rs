@@ -38,7 +38,7 @@ pub(super) fn check(
         return Ok(());
     }
     if let Some((_, id, settings)) = acting_directory(state, actor) {
-        let scope = Scope { state, after, id, settings };
+        let scope = DirectoryScope { state, after, id, settings };
         let outside = changes.iter().filter(|change| !scope.allows(change));
         let message = format!("directory `{id}` can change only what is linked to it");
         return Rejection::new(RejectionCode::Forbidden, message)
@@ -48,7 +48,7 @@ pub(super) fn check(
     if changes.iter().any(Delta::marks_erasure) {
         return Ok(());
     }
-    changes.iter().try_for_each(|change| check_local(state, after, change))
+    changes.iter().try_for_each(|change| check_other_actor(state, after, change))
 }
 
 /// Reserves directories and their keys for owners. A key can fill every linked group.
@@ -100,14 +100,14 @@ fn changed_groups<'a>(before: &'a UserMore, after: &'a UserMore) -> BTreeSet<&'a
 }
 
 /// What one directory may change.
-struct Scope<'a> {
+struct DirectoryScope<'a> {
     state: &'a State,
     after: &'a State,
     id: &'a ApplicationId,
     settings: &'a Directory,
 }
 
-impl Scope<'_> {
+impl DirectoryScope<'_> {
     /// Whether an object was linked to the directory, or is created with such a link.
     fn owns(&self, target: &ObjectId) -> bool {
         let judged = if self.state.get(target).is_some() { self.state } else { self.after };
@@ -189,11 +189,11 @@ impl Scope<'_> {
 }
 
 /// Refuses a change of what a directory owns by anybody else.
-fn check_local(state: &State, after: &State, change: &Delta) -> Result<(), Rejection> {
+fn check_other_actor(state: &State, after: &State, change: &Delta) -> Result<(), Rejection> {
     if let Some((AttachmentKind::Link, target)) = change.attachment_key() {
         return match (link(state, &target), link(after, &target)) {
             (Some(old), Some(new)) if !old.has_same_attributes(new) => {
-                Err(owned(old, "the link", &target))
+                Err(managed_by_directory(old, "the link", &target))
             }
             _allowed => Ok(()),
         };
@@ -219,7 +219,7 @@ fn check_local(state: &State, after: &State, change: &Delta) -> Result<(), Rejec
         }
         _other => None,
     };
-    field.map_or(Ok(()), |field| Err(owned(link, field, &target)))
+    field.map_or(Ok(()), |field| Err(managed_by_directory(link, field, &target)))
 }
 
 fn changed_field(old: &User, new: &User) -> Option<&'static str> {
@@ -247,13 +247,13 @@ fn check_memberships(
         let is_member = user.more().groups.iter().any(|Membership { group, .. }| group == id);
         let own = link(after, &ObjectId::User(user.org.clone(), user.id.clone()));
         if is_member || own.is_some_and(|own| own.directory == owner.directory) {
-            return Err(owned(owner, "the members", &group));
+            return Err(managed_by_directory(owner, "the members", &group));
         }
     }
     Ok(())
 }
 
-fn owned(link: &Link, field: &str, target: &ObjectId) -> Rejection {
+fn managed_by_directory(link: &Link, field: &str, target: &ObjectId) -> Rejection {
     let message = format!(
         "directory `{}` manages {field} of `{target}`: make the change there, or have an owner \
          unlink it first",

@@ -61,7 +61,7 @@ fn check_memberships(
                 "user group `{group}` has permission sets, so changing its members requires an \
                  owner, or an admin who manages those users: ask one to make the change"
             );
-            Err(refusal(rights, message))
+            Err(manager_required(rights, message))
         }
         Some(_) | None => Ok(()),
     }
@@ -86,7 +86,7 @@ fn check_sets(
             "changing the permission sets of user group `{group}` requires an owner, or an admin \
              who manages all of its members: ask one to make the change"
         );
-        return Err(refusal(rights, message));
+        return Err(manager_required(rights, message));
     }
     let own = PlaceSet::new(rights.org, &rights.user.more().places);
     let outside = changed.into_iter().filter(|(_, place, _)| !own.covers(place));
@@ -106,7 +106,7 @@ fn entries(sets: &[SetGrant]) -> BTreeSet<(&SetId, &Place, Bounds)> {
         .collect()
 }
 
-pub(super) fn refusal(rights: &AdminRights<'_>, message: String) -> Rejection {
+pub(super) fn manager_required(rights: &AdminRights<'_>, message: String) -> Rejection {
     let code = if rights.is_admin() { RejectionCode::OwnerOnly } else { RejectionCode::Forbidden };
     Rejection::new(code, message)
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::group_sets::refusal;
+use super::group_sets::manager_required;
 use super::rights::{AdminModule, AdminRights};
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::memberships::{PlacedMembership, PlacedMemberships};
@@ -47,7 +47,7 @@ fn check_user(rights: &AdminRights<'_>, after: &OrgState, user: &User) -> Result
     if needs_admin && !rights.manages(user) {
         let message = "changing memberships at places requires an owner, or an admin who manages \
                        those users: ask one to make the change";
-        return Err(refusal(rights, message.to_owned()));
+        return Err(manager_required(rights, message.to_owned()));
     }
 
     let added = has.difference(had).filter(|it| !includes(had, it, rights.state.clock));

@@ -40,7 +40,7 @@ pub(crate) enum Requirements<'a> {
     /// The actor must be an admin whose own places cover these.
     AdminAt(Vec<Place>),
     /// The rows may only create standard users, within the actor's own places (UM-3).
-    MakesUsers(&'a [UserRow]),
+    CreatesUsers(&'a [UserRow]),
     /// The credential must be the actor's own, or the actor may revoke credentials of its kind.
     Revokes(&'a CredentialId),
     /// All of several requirements.
@@ -51,36 +51,40 @@ pub(crate) enum Requirements<'a> {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Requirement {
     /// The sub-module.
-    pub(crate) sub: AdminModule,
+    pub(crate) sub_module: AdminModule,
     pub(crate) action: Action,
     /// The place where it must be held; `None` if any place will do.
     pub(crate) at: Option<Place>,
 }
 
-fn requirement(sub: AdminModule, action: Action, place: Place) -> Requirement {
-    Requirement { sub, action, at: Some(place) }
+fn requirement(sub_module: AdminModule, action: Action, place: Place) -> Requirement {
+    Requirement { sub_module, action, at: Some(place) }
 }
 
-fn anywhere(sub: AdminModule, action: Action) -> Requirement {
-    Requirement { sub, action, at: None }
+fn anywhere(sub_module: AdminModule, action: Action) -> Requirement {
+    Requirement { sub_module, action, at: None }
 }
 
-fn of_org<'a>(sub: AdminModule, action: Action) -> Requirements<'a> {
-    Requirements::Holds(vec![requirement(sub, action, Place::Org)])
+fn org_wide<'a>(sub_module: AdminModule, action: Action) -> Requirements<'a> {
+    Requirements::Holds(vec![requirement(sub_module, action, Place::Org)])
 }
 
 fn at_stores<'a, 's>(
-    sub: AdminModule,
+    sub_module: AdminModule,
     action: Action,
     stores: impl Iterator<Item = &'s StoreCode>,
 ) -> Requirements<'a> {
     let stores: BTreeSet<&StoreCode> = stores.collect();
-    each(stores.into_iter().map(|store| requirement(sub, action, Place::Store(store.clone()))))
+    all_or_owner(
+        stores
+            .into_iter()
+            .map(|store| requirement(sub_module, action, Place::Store(store.clone()))),
+    )
 }
 
 /// Combines requirements. A command that names no objects is left to owners, so that others learn
 /// nothing from it.
-fn each<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
+fn all_or_owner<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
     let all: Vec<Requirement> = all.collect();
     if all.is_empty() { Requirements::Owner } else { Requirements::Holds(all) }
 }
@@ -88,7 +92,9 @@ fn each<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
 /// Returns what a mutation needs. This is the table.
 pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Requirements<'a> {
     match mutation {
-        Mutation::Basic(command) | Mutation::Expiring { command, .. } => of_basic(org, command),
+        Mutation::Basic(command) | Mutation::Expiring { command, .. } => {
+            command_requirements(org, command)
+        }
         Mutation::SetUsersActive { users, active: false, .. } => {
             Requirements::Suspends(users.iter().collect())
         }
@@ -104,10 +110,10 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
                 Requirements::AdminAt(request.places.clone()),
             ]),
             Placement::Remove => {
-                assigns_members(org, &request.group.0, Verb::Remove, &request.users)
+                membership_requirements(org, &request.group.0, Verb::Remove, &request.users)
             }
         },
-        Mutation::Revert { changes, .. } => reverts_all(changes),
+        Mutation::Revert { changes, .. } => undo_requirements(changes),
         Mutation::AssignGroupSets { request, .. } => {
             Requirements::AdminAt(request.sets.iter().flat_map(|set| set.places.clone()).collect())
         }
@@ -117,12 +123,12 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
                     Requirements::Manages(vec![user], None)
                 }
                 Widening::Members { group, users, .. } => {
-                    assigns_members(org, &group.0, Verb::Add, users)
+                    membership_requirements(org, &group.0, Verb::Add, users)
                 }
             };
             Requirements::All(vec![assignment, Requirements::AdminAt(request.places())])
         }
-        Mutation::Reassign { request, .. } => of_reassignment(request),
+        Mutation::Reassign { request, .. } => reassignment_requirements(request),
         Mutation::Review { request, .. } => super::reviews::requirements(org, request),
         Mutation::Propose { .. }
         | Mutation::Compound { .. }
@@ -140,10 +146,13 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
 
 /// Returns what a scheduled mutation needs beyond the table. Planning judges these by their changes,
 /// but the policy at the due time is unknown, so the most that they could change counts.
-pub(crate) fn of_any_outcome<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Requirements<'a> {
+pub(crate) fn worst_case_requirements<'a>(
+    org: &'a OrgState,
+    mutation: &'a Mutation,
+) -> Requirements<'a> {
     match mutation {
         Mutation::Compound { parts, .. } => {
-            Requirements::All(parts.iter().map(|part| of_any_outcome(org, part)).collect())
+            Requirements::All(parts.iter().map(|part| worst_case_requirements(org, part)).collect())
         }
         Mutation::AssignGroupSets { request, .. } => {
             let is_everywhere =
@@ -155,23 +164,25 @@ pub(crate) fn of_any_outcome<'a>(org: &'a OrgState, mutation: &'a Mutation) -> R
         }
         Mutation::Basic(Command::AssignControls { verb, controls, .. }) => {
             if *verb != Verb::Add || controls.iter().any(|control| control.places.is_empty()) {
-                return of_org(AdminModule::UserGroups, Action::Edit);
+                return org_wide(AdminModule::UserGroups, Action::Edit);
             }
             let places = controls.iter().flat_map(|control| control.places.iter().cloned());
-            each(places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)))
+            all_or_owner(
+                places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)),
+            )
         }
         _other => Requirements::Holds(Vec::new()),
     }
 }
 
-fn of_reassignment(request: &Reassignment) -> Requirements<'_> {
+fn reassignment_requirements(request: &Reassignment) -> Requirements<'_> {
     match request {
         Reassignment::Move { users, from, to } => Requirements::All(vec![
             Requirements::AdminAt(vec![from.clone(), to.clone()]),
             Requirements::Manages(users.iter().collect(), None),
         ]),
         Reassignment::Copy { row, like } => Requirements::All(vec![
-            Requirements::MakesUsers(std::slice::from_ref(row)),
+            Requirements::CreatesUsers(std::slice::from_ref(row)),
             Requirements::Manages(vec![like], None),
         ]),
         // The holders can be anywhere.
@@ -183,7 +194,7 @@ fn of_reassignment(request: &Reassignment) -> Requirements<'_> {
     }
 }
 
-fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
+fn command_requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
     use Action::{Create, Delete, Edit};
     match command {
         Command::InitCluster { .. }
@@ -202,23 +213,27 @@ fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
         | Command::PutIssuer { .. }
         | Command::RemoveIssuer { .. } => Requirements::Owner,
 
-        Command::PutZones { rows, .. } => each(
-            rows.iter().map(|row| put(org, AdminModule::Places, Place::Zone(row.code.clone()))),
-        ),
-        Command::PutConcepts { rows, .. } => each(
-            rows.iter().map(|row| put(org, AdminModule::Places, Place::Concept(row.code.clone()))),
-        ),
-        Command::PutStores { rows, .. } => each(
-            rows.iter().map(|row| put(org, AdminModule::Stores, Place::Store(row.code.clone()))),
-        ),
+        Command::PutZones { rows, .. } => {
+            all_or_owner(rows.iter().map(|row| {
+                put_requirement(org, AdminModule::Places, Place::Zone(row.code.clone()))
+            }))
+        }
+        Command::PutConcepts { rows, .. } => all_or_owner(rows.iter().map(|row| {
+            put_requirement(org, AdminModule::Places, Place::Concept(row.code.clone()))
+        })),
+        Command::PutStores { rows, .. } => {
+            all_or_owner(rows.iter().map(|row| {
+                put_requirement(org, AdminModule::Stores, Place::Store(row.code.clone()))
+            }))
+        }
         Command::PutTills { rows, .. } => {
-            let put = |store: &StoreCode, till: &TillCode| {
+            let action_for = |store: &StoreCode, till: &TillCode| {
                 if org.tills.contains_key(&(store.clone(), till.clone())) { Edit } else { Create }
             };
-            each(rows.iter().map(|row| {
+            all_or_owner(rows.iter().map(|row| {
                 requirement(
                     AdminModule::Stores,
-                    put(&row.store, &row.code),
+                    action_for(&row.store, &row.code),
                     Place::Store(row.store.clone()),
                 )
             }))
@@ -230,11 +245,11 @@ fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
             at_stores(AdminModule::Stores, Edit, [store, to].into_iter())
         }
 
-        Command::SetDefault { .. } => of_org(AdminModule::AccessGroups, Edit),
-        Command::CreateGroup { .. } => of_org(AdminModule::AccessGroups, Create),
+        Command::SetDefault { .. } => org_wide(AdminModule::AccessGroups, Edit),
+        Command::CreateGroup { .. } => org_wide(AdminModule::AccessGroups, Create),
         Command::EditGroup { .. }
         | Command::DeactivateGroup { .. }
-        | Command::ReactivateGroup { .. } => of_org(AdminModule::AccessGroups, Edit),
+        | Command::ReactivateGroup { .. } => org_wide(AdminModule::AccessGroups, Edit),
         Command::Allocate { stores, tills, .. } => at_stores(
             AdminModule::AccessGroups,
             Edit,
@@ -247,49 +262,49 @@ fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
             at_stores(AdminModule::AccessGroups, Edit, stores.iter())
         }
 
-        Command::CreateResource { .. } => of_org(AdminModule::Catalogue, Create),
+        Command::CreateResource { .. } => org_wide(AdminModule::Catalogue, Create),
         Command::PutEndpoints { mode: PutMode::Create, .. } => {
-            of_org(AdminModule::Catalogue, Create)
+            org_wide(AdminModule::Catalogue, Create)
         }
-        Command::PutEndpoints { mode: PutMode::Edit, .. } => of_org(AdminModule::Catalogue, Edit),
+        Command::PutEndpoints { mode: PutMode::Edit, .. } => org_wide(AdminModule::Catalogue, Edit),
         Command::PutEndpoints { mode: PutMode::Import, .. } => Requirements::Holds(vec![
             requirement(AdminModule::Catalogue, Create, Place::Org),
             requirement(AdminModule::Catalogue, Edit, Place::Org),
         ]),
 
         Command::CreateScope { .. } | Command::CreateEntity { .. } => {
-            of_org(AdminModule::ScopesAndEntities, Create)
+            org_wide(AdminModule::ScopesAndEntities, Create)
         }
-        Command::CreateControl { .. } => of_org(AdminModule::AccessControls, Create),
-        Command::EditControl { .. } => of_org(AdminModule::AccessControls, Edit),
-        Command::CreateUserGroup { .. } => of_org(AdminModule::UserGroups, Create),
-        Command::EditUserGroup { .. } => of_org(AdminModule::UserGroups, Edit),
+        Command::CreateControl { .. } => org_wide(AdminModule::AccessControls, Create),
+        Command::EditControl { .. } => org_wide(AdminModule::AccessControls, Edit),
+        Command::CreateUserGroup { .. } => org_wide(AdminModule::UserGroups, Create),
+        Command::EditUserGroup { .. } => org_wide(AdminModule::UserGroups, Edit),
         Command::AssignControls { .. } => {
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Edit)])
         }
         Command::AssignMembers { group, verb, users, .. } => {
-            assigns_members(org, &group.0, *verb, users)
+            membership_requirements(org, &group.0, *verb, users)
         }
 
-        Command::PutUsers { rows, .. } => Requirements::MakesUsers(rows),
+        Command::PutUsers { rows, .. } => Requirements::CreatesUsers(rows),
         Command::AssignSets { user, .. }
         | Command::AssignUserRoles { user, .. }
         | Command::Invite { user, .. } => Requirements::Manages(vec![user], None),
         Command::CreateSet { .. } | Command::EditSet { .. } => Requirements::Owner,
 
-        Command::CreateRole { .. } => of_org(AdminModule::Roles, Create),
-        Command::EditRole { .. } => of_org(AdminModule::Roles, Edit),
-        Command::CreateEndpointPrivilege { .. } => of_org(AdminModule::Roles, Create),
-        Command::RegisterApplication { .. } => of_org(AdminModule::Applications, Create),
+        Command::CreateRole { .. } => org_wide(AdminModule::Roles, Create),
+        Command::EditRole { .. } => org_wide(AdminModule::Roles, Edit),
+        Command::CreateEndpointPrivilege { .. } => org_wide(AdminModule::Roles, Create),
+        Command::RegisterApplication { .. } => org_wide(AdminModule::Applications, Create),
         Command::EditApplication { .. }
         | Command::AssignRoles { .. }
-        | Command::RotateKey { .. } => of_org(AdminModule::Applications, Edit),
+        | Command::RotateKey { .. } => org_wide(AdminModule::Applications, Edit),
 
-        Command::CreateCredential { kind, .. } => makes_credential(kind),
+        Command::CreateCredential { kind, .. } => credential_requirements(kind),
         Command::RevokeCredential { id } => Requirements::Revokes(id),
         Command::Suspend { target: ObjectId::User(_, user) } => Requirements::Suspends(vec![user]),
-        Command::Suspend { target } | Command::Resume { target } => flips(target),
-        Command::Remove { target, .. } => removes(target, Delete),
+        Command::Suspend { target } | Command::Resume { target } => suspension_requirements(target),
+        Command::Remove { target, .. } => object_requirements(target, Delete),
         Command::Approve { .. } | Command::Decline { .. } | Command::Withdraw { .. } => {
             Requirements::WhenPlanned
         }
@@ -297,26 +312,30 @@ fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
 }
 
 /// Returns what a row about a place needs: Edit at an existing place, and Create anywhere for a new
-/// one. `of_changes` also checks the places that the object leaves or enters.
-fn put(org: &OrgState, sub: AdminModule, place: Place) -> Requirement {
+/// one. `change_requirements` also checks the places that the object leaves or enters.
+fn put_requirement(org: &OrgState, sub_module: AdminModule, place: Place) -> Requirement {
     if place.is_known(org) {
-        requirement(sub, Action::Edit, place)
+        requirement(sub_module, Action::Edit, place)
     } else {
-        anywhere(sub, Action::Create)
+        anywhere(sub_module, Action::Create)
     }
 }
 
 /// Returns what changes need, whatever command made them. Creating or moving a place needs the
 /// right at each place that it leaves or enters. Changing the controls of a user group needs the
 /// right over user groups wherever a control begins or ceases to hold.
-pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Delta]) -> Vec<Requirement> {
+pub(crate) fn change_requirements(
+    after: &State,
+    org: &OrgState,
+    changes: &[Delta],
+) -> Vec<Requirement> {
     let mut all = BTreeSet::new();
     for change in changes {
-        if let Some((sub, to)) = change.after.as_ref().and_then(site) {
+        if let Some((sub_module, to)) = change.after.as_ref().and_then(parent_places) {
             let from = change
                 .before
                 .as_ref()
-                .and_then(site)
+                .and_then(parent_places)
                 .map_or_else(|| vec![None; to.len()], |(_, from)| from);
             let action = if change.before.is_none() { Action::Create } else { Action::Edit };
             let ends = from
@@ -325,18 +344,18 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Delta]) -> Ve
                 .filter(|(from, to)| from != to)
                 .flat_map(|(from, to)| [from, to])
                 .flatten();
-            all.extend(ends.map(|place| requirement(sub, action, place.clone())));
+            all.extend(ends.map(|place| requirement(sub_module, action, place.clone())));
             // What has left a tree, or was never in one, lies directly in the org.
             let leaves = from.iter().zip(&to).any(|(from, to)| from.is_some() && to.is_none());
             if leaves || to.iter().all(Option::is_none) && change.before.is_none() {
-                all.insert(requirement(sub, action, Place::Org));
+                all.insert(requirement(sub_module, action, Place::Org));
             }
         }
         if let (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) =
             (&change.before, &change.after)
         {
-            let places =
-                reached_only_by(after, org, old, new).chain(reached_only_by(after, org, new, old));
+            let places = places_granted_only_by(after, org, old, new)
+                .chain(places_granted_only_by(after, org, new, old));
             all.extend(
                 places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)),
             );
@@ -347,7 +366,7 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Delta]) -> Ve
 
 /// Returns where a store, a zone or a concept lies in each tree, and the sub-module that governs
 /// it.
-fn site(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
+fn parent_places(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
         Stored::Store(store) => Some((
             AdminModule::Stores,
@@ -366,7 +385,7 @@ fn site(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
 /// Returns the places where controls of one user group hold and those of another don't, or not for
 /// as long. Controls and places that no longer exist are left out: their removal is checked by
 /// itself.
-fn reached_only_by<'a>(
+fn places_granted_only_by<'a>(
     state: &'a State,
     org: &'a OrgState,
     one: &'a UserGroup,
@@ -393,7 +412,7 @@ fn reached_only_by<'a>(
 
 /// The actor must manage the users who become members and, if the list is replaced, the present
 /// ones.
-fn assigns_members<'a>(
+fn membership_requirements<'a>(
     org: &'a OrgState,
     group: &str,
     verb: Verb,
@@ -404,7 +423,7 @@ fn assigns_members<'a>(
         all.extend(members(org, group));
     }
     if all.is_empty() {
-        return of_org(AdminModule::UserGroups, Action::Edit);
+        return org_wide(AdminModule::UserGroups, Action::Edit);
     }
     Requirements::Manages(all.into_iter().collect(), Some(AdminModule::UserGroups))
 }
@@ -425,11 +444,11 @@ fn user_group<'a>(org: &'a OrgState, reference: &str) -> Option<&'a UserGroupId>
     org.user_groups.get(reference).or_else(by_name).map(|group| &group.id)
 }
 
-fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
+fn credential_requirements<'a>(kind: &CredentialKind) -> Requirements<'a> {
     match Principal::from(kind) {
         Principal::Operator | Principal::Platform(_) => Requirements::NoUser,
         Principal::Application { .. } | Principal::Directory { .. } => {
-            of_org(AdminModule::Applications, Action::Edit)
+            org_wide(AdminModule::Applications, Action::Edit)
         }
         Principal::User { .. }
         | Principal::EnforcementPoint { .. }
@@ -438,7 +457,7 @@ fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
     }
 }
 
-fn flips<'a>(target: &ObjectId) -> Requirements<'a> {
+fn suspension_requirements<'a>(target: &ObjectId) -> Requirements<'a> {
     match target {
         ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => {
             at_stores(AdminModule::Stores, Action::Edit, std::iter::once(store))
@@ -453,7 +472,7 @@ fn flips<'a>(target: &ObjectId) -> Requirements<'a> {
             Action::Edit,
             Place::Concept(code.clone()),
         )]),
-        ObjectId::Application(..) => of_org(AdminModule::Applications, Action::Edit),
+        ObjectId::Application(..) => org_wide(AdminModule::Applications, Action::Edit),
         ObjectId::Org(_)
         | ObjectId::User(..)
         | ObjectId::Cluster
@@ -476,7 +495,7 @@ fn flips<'a>(target: &ObjectId) -> Requirements<'a> {
     }
 }
 
-fn removes(target: &ObjectId, action: Action) -> Requirements<'_> {
+fn object_requirements(target: &ObjectId, action: Action) -> Requirements<'_> {
     match target {
         ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(
             AdminModule::Places,
@@ -494,15 +513,15 @@ fn removes(target: &ObjectId, action: Action) -> Requirements<'_> {
         ObjectId::Override(_, store) => {
             at_stores(AdminModule::AccessGroups, action, std::iter::once(store))
         }
-        ObjectId::Resource(..) | ObjectId::Endpoint(..) => of_org(AdminModule::Catalogue, action),
+        ObjectId::Resource(..) | ObjectId::Endpoint(..) => org_wide(AdminModule::Catalogue, action),
         ObjectId::Scope(..) | ObjectId::Entity(..) => {
-            of_org(AdminModule::ScopesAndEntities, action)
+            org_wide(AdminModule::ScopesAndEntities, action)
         }
-        ObjectId::Control(..) => of_org(AdminModule::AccessControls, action),
-        ObjectId::UserGroup(..) => of_org(AdminModule::UserGroups, action),
-        ObjectId::Role(..) => of_org(AdminModule::Roles, action),
-        ObjectId::Application(..) => of_org(AdminModule::Applications, action),
-        ObjectId::Group(..) => of_org(AdminModule::AccessGroups, action),
+        ObjectId::Control(..) => org_wide(AdminModule::AccessControls, action),
+        ObjectId::UserGroup(..) => org_wide(AdminModule::UserGroups, action),
+        ObjectId::Role(..) => org_wide(AdminModule::Roles, action),
+        ObjectId::Application(..) => org_wide(AdminModule::Applications, action),
+        ObjectId::Group(..) => org_wide(AdminModule::AccessGroups, action),
         ObjectId::User(_, user) => Requirements::Manages(vec![user], None),
         ObjectId::Set(..)
         | ObjectId::Org(_)
@@ -517,7 +536,7 @@ fn removes(target: &ObjectId, action: Action) -> Requirements<'_> {
 }
 
 /// Returns what an undo needs. Temporary places count as a part of their user's assignments.
-fn reverts_all<'a>(changes: &'a [Delta]) -> Requirements<'a> {
+fn undo_requirements<'a>(changes: &'a [Delta]) -> Requirements<'a> {
     let of_user = |change: &'a Delta| {
         let object = change.after.as_ref().or(change.before.as_ref())?;
         Some((temporary_places::user_of(object)?, change))
@@ -526,27 +545,27 @@ fn reverts_all<'a>(changes: &'a [Delta]) -> Requirements<'a> {
     let of_change = |change: &'a Delta| {
         if let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after)
             && let Some(places) = temporary.get(&new.id)
-            && only_assignments(
+            && differs_only_in_assignments(
                 &without_temporary(old, places.before.as_ref()),
                 &without_temporary(new, places.after.as_ref()),
             )
         {
-            return reassigns(old, new);
+            return assignment_requirements(old, new);
         }
-        reverts(change)
+        undo_change_requirements(change)
     };
     Requirements::All(changes.iter().map(of_change).collect())
 }
 
 /// Returns what a change of only a user's assignments needs.
-fn reassigns<'a>(before: &User, after: &'a User) -> Requirements<'a> {
+fn assignment_requirements<'a>(before: &User, after: &'a User) -> Requirements<'a> {
     let (had, has) = (before.more(), after.more());
     let only_groups = (&had.sets, &had.roles) == (&has.sets, &has.roles);
     Requirements::Manages(vec![&after.id], only_groups.then_some(AdminModule::UserGroups))
 }
 
 /// Returns what undoing a change needs: the same as making that change.
-fn reverts(change: &Delta) -> Requirements<'_> {
+fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
     let Some(id) = change.id() else { return Requirements::Owner };
     let action = match (&change.before, &change.after) {
         (None, _) => Action::Create,
@@ -560,7 +579,7 @@ fn reverts(change: &Delta) -> Requirements<'_> {
         {
             Requirements::All(vec![
                 at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&after.code)),
-                if same_store(before, after) {
+                if differs_only_in_allocation(before, after) {
                     Requirements::Holds(Vec::new())
                 } else {
                     at_stores(AdminModule::Stores, action, std::iter::once(&after.code))
@@ -570,12 +589,12 @@ fn reverts(change: &Delta) -> Requirements<'_> {
         (Some(Stored::Org(before)), Some(Stored::Org(after)))
             if (&before.name, before.active) == (&after.name, after.active) =>
         {
-            of_org(AdminModule::AccessGroups, Action::Edit)
+            org_wide(AdminModule::AccessGroups, Action::Edit)
         }
         (Some(Stored::User(before)), Some(Stored::User(after)))
-            if only_assignments(before, after) =>
+            if differs_only_in_assignments(before, after) =>
         {
-            reassigns(before, after)
+            assignment_requirements(before, after)
         }
         (Some(Stored::User(before)), Some(Stored::User(after))) if is_move(before, after) => {
             let [had, has] = [before, after].map(|user| BTreeSet::from_iter(&user.more().places));
@@ -601,13 +620,13 @@ fn reverts(change: &Delta) -> Requirements<'_> {
             Requirements::Holds(Vec::new())
         }
         (_, Some(Stored::Attachment(it))) | (Some(Stored::Attachment(it)), None) => {
-            reverts_attachment(it)
+            undo_attachment_requirements(it)
         }
         // Planning refuses to undo these.
         _ if matches!(change.object(), Some(Stored::Record(_) | Stored::Erasure(_))) => {
             Requirements::Holds(Vec::new())
         }
-        (_, Some(_)) | (Some(_), None) => match removes_owned(&id, action) {
+        (_, Some(_)) | (Some(_), None) => match undo_object_requirements(&id, action) {
             Some(holds) => holds,
             None => Requirements::Owner,
         },
@@ -616,7 +635,7 @@ fn reverts(change: &Delta) -> Requirements<'_> {
 }
 
 /// `attachments::check` also authorizes the change of any attachment, once it is planned.
-fn reverts_attachment(attachment: &Attachment) -> Requirements<'_> {
+fn undo_attachment_requirements(attachment: &Attachment) -> Requirements<'_> {
     match (attachment.value.kind(), &attachment.target) {
         // Whether the undo of one exclusion or module conflicts would reveal that entry.
         (_, ObjectId::Org(_)) => Requirements::Owner,
@@ -628,8 +647,8 @@ fn reverts_attachment(attachment: &Attachment) -> Requirements<'_> {
     }
 }
 
-fn removes_owned<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> {
-    match removes(id, action) {
+fn undo_object_requirements<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> {
+    match object_requirements(id, action) {
         Requirements::Holds(all) => Some(Requirements::Holds(all)),
         Requirements::NoUser
         | Requirements::Owner
@@ -637,13 +656,16 @@ fn removes_owned<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> 
         | Requirements::Manages(..)
         | Requirements::Suspends(_)
         | Requirements::AdminAt(_)
-        | Requirements::MakesUsers(_)
+        | Requirements::CreatesUsers(_)
         | Requirements::Revokes(_)
         | Requirements::All(_) => None,
     }
 }
 
-fn same_store(before: &crate::model::object::Store, after: &crate::model::object::Store) -> bool {
+fn differs_only_in_allocation(
+    before: &crate::model::object::Store,
+    after: &crate::model::object::Store,
+) -> bool {
     let plain = |store: &crate::model::object::Store| {
         let mut store = store.clone();
         (store.group, store.observe, store.meta) =
@@ -655,7 +677,7 @@ fn same_store(before: &crate::model::object::Store, after: &crate::model::object
 
 /// Returns whether two versions of a user differ only by assignments. An admin may change nothing
 /// else (UM-3).
-fn only_assignments(before: &User, after: &User) -> bool {
+fn differs_only_in_assignments(before: &User, after: &User) -> bool {
     let plain = |user: &User| {
         let mut more = user.more().clone();
         (more.groups, more.sets, more.roles) = (Vec::new(), Vec::new(), Vec::new());
@@ -674,5 +696,5 @@ fn is_move(before: &User, after: &User) -> bool {
     !has.is_empty()
         && had.difference(&has).count() <= 1
         && has.difference(&had).count() <= 1
-        && only_assignments(before, &after.with_more(unmoved))
+        && differs_only_in_assignments(before, &after.with_more(unmoved))
 }

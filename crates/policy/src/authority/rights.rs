@@ -90,7 +90,9 @@ impl AdminModule {
 /// The first sub-module among grants that only admins and owners hold.
 pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
     let reserved = |module: &ModuleId| {
-        AdminModule::ALL.iter().any(|sub| sub.is_reserved() && sub.module() == module.as_str())
+        AdminModule::ALL
+            .iter()
+            .any(|sub_module| sub_module.is_reserved() && sub_module.module() == module.as_str())
     };
     grants
         .iter()
@@ -101,7 +103,9 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
 
 /// Whether grants include a sub-module of *Administration*.
 pub(crate) fn is_administrative(grants: &[ModuleGrant]) -> bool {
-    let is_granted = |sub: &AdminModule| grants.iter().any(|it| it.module.as_str() == sub.module());
+    let is_granted = |sub_module: &AdminModule| {
+        grants.iter().any(|it| it.module.as_str() == sub_module.module())
+    };
     AdminModule::ALL.iter().any(is_granted)
 }
 
@@ -189,16 +193,17 @@ impl<'a> AdminRights<'a> {
     }
 
     /// Like `holds_permission`, for a sub-module of *Administration*.
-    pub fn holds(&self, sub: AdminModule, action: Action, place: &Place) -> bool {
-        self.may_have(sub)
-            && permission(sub, action)
+    pub fn holds(&self, sub_module: AdminModule, action: Action, place: &Place) -> bool {
+        self.is_eligible_for(sub_module)
+            && permission(sub_module, action)
                 .is_some_and(|permission| self.holds_permission(&permission, place))
     }
 
     /// Returns where the user sees objects of a sub-module, apart from the limits of their own
     /// places: where they hold View on it, and for an admin everywhere (UM-3).
-    pub fn views(&self, sub: AdminModule) -> Reach {
-        let held = permission(sub, Action::View).filter(|_| self.may_have(sub));
+    pub fn views(&self, sub_module: AdminModule) -> Reach {
+        let held =
+            permission(sub_module, Action::View).filter(|_| self.is_eligible_for(sub_module));
         let places =
             held.iter().flat_map(|permission| self.grants(permission)).map(Reach::of_places);
         if self.is_admin() {
@@ -209,18 +214,20 @@ impl<'a> AdminRights<'a> {
     }
 
     /// Returns whether the user holds an action on a sub-module at any place.
-    pub fn holds_anywhere(&self, sub: AdminModule, action: Action) -> bool {
+    pub fn holds_anywhere(&self, sub_module: AdminModule, action: Action) -> bool {
         let held = |permission: Permission| {
             let own = PlaceSet::new(self.org, &self.user.more().places);
             self.grants(&permission).any(|places| places.iter().any(|place| own.may_meet(place)))
         };
-        self.is_owner() || (self.may_have(sub) && permission(sub, action).is_some_and(held))
+        self.is_owner()
+            || (self.is_eligible_for(sub_module)
+                && permission(sub_module, action).is_some_and(held))
     }
 
-    fn may_have(&self, sub: AdminModule) -> bool {
+    fn is_eligible_for(&self, sub_module: AdminModule) -> bool {
         match self.user.user_type {
             UserType::Owner | UserType::Admin => true,
-            UserType::Standard => !sub.is_reserved(),
+            UserType::Standard => !sub_module.is_reserved(),
         }
     }
 
@@ -236,9 +243,9 @@ impl<'a> AdminRights<'a> {
     /// Returns whether the user administers anything now. Users can't take this from themselves.
     pub fn administers(&self) -> bool {
         let any = || {
-            AdminModule::ALL
-                .iter()
-                .any(|sub| Action::ALL.iter().any(|action| self.holds_anywhere(*sub, *action)))
+            AdminModule::ALL.iter().any(|sub_module| {
+                Action::ALL.iter().any(|action| self.holds_anywhere(*sub_module, *action))
+            })
         };
         match self.user.user_type {
             UserType::Owner | UserType::Admin => true,
@@ -257,11 +264,11 @@ impl<'a> AdminRights<'a> {
     }
 
     /// Returns whether this user may edit a sub-module at all places of a standard user.
-    pub(super) fn edits_for(&self, sub: AdminModule, other: &User) -> bool {
+    pub(super) fn edits_for(&self, sub_module: AdminModule, other: &User) -> bool {
         let places = &other.more().places;
         other.user_type == UserType::Standard
             && !places.is_empty()
-            && places.iter().all(|place| self.holds(sub, Action::Edit, place))
+            && places.iter().all(|place| self.holds(sub_module, Action::Edit, place))
     }
 
     /// The refusal of a change that is reserved for owners. `what` is the subject of its sentence.
@@ -272,6 +279,6 @@ impl<'a> AdminRights<'a> {
     }
 }
 
-fn permission(sub: AdminModule, action: Action) -> Option<Permission> {
-    sub.module().parse().ok().map(|module| Permission { module, action })
+fn permission(sub_module: AdminModule, action: Action) -> Option<Permission> {
+    sub_module.module().parse().ok().map(|module| Permission { module, action })
 }

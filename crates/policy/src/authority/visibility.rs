@@ -95,7 +95,8 @@ impl Viewer {
             }
             Principal::User { .. } => self.admin_rights(state).is_some_and(|rights| {
                 rights.is_owner()
-                    || (checks(&rights, subject) && place.is_none_or(|place| knows(&rights, place)))
+                    || (sees_subject(&rights, subject)
+                        && place.is_none_or(|place| user_knows_place(&rights, place)))
             }),
             Principal::Follower { .. } | Principal::Invitation { .. } | Principal::Platform(_) => {
                 false
@@ -106,7 +107,7 @@ impl Viewer {
     /// Returns whether an answer may depend on whether a place exists and is open. For a user, it
     /// may if they act there or see it (UM-2).
     pub fn knows_place(&self, state: &State, place: &str) -> bool {
-        self.admin_rights(state).is_none_or(|rights| knows(&rights, place))
+        self.admin_rights(state).is_none_or(|rights| user_knows_place(&rights, place))
     }
 
     /// Returns the viewer by whom an older state is judged, since a viewer's present rights say
@@ -214,7 +215,7 @@ impl Viewer {
     }
 }
 
-fn checks(rights: &AdminRights<'_>, subject: Subject<'_>) -> bool {
+fn sees_subject(rights: &AdminRights<'_>, subject: Subject<'_>) -> bool {
     let org = || rights.org.org.org.clone();
     let store = |code: &str| {
         code.parse().is_ok_and(|code: StoreCode| sees(rights, &ObjectId::Store(org(), code)))
@@ -231,7 +232,7 @@ fn checks(rights: &AdminRights<'_>, subject: Subject<'_>) -> bool {
 
 /// Returns whether a user acts at a place or sees it. Whoever acts in the whole org may also learn
 /// that a place doesn't exist.
-fn knows(rights: &AdminRights<'_>, place: &str) -> bool {
+fn user_knows_place(rights: &AdminRights<'_>, place: &str) -> bool {
     let is_known = |place: Place| {
         place == Place::Org
             || rights.reaches(&place)
@@ -293,10 +294,11 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
             _of_the_org => true,
         };
     }
-    let at = |sub: AdminModule, place: &Place| {
-        rights.holds(sub, Action::View, place) || (rights.is_admin() && rights.reaches(place))
+    let at = |sub_module: AdminModule, place: &Place| {
+        rights.holds(sub_module, Action::View, place)
+            || (rights.is_admin() && rights.reaches(place))
     };
-    let bundle = |sub: AdminModule| sees_bundles(rights, sub);
+    let bundle = |sub_module: AdminModule| sees_bundles(rights, sub_module);
     match id {
         ObjectId::User(_, user) => sees_user(rights, user),
         ObjectId::Credential(id) => match credential(id) {
@@ -335,7 +337,7 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         // may know the objects that it is about.
         ObjectId::Proposal(_, id) => rights.org.proposals.get(id).is_some_and(|proposal| {
             proposal.user.as_ref() == Some(&rights.user.id)
-                || crate::authority::authorize::may(rights, &Mutation::from(&**proposal))
+                || crate::authority::authorize::may_submit(rights, &Mutation::from(&**proposal))
         }),
         ObjectId::Retired(..) => match id.classify() {
             IdKind::Record(record) => sees_record(rights, &record),
@@ -374,7 +376,7 @@ fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
         // A schedule is visible to its author, and to those who could make its change.
         RecordId::Schedule(id) => rights.org.records.schedule(*id).is_some_and(|(_, schedule)| {
             schedule.user.as_ref() == Some(&rights.user.id)
-                || crate::authority::authorize::may_later(
+                || crate::authority::authorize::may_schedule(
                     rights,
                     &Mutation::from(&*schedule.command),
                 )
@@ -450,7 +452,11 @@ impl<'a> Sight<'a> {
         {
             views = Reach::Everywhere;
         }
-        Self { state: Cow::Owned(shared(&rights)), rights: Some(rights), stores: [own, views] }
+        Self {
+            state: Cow::Owned(without_hidden_kinds(&rights)),
+            rights: Some(rights),
+            stores: [own, views],
+        }
     }
 
     /// Returns whether the viewer sees everything.
@@ -498,14 +504,14 @@ impl<'a> Sight<'a> {
     /// Returns how many stores of a set the viewer sees.
     pub fn stores(&self, stores: Option<&OrdSet<StoreCode>>) -> u64 {
         let Some(stores) = stores else { return 0 };
-        if self.limits().next().is_none() {
+        if self.store_limits().next().is_none() {
             stores.len() as u64
         } else {
             stores.iter().filter(|code| self.sees_store(code)).count() as u64
         }
     }
 
-    fn limits(&self) -> impl Iterator<Item = &Vec<Place>> {
+    fn store_limits(&self) -> impl Iterator<Item = &Vec<Place>> {
         self.stores
             .iter()
             .filter_map(|reach| if let Reach::At(places) = reach { Some(places) } else { None })
@@ -514,15 +520,15 @@ impl<'a> Sight<'a> {
     /// Returns sets that contain all visible stores, and maybe others; `None` if all stores are
     /// visible.
     pub fn store_sets(&self) -> Option<Vec<OrdSet<StoreCode>>> {
-        let (rights, places) = self.rights.as_ref().zip(self.limits().next())?;
+        let (rights, places) = self.rights.as_ref().zip(self.store_limits().next())?;
         Some(places.iter().flat_map(|place| stores_in(rights.org, place)).collect())
     }
 
     /// Returns the number of visible stores, if it is known without counting them one by one. It
     /// isn't if there are both zones and concepts, since these may have stores in common.
     pub fn store_total(&self) -> Option<u64> {
-        let has = |such: fn(&Place) -> bool| self.limits().flatten().any(such);
-        let is_plain = self.limits().count() == 1
+        let has = |such: fn(&Place) -> bool| self.store_limits().flatten().any(such);
+        let is_plain = self.store_limits().count() == 1
             && !(has(|place| matches!(place, Place::Zone(_)))
                 && has(|place| matches!(place, Place::Concept(_))));
         self.store_sets()
@@ -533,7 +539,7 @@ impl<'a> Sight<'a> {
 
 /// Returns the state for a user who doesn't see everything. Stores, their hours and users aren't
 /// filtered yet.
-fn shared(rights: &AdminRights<'_>) -> State {
+fn without_hidden_kinds(rights: &AdminRights<'_>) -> State {
     /// Removes all objects of a kind that a viewer sees either completely or not at all, if the
     /// viewer doesn't see the first one.
     fn keep_if_visible<K: Ord + Clone, V: Clone>(
@@ -582,7 +588,7 @@ fn shared(rights: &AdminRights<'_>) -> State {
         .filter(|(id, _)| sees(rights, &ObjectId::Proposal(code.clone(), *id)))
         .collect();
     State {
-        platform: Arc::new(platform(rights)),
+        platform: Arc::new(visible_platform(rights)),
         orgs: OrdMap::unit(code.clone(), Arc::new(org)),
         ..rights.state.clone()
     }
@@ -594,9 +600,9 @@ pub(crate) fn sees_bundles(rights: &AdminRights<'_>, kind: AdminModule) -> bool 
 }
 
 /// Returns the platform's catalogue with only the kinds of bundles that the user sees.
-fn platform(rights: &AdminRights<'_>) -> Platform {
+fn visible_platform(rights: &AdminRights<'_>) -> Platform {
     let all = &*rights.state.platform;
-    let bundle = |sub: AdminModule| sees_bundles(rights, sub);
+    let bundle = |sub_module: AdminModule| sees_bundles(rights, sub_module);
     let mut seen = Platform { version: all.version, meta: all.meta.clone(), ..Platform::default() };
     if bundle(AdminModule::PermissionSets) {
         seen.modules.clone_from(&all.modules);
@@ -644,7 +650,7 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
         return Some(row);
     }
     let audited_store = |change: &Delta| match change.id() {
-        Some(ObjectId::Store(_, code)) if audits(&rights, change) => Some(code),
+        Some(ObjectId::Store(_, code)) if may_audit(&rights, change) => Some(code),
         _other => None,
     };
     let stores: BTreeSet<StoreCode> = row.changes.iter().filter_map(audited_store).collect();
@@ -657,7 +663,7 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
                 | ObjectId::Override(_, store)
                 | ObjectId::Store(_, store),
             ) if stores.contains(&store) => true,
-            _other => audits(&rights, change),
+            _other => may_audit(&rights, change),
         }
     });
     // The reason may name whatever was changed.
@@ -685,7 +691,7 @@ pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
 
 /// Returns whether the user holds Audit View where the object lies, both before and after the
 /// change. An object that was moved would otherwise reveal something about its other place.
-fn audits(rights: &AdminRights<'_>, change: &Delta) -> bool {
+fn may_audit(rights: &AdminRights<'_>, change: &Delta) -> bool {
     let holds = |place: &Place| rights.holds(AdminModule::Audit, Action::View, place);
     // An attachment is where its store or user is now. Other targets belong to the organisation.
     if let Some((_, ObjectId::Store(_, store))) = change.attachment_key() {

@@ -128,7 +128,7 @@ impl ImpactRow {
         let groups = if from == to { format!(" in {to}") } else { format!(": {from} → {to}") };
         format!(
             "{}{}{}{groups}: {} gained, {} lost",
-            prefix(self.org.as_ref()),
+            org_prefix(self.org.as_ref()),
             if self.later { "later, " } else { "" },
             stores_and_tills(self.stores, self.tills),
             counted(self.endpoints_gained, "endpoint"),
@@ -178,7 +178,7 @@ impl Impact {
             let s = if row.places == 1 { "s" } else { "" };
             lines.push(format!(
                 "{}{} {verb}{s} to users and applications",
-                prefix(row.org.as_ref()),
+                org_prefix(row.org.as_ref()),
                 among(&row.examples, row.places)
             ));
         }
@@ -187,7 +187,7 @@ impl Impact {
 }
 
 /// `acme: ` before a line about one of several orgs.
-fn prefix(org: Option<&OrgCode>) -> String {
+fn org_prefix(org: Option<&OrgCode>) -> String {
     org.map(|org| format!("{org}: ")).unwrap_or_default()
 }
 
@@ -306,11 +306,9 @@ pub(super) fn impact_with_notes(
             &mut omitted,
             &mut notes,
         ));
-        total.places.extend(
-            [true, false]
-                .into_iter()
-                .filter_map(|opens| places(&before, &after, &changes, &named, opens, &mut omitted)),
-        );
+        total.places.extend([true, false].into_iter().filter_map(|opens| {
+            places_row(&before, &after, &changes, &named, opens, &mut omitted)
+        }));
     }
     total.omitted = omitted.hash();
     total.rows.sort_by(|a, b| {
@@ -359,7 +357,7 @@ fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Delta]) -> BTreeSet<
 
 /// Returns the places that open or close. If the whole org does, this is reported for its users and
 /// applications instead.
-fn places(
+fn places_row(
     before: &Side<'_>,
     after: &Side<'_>,
     changes: &[&Delta],

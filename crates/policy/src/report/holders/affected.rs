@@ -38,7 +38,7 @@ impl Affected {
     }
 
     /// The subjects that are affected by the changes that lead from one state to another.
-    pub fn by(
+    pub fn from_changes(
         changes: &[Delta],
         [old, new]: [&State; 2],
         request: &Sought<'_>,
@@ -94,8 +94,8 @@ impl Affected {
                 }
                 Some(Stored::Store(store)) => {
                     affected.stores.insert(store.code.clone());
-                    if site(before.stores.get(&store.code).map(|it| &**it))
-                        != site(org.stores.get(&store.code).map(|it| &**it))
+                    if placement(before.stores.get(&store.code).map(|it| &**it))
+                        != placement(org.stores.get(&store.code).map(|it| &**it))
                     {
                         moved.push(Place::Store(store.code.clone()));
                     }
@@ -326,7 +326,7 @@ fn alters_action(change: &Delta, request: &Sought<'_>) -> bool {
 }
 
 /// What matters about a store to those who act there.
-fn site(store: Option<&Store>) -> Option<impl PartialEq> {
+fn placement(store: Option<&Store>) -> Option<impl PartialEq> {
     store.map(|store| (&store.zone, &store.concept, store.active))
 }
 

@@ -123,7 +123,8 @@ impl<'a> PeriodSearch<'a> {
             by_name: user.map_or(&*row.actor_label, |user| user.name.as_str()).to_owned(),
             is_time_limit: advances_clock(row).is_some(),
         };
-        let affected = Affected::by(&changes, [&newer, &self.state], self.request, self.kind);
+        let affected =
+            Affected::from_changes(&changes, [&newer, &self.state], self.request, self.kind);
         self.check(&affected, Some(&cause), is_in_period);
     }
 

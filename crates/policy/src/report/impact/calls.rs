@@ -58,7 +58,7 @@ impl<'a> Template<'a> {
         Self { id, method, parts: canonical_segments(template).collect(), sides }
     }
 
-    fn comes_or_goes(&self) -> bool {
+    fn is_added_or_removed(&self) -> bool {
         self.sides.iter().any(Option::is_none)
     }
 
@@ -74,7 +74,7 @@ impl<'a> Template<'a> {
     }
 
     /// Returns a short path of this length that both templates match; `None` if there is none.
-    fn meet(&self, other: &Self, length: usize) -> Option<String> {
+    fn common_path(&self, other: &Self, length: usize) -> Option<String> {
         let part =
             |template: &Self, at: usize| template.parts.get(at).copied().unwrap_or(Part::Tail);
         if !self.has_length(length) || !other.has_length(length) {
@@ -117,7 +117,7 @@ pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
     all(after).for_each(|called| sides.entry(called.id()).or_default()[1] = Some(called));
     let templates: Vec<Template<'a>> =
         sides.into_iter().map(|(id, sides)| Template::new(id, sides)).collect();
-    let stays = templates.iter().filter(|template| !template.comes_or_goes());
+    let stays = templates.iter().filter(|template| !template.is_added_or_removed());
     let mut found: BTreeMap<[Option<&EndpointId>; 2], Call<'a>> = stays
         .map(|template| {
             (
@@ -134,7 +134,7 @@ pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
         };
     // A path longer than any template, which only tails match.
     let beyond = templates.iter().map(|template| template.parts.len()).max().unwrap_or(0) + 1;
-    for changed in templates.iter().filter(|template| template.comes_or_goes()) {
+    for changed in templates.iter().filter(|template| template.is_added_or_removed()) {
         let methods = if changed.method == "GET" {
             &["GET", "HEAD"][..]
         } else {
@@ -144,7 +144,7 @@ pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
             let others = templates.iter().filter(|other| other.is_for(method));
             let meetings = others.flat_map(|other| {
                 [changed.parts.len().max(other.parts.len()), beyond]
-                    .map(|length| changed.meet(other, length))
+                    .map(|length| changed.common_path(other, length))
             });
             for path in meetings.flatten() {
                 let both = [0, 1].map(|side| reached(side, method, &path));
@@ -152,7 +152,7 @@ pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
                     .into_iter()
                     .rev()
                     .flatten()
-                    .find(|template| template.comes_or_goes())
+                    .find(|template| template.is_added_or_removed())
                     .unwrap_or(changed);
                 let before = both[0].and_then(|template| template.sides[0]);
                 let after = both[1].and_then(|template| template.sides[1]);

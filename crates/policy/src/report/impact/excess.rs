@@ -75,12 +75,14 @@ impl Excess<'_, '_> {
             let places = moved.filter(|place| self.is_compared(place)).chain([held_at]);
             if exceptions.is_empty() && !has_longer_hours {
                 for place in places {
-                    found.extend(self.at(place, own).into_iter().map(|it| (place.clone(), it)));
+                    found.extend(
+                        self.compare_at(place, own).into_iter().map(|it| (place.clone(), it)),
+                    );
                 }
                 continue;
             }
 
-            found.extend(self.at_stores(held_at, own, &exceptions));
+            found.extend(self.compare_at_stores(held_at, own, &exceptions));
             for place in places.filter(|place| !matches!(place, Place::Store(_))) {
                 self.add_without_store(place, own, &mut found);
             }
@@ -105,7 +107,12 @@ impl Excess<'_, '_> {
     }
 
     /// Compares the requests that name a store within a place.
-    fn at_stores(&self, place: &Place, own: &BTreeSet<Way>, exceptions: &[Place]) -> Vec<Finding> {
+    fn compare_at_stores(
+        &self,
+        place: &Place,
+        own: &BTreeSet<Way>,
+        exceptions: &[Place],
+    ) -> Vec<Finding> {
         let [org, other_org] = [self.own, self.other].map(|(ways, _)| ways.org);
         let splitter = Splitter {
             org,
@@ -114,11 +121,11 @@ impl Excess<'_, '_> {
             // A store that opens or closes is reported as a place instead.
             is_relevant: &|store| org.is_place_open(store) && other_org.is_place_open(store),
         };
-        splitter.split(place, &|part| self.at(part, own))
+        splitter.split(place, &|part| self.compare_at(part, own))
     }
 
     /// Compares some ways at a place, as if all its parts were alike.
-    fn at(&self, place: &Place, own: &BTreeSet<Way>) -> BTreeSet<(Way, Requests)> {
+    fn compare_at(&self, place: &Place, own: &BTreeSet<Way>) -> BTreeSet<(Way, Requests)> {
         let (ways, _) = self.own;
         let (other, _) = self.other;
         let others = self.others_at(place);

@@ -19,7 +19,7 @@ use super::difference::{Compared, Comparer, Difference};
 use super::hours::ChangedHours;
 use super::moves::Moves;
 use super::touched::Touched;
-use super::{Notes, Omitted, Side, action_holders, among, prefix};
+use super::{Notes, Omitted, Side, action_holders, among, org_prefix};
 
 /// Users or applications with the same gains and losses.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ impl PeopleRow {
         let later = if self.later { "later, " } else { "" };
         let mut lines = vec![format!(
             "{}{later}{}: {} gained, {} lost",
-            prefix(self.org.as_ref()),
+            org_prefix(self.org.as_ref()),
             among(&self.examples, self.subjects),
             self.gained,
             self.lost
@@ -100,7 +100,7 @@ pub(super) fn rows(
     let hours = ChangedHours::new(before, after, changes, &moves);
     let actions = Action::all(before, after);
 
-    let mut touched = Touched::by(before, after, calls, changes);
+    let mut touched = Touched::from_changes(before, after, calls, changes);
     // For a changed action, this leaves only users who hold the same on both sides.
     if !moves.is_empty() || !hours.is_empty() || actions.iter().any(|action| action.is_edited) {
         moves.find_resized(orgs, changes);

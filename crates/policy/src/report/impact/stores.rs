@@ -19,11 +19,11 @@ use super::{ImpactRow, Omitted, Side};
 
 /// The state of a store or a till: the group in force and whether it only observes. `None` if the
 /// store is closed or has no group.
-type Standing = ClassKey;
+type Allocation = ClassKey;
 
-/// The stores and tills that change from one standing to another.
+/// The stores and tills that change from one allocation to another.
 #[derive(Default)]
-struct Moving<'a> {
+struct Population<'a> {
     stores: u64,
     tills: u64,
     examples: BTreeSet<StoreCode>,
@@ -42,7 +42,7 @@ pub fn rows(
     let (old, new) = (before.org, after.org);
     // Stores that the changes name are examined one by one, all others by class.
     let mut rest = old.members.clone();
-    let mut moves: BTreeMap<(bool, Standing, Standing), Moving<'_>> = BTreeMap::new();
+    let mut moves: BTreeMap<(bool, Allocation, Allocation), Population<'_>> = BTreeMap::new();
     for code in named {
         if let Some((class, members)) = old.contribution(code) {
             rest.entry(class).or_default().take(members);
@@ -62,42 +62,50 @@ pub fn rows(
         for till in tills.into_iter().map(Some).chain([None]) {
             let mut told = BTreeSet::new();
             for moment in &moments {
-                let way = (standing(old, code, till, *moment), standing(new, code, till, *moment));
+                let way = (
+                    allocation_at(old, code, till, *moment),
+                    allocation_at(new, code, till, *moment),
+                );
                 let now = *moment == Tick(0);
                 if !told.insert(way.clone()) || (now && !named.contains(code)) {
                     continue;
                 }
-                let moving = moves.entry((!now, way.0, way.1)).or_default();
-                *(if till.is_some() { &mut moving.tills } else { &mut moving.stores }) += 1;
-                moving.examples.insert(code.clone());
+                let population = moves.entry((!now, way.0, way.1)).or_default();
+                *(if till.is_some() { &mut population.tills } else { &mut population.stores }) += 1;
+                population.examples.insert(code.clone());
             }
         }
     }
     for (class, members) in &rest {
-        let stands = |org: &OrgState| class.clone().or_else(|| default_of(org));
+        let stands = |org: &OrgState| class.clone().or_else(|| default_allocation(org));
         let closed = (members.stores - members.stores_active, members.tills - members.tills_live);
         for (key, (stores, tills), open) in [
             ((false, stands(old), stands(new)), (members.stores_active, members.tills_live), true),
             ((false, None, None), closed, false),
         ] {
             if stores + tills > 0 {
-                let moving = moves.entry(key).or_default();
-                moving.stores += stores;
-                moving.tills += tills;
-                moving.classes.push((class, open));
+                let population = moves.entry(key).or_default();
+                population.stores += stores;
+                population.tills += tills;
+                population.classes.push((class, open));
             }
         }
     }
     moves
         .into_iter()
-        .filter_map(|((later, from, to), moving)| {
-            row(before, after, calls, (later, &from, &to), moving, named, omitted)
+        .filter_map(|((later, from, to), population)| {
+            row(before, after, calls, (later, &from, &to), population, named, omitted)
         })
         .collect()
 }
 
-/// The standing of a store, or of a till of it, at a moment.
-fn standing(org: &OrgState, code: &StoreCode, till: Option<&TillCode>, at: Tick) -> Standing {
+/// The allocation of a store, or of a till of it, at a moment.
+fn allocation_at(
+    org: &OrgState,
+    code: &StoreCode,
+    till: Option<&TillCode>,
+    at: Tick,
+) -> Allocation {
     let store = org.stores.get(code).filter(|store| org.is_open(store))?;
     if let Some(till) = till {
         org.tills.get(&(code.clone(), till.clone())).filter(|till| till.active)?;
@@ -108,10 +116,10 @@ fn standing(org: &OrgState, code: &StoreCode, till: Option<&TillCode>, at: Tick)
     } else {
         (store.group.clone(), store.observe)
     };
-    group.map(|group| (group, observe)).or_else(|| default_of(org))
+    group.map(|group| (group, observe)).or_else(|| default_allocation(org))
 }
 
-fn default_of(org: &OrgState) -> Standing {
+fn default_allocation(org: &OrgState) -> Allocation {
     org.org.default_group.clone().map(|group| (group, org.org.default_observe))
 }
 
@@ -119,8 +127,8 @@ fn row(
     before: &Side<'_>,
     after: &Side<'_>,
     calls: &[Call<'_>],
-    (later, from, to): (bool, &Standing, &Standing),
-    moving: Moving<'_>,
+    (later, from, to): (bool, &Allocation, &Allocation),
+    population: Population<'_>,
     named: &BTreeSet<StoreCode>,
     omitted: &mut Omitted,
 ) -> Option<ImpactRow> {
@@ -143,8 +151,8 @@ fn row(
     if gained.is_empty() && lost.is_empty() {
         return None;
     }
-    let mut examples = omitted.examples(&moving.examples);
-    for (class, open) in moving.classes {
+    let mut examples = omitted.examples(&population.examples);
+    for (class, open) in population.classes {
         let org = after.org;
         let of_class = |store: &StoreCode| {
             let store = org.stores.get(store).filter(|store| org.is_open(store) == open);
@@ -171,8 +179,8 @@ fn row(
     Some(ImpactRow {
         from: old.name(),
         to: new.name(),
-        stores: moving.stores,
-        tills: moving.tills,
+        stores: population.stores,
+        tills: population.tills,
         examples,
         cells_gained,
         cells_lost,
@@ -185,7 +193,7 @@ fn row(
     })
 }
 
-/// The access that a standing gives.
+/// The access that a allocation gives.
 struct Access<'a> {
     org: &'a OrgState,
     group: Option<&'a Arc<Group>>,
@@ -193,13 +201,13 @@ struct Access<'a> {
 }
 
 impl<'a> Access<'a> {
-    fn new(org: &'a OrgState, standing: &Standing) -> Self {
+    fn new(org: &'a OrgState, allocation: &Allocation) -> Self {
         let group =
-            standing.as_ref().and_then(|(id, _)| org.groups.get(id)).filter(|_| org.org.active);
+            allocation.as_ref().and_then(|(id, _)| org.groups.get(id)).filter(|_| org.org.active);
         Self {
             org,
             group,
-            observes: group.is_some() && standing.as_ref().is_some_and(|(_, observes)| *observes),
+            observes: group.is_some() && allocation.as_ref().is_some_and(|(_, observes)| *observes),
         }
     }
 

@@ -24,7 +24,12 @@ pub struct Touched {
 }
 
 impl Touched {
-    pub fn by(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], changes: &[&Delta]) -> Self {
+    pub fn from_changes(
+        before: &Side<'_>,
+        after: &Side<'_>,
+        calls: &[Call<'_>],
+        changes: &[&Delta],
+    ) -> Self {
         let mut touched = Self::default();
         // At another time, the same assignments can grant something else.
         let is_same_time = before.state.clock == after.state.clock;
