@@ -51,6 +51,7 @@ pub fn decide(index: &Index, request: &Request<'_>) -> Decision {
     if !Index::is_store_or_till_call(request) {
         return index.decide(request, &index.start_person_check(request));
     }
+
     let mut check = index.start_till_check(request);
     check.prefetch();
     check.match_endpoint(request);
@@ -69,9 +70,12 @@ pub fn decide_noting(
         let (decision, usage) = index.decide_noting(request, &pending);
         return (decision, is_new(usage, || recent.is_new(request, pending.trace())));
     }
+
+    // The endpoint is matched while the store's bucket is being fetched from memory.
     let mut check = index.start_till_check(request);
     check.prefetch();
     check.match_endpoint(request);
+
     let (decision, usage) = index.finish_noting(&check);
     (decision, is_new(usage, || recent.is_new(request, check.trace())))
 }
@@ -96,6 +100,8 @@ pub fn decide_batch(index: &Index, requests: &[Request<'_>], out: &mut Vec<Decis
             out.extend(chunk.iter().map(|request| decide(index, request)));
             continue;
         }
+
+        // Each loop prefetches the memory that the next one reads.
         let mut checks = [const { None }; CHUNK_REQUESTS];
         for (check, request) in checks.iter_mut().zip(chunk) {
             *check = Some(index.start_till_check(request));
@@ -107,6 +113,7 @@ pub fn decide_batch(index: &Index, requests: &[Request<'_>], out: &mut Vec<Decis
             check.match_endpoint(request);
             check.prefetch_entry();
         }
+
         out.extend(checks.iter().flatten().map(|check| index.finish(check)));
     }
 }

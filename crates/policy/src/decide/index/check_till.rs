@@ -21,7 +21,7 @@ pub(crate) struct Check<'a> {
     key: Key<'a>,
     /// The till's code; `None` if the subject is a store.
     till: Option<&'a [u8]>,
-    /// A till's id without a slash names no store.
+    /// False for a till's id without a slash.
     names_store: bool,
     probe: Option<Probe<'a>>,
     endpoint: Match,
@@ -35,7 +35,8 @@ impl Index {
             && matches!(request.ask, Ask::Endpoint { .. })
     }
 
-    /// Finds the org, and where the store would be.
+    /// Starts the check of a call by a store or a till: finds the org, and the bucket that would
+    /// hold the store. No rule is applied yet.
     #[inline(always)]
     pub(crate) fn start_till_check<'a>(&'a self, request: &Request<'a>) -> Check<'a> {
         let (store, till, names_store) = match request.subject {
@@ -46,10 +47,12 @@ impl Index {
             },
             Subject::User(_) | Subject::Application(_) => (Default::default(), None, false),
         };
+
         let org = self.orgs.get(request.org);
         let key = Key { org: org.map_or(u32::MAX, |org| org.number), store };
         let probe =
             if names_store && org.is_some() { Some(self.subjects.probe(key)) } else { None };
+
         let org = org.map(|org| &*org.record);
         Check { org, key, till, names_store, probe, endpoint: Match::Unknown }
     }
@@ -64,9 +67,9 @@ impl Index {
     /// Like `finish`, but also marks the grants that a permit is based on as used.
     #[inline(always)]
     pub(crate) fn finish_noting(&self, check: &Check<'_>) -> (Decision, Use) {
-        let (decision, found) =
+        let (decision, usage) =
             self.decision::<true>(check).unwrap_or_else(|reason| (reason.into(), Use::Untracked));
-        (decision, found.if_permitted(decision))
+        (decision, usage.if_permitted(decision))
     }
 
     /// Clears all usage marks. The next use of each grant counts as new again.
@@ -75,7 +78,28 @@ impl Index {
         self.subjects.forget_use();
     }
 
-    /// Step 6: the store and the till must be known and active.
+    /// Takes the steps that [`crate::decide`] lists. `Err` ends the decision early, and its reason
+    /// may be a permit. With `NOTING`, the grants that a permit is based on are marked as used.
+    #[inline(always)]
+    fn decision<const NOTING: bool>(&self, check: &Check<'_>) -> Result<(Decision, Use), Reason> {
+        // Step 2: the org.
+        let Some(org) = check.org else { return Err(Reason::OrgUnknown) };
+        if !org.active {
+            return Err(Reason::OrgSuspended);
+        }
+
+        // Step 4: the endpoint.
+        let target = matched_target(check.endpoint)?;
+        let Some(cell) = target.cell else {
+            return Ok((self.without_resource(org, check, target.route)?, Use::Untracked));
+        };
+
+        // Steps 6 and 7: the store and the till, then the store's access group.
+        let store = self.active_store(check)?;
+        check_group::<NOTING>(org, check, store, target, cell)
+    }
+
+    /// Step 6: the store and the till must be known and active. Returns the store's entry.
     #[inline(always)]
     fn active_store<'a>(&self, check: &Check<'a>) -> Result<bucket::Entry<'a>, Reason> {
         if !check.names_store {
@@ -90,6 +114,7 @@ impl Index {
         if !entry.is_open() {
             return Err(Reason::StoreInactive);
         }
+
         if let Some(till) = check.till {
             match self.subjects.till(entry.tills(), till) {
                 TillState::Unknown => return Err(Reason::TillUnknown),
@@ -117,75 +142,83 @@ impl Index {
         if route.closed {
             return Err(Reason::EndpointUnmapped);
         }
-        let entry = self.active_store(check)?;
-        let inherits = entry.group_plus_one() == 0;
-        let group = if inherits { org.default } else { entry.group_plus_one() };
+
+        let store = self.active_store(check)?;
+        let inherits = store.group_plus_one() == 0;
+        let group = if inherits { org.default } else { store.group_plus_one() };
         // Every cell shows whether the group exists.
-        let known =
+        let group_exists =
             group.checked_sub(1).is_some_and(|slot| org.levels(slot, NonZeroU32::MIN).is_some());
-        if !known {
+        if !group_exists {
             return Err(Reason::NoAccessGroup);
         }
-        let observes = if inherits { org.default_observes } else { entry.observes() };
-        let permit = if inherits { Reason::PermitDefaultGroup } else { Reason::PermitGroup };
-        let deny = Reason::ResourceNone;
-        Ok(if observes {
-            Decision { would_deny: Some(deny), ..permit.into() }
-        } else {
-            deny.into()
-        })
-    }
 
-    #[inline(always)]
-    fn decision<const NOTING: bool>(&self, check: &Check<'_>) -> Result<(Decision, Use), Reason> {
-        let Some(org) = check.org else { return Err(Reason::OrgUnknown) };
-        if !org.active {
-            return Err(Reason::OrgSuspended);
+        // The group denies the call, unless it only observes (AG-33).
+        let deny = Reason::ResourceNone;
+        let observes = if inherits { org.default_observes } else { store.observes() };
+        if !observes {
+            return Ok(deny.into());
         }
-        let target = match check.endpoint {
-            Match::Malformed => return Err(Reason::PathMalformed),
-            Match::Unknown => return Err(Reason::EndpointUnknown),
-            Match::Endpoint(target) => target,
-        };
-        let Some(cell) = target.cell else {
-            return Ok((self.without_resource(org, check, target.route)?, Use::Untracked));
-        };
-        let entry = self.active_store(check)?;
-        // The processor can't predict which group and which answer it will be, so the code below
-        // avoids branches.
-        let inherits = entry.group_plus_one() == 0;
-        let group = select_unpredictable(inherits, org.default, entry.group_plus_one());
-        let Some(slot) = group.checked_sub(1) else { return Err(Reason::NoAccessGroup) };
-        let Some(found) = org.held(slot, cell) else { return Err(Reason::NoAccessGroup) };
-        let held = found.levels;
-        let permit =
-            select_unpredictable(inherits, Reason::PermitDefaultGroup, Reason::PermitGroup);
-        let lacking =
-            if target.needed == Levels::R { Reason::NeedsRead } else { Reason::NeedsWrite };
-        let deny = select_unpredictable(held.is_empty(), Reason::ResourceNone, lacking);
-        let permits = held.intersects(target.needed);
-        if org.is_unusual() && !permits {
-            let observes = if inherits { org.default_observes } else { entry.observes() };
-            return Ok((
-                unusual_deny(org, slot, target, deny, observes.then_some(permit)),
-                Use::Untracked,
-            ));
-        }
-        let decision = select_unpredictable(permits, permit, deny).into();
-        if !NOTING {
-            return Ok((decision, Use::Untracked));
-        }
-        let cell = found.marked(held & target.needed, inherits);
-        let allocation = check.probe.and_then(|probe| probe.allocation(entry, permits & !inherits));
-        Ok((
-            decision,
-            allocation.map_or(Use::Untracked, |allocation| usage_bits::note(cell, allocation)),
-        ))
+        let permit = if inherits { Reason::PermitDefaultGroup } else { Reason::PermitGroup };
+        Ok(Decision { would_deny: Some(deny), ..permit.into() })
     }
 }
 
+/// Step 4: the path must be well formed and match an endpoint.
+#[inline(always)]
+pub(super) fn matched_target(found: Match) -> Result<Target, Reason> {
+    match found {
+        Match::Malformed => Err(Reason::PathMalformed),
+        Match::Unknown => Err(Reason::EndpointUnknown),
+        Match::Endpoint(target) => Ok(target),
+    }
+}
+
+/// Step 7: the store's access group must grant one of the needed levels in the endpoint's cell.
+///
+/// The processor can't predict the group or the answer, so this selects values without branching.
+#[inline(always)]
+fn check_group<const NOTING: bool>(
+    org: &OrgRecord,
+    check: &Check<'_>,
+    store: bucket::Entry<'_>,
+    target: Target,
+    cell: NonZeroU32,
+) -> Result<(Decision, Use), Reason> {
+    // A store without a group of its own inherits the org's default.
+    let inherits = store.group_plus_one() == 0;
+    let group = select_unpredictable(inherits, org.default, store.group_plus_one());
+    let Some(slot) = group.checked_sub(1) else { return Err(Reason::NoAccessGroup) };
+    let Some(held) = org.held(slot, cell) else { return Err(Reason::NoAccessGroup) };
+
+    // Both possible reasons are computed, and `permits` selects one.
+    let permit = select_unpredictable(inherits, Reason::PermitDefaultGroup, Reason::PermitGroup);
+    let lacking = if target.needed == Levels::R { Reason::NeedsRead } else { Reason::NeedsWrite };
+    let deny = select_unpredictable(held.levels.is_empty(), Reason::ResourceNone, lacking);
+    let permits = held.levels.intersects(target.needed);
+
+    if org.is_unusual() && !permits {
+        let observes = if inherits { org.default_observes } else { store.observes() };
+        let decision = unusual_deny(org, slot, target, deny, observes.then_some(permit));
+        return Ok((decision, Use::Untracked));
+    }
+
+    let decision = select_unpredictable(permits, permit, deny).into();
+    if !NOTING {
+        return Ok((decision, Use::Untracked));
+    }
+
+    // A permit uses the cell's levels, and the store's allocation unless the group is inherited.
+    // For a deny, both sets of marks are empty.
+    let levels = held.marked(held.levels & target.needed, inherits);
+    let allocation = check.probe.and_then(|probe| probe.allocation(store, permits & !inherits));
+    let usage =
+        allocation.map_or(Use::Untracked, |allocation| usage_bits::note(levels, allocation));
+    Ok((decision, usage))
+}
+
 /// Decides a denied call in an org where cells are narrowed or groups observe. The reason may be
-/// another one, and an observing group turns the deny into a permit.
+/// another one, and an observing group turns the deny into the permit `observing`.
 #[cold]
 fn unusual_deny(
     org: &OrgRecord,
@@ -201,6 +234,7 @@ fn unusual_deny(
         Some(_) => Reason::NeedsWrite,
         None => deny,
     };
+
     match observing {
         Some(permit) => Decision { would_deny: Some(deny), ..permit.into() },
         None => deny.into(),

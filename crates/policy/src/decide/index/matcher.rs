@@ -69,7 +69,7 @@ struct Table {
     accepts: Arc<[Accept]>,
     /// Steps by a literal: a hash table with open addressing, at most a quarter full.
     edges: Arc<[Edge]>,
-    /// Right shift that turns a hash into a place in `edges`.
+    /// Right shift that turns a hash into a slot of `edges`.
     shift: u32,
     /// Literals longer than sixteen bytes.
     text: Arc<[u8]>,
@@ -100,7 +100,7 @@ struct Accept {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Edge {
-    /// The state that it leads from, and the length of its literal; 0 is an empty place.
+    /// The state that it leads from, and the length of its literal; 0 is an empty slot.
     key: u64,
     /// The literal, as `Segment` has it.
     first: u64,
@@ -144,14 +144,16 @@ impl Matcher {
         Arc::as_ptr(&self.automaton.accepts).addr() as u64
     }
 
-    /// Matches a request: HEAD by its own endpoints, else by GET's; every other method by its own.
+    /// Matches a path to an endpoint of the method. HEAD falls back to the endpoints of GET.
     #[inline(always)]
     pub fn find(&self, method: &str, path: &str) -> Match {
         let bytes = path.as_bytes();
         if bytes.first() != Some(&b'/') {
             return Match::Malformed;
         }
-        // Only a long path can have too many segments.
+
+        // The fast path: the automaton finds an endpoint, and no server could read the path
+        // differently. A path of this length can't have too many segments.
         if bytes.len() <= 2 * PATH_SEGMENTS_MAX
             && let Walk { special: 0, punctuation, found: Some(accept) } =
                 self.walk_as_written(method, bytes)
@@ -159,6 +161,7 @@ impl Matcher {
         {
             return Match::Endpoint(accept.target());
         }
+
         self.find_special(method, path)
     }
 
@@ -170,34 +173,40 @@ impl Matcher {
         if path.len() > PATH_BYTES_MAX {
             return Match::Malformed;
         }
+
+        // Without its query, the path may be ordinary enough for the automaton.
         let slashes =
             path.strip_suffix('/').unwrap_or(path).bytes().filter(|byte| *byte == b'/').count();
         if slashes <= PATH_SEGMENTS_MAX {
             match self.walk(method, path.as_bytes()) {
-                Some(Some(ours)) if !ours.by_suffix || self.has_no_suffix(method, path, ours) => {
-                    return Match::Endpoint(ours.target());
+                Some(Some(found))
+                    if !found.by_suffix || self.is_suffix_harmless(method, path, found) =>
+                {
+                    return Match::Endpoint(found.target());
                 }
                 Some(None) if !self.partial => return Match::Unknown,
                 Some(_) | None => {}
             }
         }
+
+        // The general rules answer for every other path.
         self.tries.find(self.method(method), path)
     }
 
     /// Returns whether a path with dots matches the same endpoint, or none, if the part after any
     /// of the dots is left out.
-    fn has_no_suffix(&self, method: &str, path: &str, ours: &Accept) -> bool {
+    fn is_suffix_harmless(&self, method: &str, path: &str, found: &Accept) -> bool {
         suffixes(path.strip_suffix('/').unwrap_or(path)).all(|(at, path)| {
             match self.walk(method, path.as_bytes().get(..at).unwrap_or_default()) {
-                Some(Some(accept)) => accept.endpoint == ours.endpoint,
+                Some(Some(accept)) => accept.endpoint == found.endpoint,
                 Some(None) => !self.partial,
                 None => false,
             }
         })
     }
 
-    /// Walks a path that starts with a slash and doesn't have too many segments. `None` if the path
-    /// isn't ordinary.
+    /// Walks a path that starts with a slash and doesn't have too many segments. Returns `None` if
+    /// the path isn't ordinary, and `Some(None)` if the automaton finds no endpoint for it.
     fn walk(&self, method: &str, path: &[u8]) -> Option<Option<&Accept>> {
         let walk = self.walk_as_written(method, path);
         let is_plain = walk.special == 0
@@ -220,7 +229,10 @@ impl Matcher {
     fn walk_as_written(&self, method: &str, path: &[u8]) -> Walk<'_> {
         let table = &self.automaton;
         let Signs { mut special, punctuation } = signs(path);
-        let (mut state, mut at) = (ROOT, 1);
+
+        // Each segment is one step: by its literal if the state has that, else as a parameter.
+        let mut state = ROOT;
+        let mut at = 1;
         while at < path.len() {
             let segment = next_segment(path, at);
             state = match table.literal::<CASE>(state, &segment, path, at, &mut special) {
@@ -233,16 +245,12 @@ impl Matcher {
             };
             at = segment.end + 1;
         }
-        // Without a slash at the end of the path, `at` ends beyond the path's length.
+
+        // A trailing slash is special if any template has a tail. Without that slash, `at` ends
+        // beyond the path's length.
         special |= u64::from(at == path.len()) & self.tails;
-        let number = self.method(method);
-        let accepts = table.accepts_of(state);
-        let of = |number: u16| accepts.iter().find(|accept| accept.method == number);
-        let found = match number.and_then(of) {
-            Some(accept) => Some(accept),
-            None if number == Some(HEAD) => of(GET),
-            None => None,
-        };
+
+        let found = table.endpoint_of(state, self.method(method));
         Walk { special, punctuation, found }
     }
 
@@ -274,6 +282,7 @@ const HEAD: u16 = 5;
 
 /// The result of a walk. It is valid only if `special` is zero.
 struct Walk<'a> {
+    /// Not zero if the general rules must match the path.
     special: u64,
     /// Not zero if a dot or a colon is anywhere.
     punctuation: u64,
@@ -289,7 +298,8 @@ impl Accept {
 
 impl Table {
     /// Returns the state to which a literal segment leads; 0 if there is none. Also finds literals
-    /// that differ only in the `IGNORED` bits, and notes the path as special.
+    /// that differ only in the `IGNORED` bits, and then sets bits in `special`. The segment starts
+    /// at index `at` of the path.
     #[inline(always)]
     fn literal<const IGNORED: u64>(
         &self,
@@ -302,7 +312,8 @@ impl Table {
         let len = segment.end - at;
         let key = key(state, len);
         let mut slot = automaton::first_slot(segment.hash, state, self.shift);
-        // The table is at most a quarter full, so an empty place comes soon.
+
+        // The table is at most a quarter full, so an empty slot comes soon.
         loop {
             let Some(edge) = self.edges.get(slot) else { return 0 };
             if edge.key == key {
@@ -335,6 +346,18 @@ impl Table {
             CASE
         } else {
             u64::MAX
+        }
+    }
+
+    /// Returns the endpoint of a method in a final state. HEAD falls back to GET (AG-4).
+    #[inline(always)]
+    fn endpoint_of(&self, state: u32, method: Option<u16>) -> Option<&Accept> {
+        let accepts = self.accepts_of(state);
+        let of_method = |method: u16| accepts.iter().find(|accept| accept.method == method);
+        match method.and_then(of_method) {
+            Some(accept) => Some(accept),
+            None if method == Some(HEAD) => of_method(GET),
+            None => None,
         }
     }
 

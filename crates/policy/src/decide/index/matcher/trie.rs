@@ -36,27 +36,26 @@ impl Tries {
     /// malformed.
     pub fn find(&self, method: Option<u16>, path: &str) -> Match {
         let Some(path) = RequestPath::parse(path) else { return Match::Malformed };
-        let Some(ours) = self.exact.winners(method, &path.decoded()).next() else {
+        let Some(found) = self.exact.winners(method, &path.decoded()).next() else {
             return Match::Unknown;
         };
-        let is_other = |trie: &Trie, path: &str| {
-            let mut theirs = trie.winners(method, path).peekable();
-            theirs.peek().is_some() && theirs.all(|accept| accept.endpoint != ours.endpoint)
-        };
-        match readings(path, ours.by_suffix) {
-            Some(all)
-                if !all.iter().any(|text| {
-                    is_other(&self.exact, text) || is_other(&self.folded, &fold(text))
-                }) =>
-            {
-                Match::Endpoint(ours.target())
-            }
-            Some(_) | None => Match::Malformed,
-        }
+
+        let Some(readings) = readings(path, found.by_suffix) else { return Match::Malformed };
+        let is_ambiguous = readings.iter().any(|reading| {
+            self.exact.matches_other(method, reading, found)
+                || self.folded.matches_other(method, &fold(reading), found)
+        });
+        if is_ambiguous { Match::Malformed } else { Match::Endpoint(found.target()) }
     }
 }
 
 impl Trie {
+    /// Returns whether a decoded path matches an endpoint, but not the expected one.
+    fn matches_other(&self, method: Option<u16>, path: &str, expected: &Accept) -> bool {
+        let mut winners = self.winners(method, path).peekable();
+        winners.peek().is_some() && winners.all(|accept| accept.endpoint != expected.endpoint)
+    }
+
     /// Returns the best endpoints for a decoded path. There can be several only if case is ignored.
     fn winners(&self, method: Option<u16>, path: &str) -> impl Iterator<Item = &Accept> {
         let of = |method: u16| Some((self.descend(method, path, ROOT, 0)?, method));
@@ -70,31 +69,37 @@ impl Trie {
     /// Matches the rest of a path from a state on. Tries the steps in order of precedence, and goes
     /// back if one leads to no endpoint. No state is visited twice.
     fn descend(&self, method: u16, path: &str, state: u32, at: usize) -> Option<&[Accept]> {
-        let ends = |state: u32| {
+        let end_in = |state: u32| {
             Some(self.table.accepts_of(state))
                 .filter(|accepts| accepts.iter().any(|accept| accept.method == method))
         };
         if at > path.len() || path.is_empty() {
-            return ends(state);
+            return end_in(state);
         }
+
         let segment = next_segment(path.as_bytes(), at);
         let text = path.get(at..segment.end)?;
-        let on = |state: u32| {
+        let branch = self.branches.get(state as usize);
+
+        // Only a tail matches an empty segment.
+        if text.is_empty() {
+            return end_in(branch?.tail);
+        }
+
+        let go_to = |state: u32| {
             if state == 0 { None } else { self.descend(method, path, state, segment.end + 1) }
         };
-        let branch = self.branches.get(state as usize);
-        // Only a tail matches an empty segment.
-        let taken = (!text.is_empty()).then_some(()).and_then(|()| {
-            on(self.table.literal::<0>(state, &segment, path.as_bytes(), at, &mut 0))
-                .or_else(|| {
-                    branch?
-                        .texts
-                        .iter()
-                        .filter(|(pattern, _)| Part::text(pattern).takes(text))
-                        .find_map(|(_, to)| on(*to))
-                })
-                .or_else(|| on(self.table.states.get(state as usize)?.other))
-        });
-        taken.or_else(|| ends(branch?.tail))
+        let by_text_with_parameter = || {
+            let texts = branch?.texts.iter();
+            texts
+                .filter(|(pattern, _)| Part::text(pattern).takes(text))
+                .find_map(|(_, to)| go_to(*to))
+        };
+        let by_parameter = || go_to(self.table.states.get(state as usize)?.other);
+        let by_tail = || end_in(branch?.tail);
+
+        let by_literal =
+            go_to(self.table.literal::<0>(state, &segment, path.as_bytes(), at, &mut 0));
+        by_literal.or_else(by_text_with_parameter).or_else(by_parameter).or_else(by_tail)
     }
 }
