@@ -1,11 +1,12 @@
 //! Checks of users and applications, and all requests other than endpoint calls: steps 2 to 6 of
 //! the rules, on the numbers of the index. Allocates nothing.
 
+use std::borrow::Cow;
 use std::sync::atomic::Ordering;
 
 use super::ancestors::{Ancestors, NO_ANCESTORS};
 use super::bucket::{Entry, Key};
-use super::check_till::Trace;
+use super::check_till::{Trace, matched_target};
 use super::evaluator::{At, Evaluator, Marking, Uses};
 use super::matcher::{Match, Target};
 use super::org::OrgRecord;
@@ -18,11 +19,12 @@ use super::symbols::{NOBODY, scope_key};
 use super::usage_bits::Use;
 use super::{Index, prefetch, split_till};
 use crate::decide::request::{Ask, Decision, Obligations, Reason, Request, Subject};
+use crate::model::ids::EndpointId;
 use crate::model::path::{Part, RequestPath, canonical_segments, is_plain, query_once};
 use crate::model::people::ApplicationType;
 use crate::model::permission::ADMINISTRATION;
 
-/// A store or a till that is looked for.
+/// The key of a store or a till, with the bucket that would hold it.
 #[derive(Clone, Copy)]
 struct StoreLookup<'a> {
     key: Key<'a>,
@@ -77,18 +79,21 @@ impl Index {
                 endpoint: Match::Unknown,
             };
         };
+
         let place = self.requested_place(org.number, request.context.place);
         let person = match request.subject {
             Subject::User(id) => org.record.people.user(id),
             Subject::Application(id) => org.record.people.application(id),
             Subject::Store(_) | Subject::Till(_) => None,
         };
+
         if let Some(person) = person {
             prefetch::value(person);
         }
         if let RequestedPlace::Store(lookup) = place {
             lookup.probe.prefetch();
         }
+
         let endpoint = match request.ask {
             Ask::Endpoint { method, path } => org.record.matcher.find(method, path),
             Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {
@@ -116,13 +121,16 @@ impl Index {
             let decision = self.decide(request, pending);
             return (decision, Use::Untracked.if_permitted(decision));
         }
+
         let uses = Uses::new(Marking::Read);
         let decision = self.evaluate(request, pending, &uses).unwrap_or_else(Decision::from);
-        let found = uses.found.get().if_permitted(decision);
-        if found == Use::New {
+
+        // Marks are set in a second evaluation, because the first may still end in a deny.
+        let usage = uses.found.get().if_permitted(decision);
+        if usage == Use::New {
             self.mark(request, pending);
         }
-        (decision, found)
+        (decision, usage)
     }
 
     /// Evaluates a permitted request again, and marks every grant that permits it as used.
@@ -135,45 +143,25 @@ impl Index {
         }
     }
 
+    /// Takes the steps that [`crate::decide`] lists. `Err` ends the decision early.
     fn evaluate(
         &self,
         request: &Request<'_>,
         pending: &PendingCheck<'_>,
         uses: &Uses,
     ) -> Result<Decision, Reason> {
+        // Step 2: the org.
         let slot = pending.org.ok_or(Reason::OrgUnknown)?;
-        let (org, number) = (&*slot.record, slot.number);
+        let org = &*slot.record;
         if !org.active {
             return Err(Reason::OrgSuspended);
         }
-        let person = match request.subject {
-            Subject::User(_) | Subject::Application(_) => {
-                pending.person.ok_or(Reason::SubjectUnknown)?
-            }
-            // Endpoint calls by stores and tills never get here, and no grant permits them anything
-            // else.
-            Subject::Store(_) | Subject::Till(_) if !knows_module(org, request.ask) => {
-                return Err(Reason::ModuleUnknown);
-            }
-            Subject::Store(id) => {
-                return self
-                    .open_store(self.store_lookup(number, id.as_bytes(), None))
-                    .and_then(|_open| Err(nothing_held(request.ask)));
-            }
-            Subject::Till(id) => {
-                let (store, till) = split_till(id.as_bytes()).ok_or(Reason::TillUnknown)?;
-                return self
-                    .open_store(self.store_lookup(number, store, Some(till)))
-                    .and_then(|_open| Err(nothing_held(request.ask)));
-            }
-        };
-        if !person.active {
-            return Err(Reason::SubjectInactive);
-        }
-        if person.key_expired && !request.context.by_token {
-            return Err(Reason::KeyExpired);
-        }
+
+        // Step 3: the user or the application.
+        let person = self.active_person(slot, request, pending)?;
         let is_application = matches!(request.subject, Subject::Application(_));
+
+        // Steps 4 and 5: the endpoint or the sub-module.
         let called = match request.ask {
             Ask::Endpoint { path, .. } => {
                 let (target, route) = endpoint_and_route(org, pending.endpoint)?;
@@ -192,67 +180,82 @@ impl Index {
             }
             Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => None,
         };
-        let permission = match request.ask {
-            Ask::Module { module, action } => match org.names.permission(module, action) {
-                NOBODY => return Err(Reason::ModuleUnknown),
-                known => known,
-            },
-            Ask::Endpoint { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {
-                NOBODY
-            }
-        };
-        // Prefetches the keys that are usually looked up, before waiting for the store's memory.
-        person.own.prefetch(permission);
-        called
-            .iter()
-            .flat_map(|(_, route)| &route.scopes)
-            .for_each(|scope| person.own.prefetch(scope_key(*scope)));
+        let permission = requested_permission(org, request.ask)?;
+
+        // Step 6: the place. It waits for the store's memory, so the grants are fetched meanwhile.
+        prefetch_grants(person, permission, called);
         let administers = administers(request.ask);
         let at = self.check_place(org, pending.place, administers)?;
-        let subject = request.subject;
+
+        // Steps 7 and 8: the grants. Each one that permits reports whether its use is new.
         uses.found.set(Use::Seen);
-        let evaluator = Evaluator {
-            org,
-            person,
-            subject,
-            permission,
-            at,
-            administers,
-            context: request.context,
-            uses,
-        };
+        let Request { subject, ask, context, .. } = *request;
+        let evaluator =
+            Evaluator { org, person, subject, permission, at, administers, context, uses };
         Ok(if is_application {
-            evaluator.application(request.ask, called)
+            evaluator.application(ask, called)
         } else {
-            evaluator.user(request.ask, called)
+            evaluator.user(ask, called)
         })
+    }
+
+    /// Step 3: the user or the application must exist and be active.
+    ///
+    /// A store or a till is always denied: its endpoint calls never get here, and no grant permits
+    /// it anything else. Steps 4 and 6 only select the reason.
+    #[inline]
+    fn active_person<'a>(
+        &self,
+        org: &Slot,
+        request: &Request<'_>,
+        pending: &PendingCheck<'a>,
+    ) -> Result<&'a PrincipalRecord, Reason> {
+        let person = match request.subject {
+            Subject::User(_) | Subject::Application(_) => {
+                pending.person.ok_or(Reason::SubjectUnknown)?
+            }
+            Subject::Store(_) | Subject::Till(_) if !knows_module(&org.record, request.ask) => {
+                return Err(Reason::ModuleUnknown);
+            }
+            Subject::Store(id) => {
+                self.open_store(self.store_lookup(org.number, id.as_bytes(), None))?;
+                return Err(nothing_held(request.ask));
+            }
+            Subject::Till(id) => {
+                let (store, till) = split_till(id.as_bytes()).ok_or(Reason::TillUnknown)?;
+                self.open_store(self.store_lookup(org.number, store, Some(till)))?;
+                return Err(nothing_held(request.ask));
+            }
+        };
+
+        if !person.active {
+            return Err(Reason::SubjectInactive);
+        }
+        if person.key_expired && !request.context.by_token {
+            return Err(Reason::KeyExpired);
+        }
+        Ok(person)
     }
 
     /// Reads the place that a request names. Prefetches a store's memory, but doesn't wait for it.
     fn requested_place<'a>(&'a self, org: u32, place: Option<&'a str>) -> RequestedPlace<'a> {
         let Some(place) = place.map(str::trim) else { return RequestedPlace::Nothing };
         let Some((level, code)) = place.split_once(':') else {
-            return if place.eq_ignore_ascii_case("org") {
-                RequestedPlace::Org
-            } else {
-                RequestedPlace::Invalid
-            };
+            let is_org = place.eq_ignore_ascii_case("org");
+            return if is_org { RequestedPlace::Org } else { RequestedPlace::Invalid };
         };
-        let is = |name: &str| level.trim().eq_ignore_ascii_case(name);
-        if is("store") {
+
+        let is_level = |name: &str| level.trim().eq_ignore_ascii_case(name);
+        if is_level("store") {
             RequestedPlace::Store(self.store_lookup(org, code.as_bytes(), None))
-        } else if is("till") {
-            let store_lookup = |(store, till): (&'a str, &'a str)| {
-                RequestedPlace::Store(self.store_lookup(
-                    org,
-                    store.as_bytes(),
-                    Some(till.as_bytes()),
-                ))
+        } else if is_level("till") {
+            let Some((store, till)) = code.rsplit_once('/') else {
+                return RequestedPlace::MalformedTill;
             };
-            code.rsplit_once('/').map_or(RequestedPlace::MalformedTill, store_lookup)
-        } else if is("zone") {
+            RequestedPlace::Store(self.store_lookup(org, store.as_bytes(), Some(till.as_bytes())))
+        } else if is_level("zone") {
             RequestedPlace::Zone(code)
-        } else if is("concept") {
+        } else if is_level("concept") {
             RequestedPlace::Concept(code)
         } else {
             RequestedPlace::Invalid
@@ -295,18 +298,12 @@ impl Index {
             RequestedPlace::Nothing => return Ok(At::Unspecified),
             RequestedPlace::Org => return Ok(here(&NO_ANCESTORS, &NO_ANCESTORS, None)),
             RequestedPlace::Zone(code) => {
-                return Ok(here(
-                    check_zone_or_concept(org.zones.known(code), administers)?,
-                    &NO_ANCESTORS,
-                    None,
-                ));
+                let zones = check_zone_or_concept(org.zones.known(code), administers)?;
+                return Ok(here(zones, &NO_ANCESTORS, None));
             }
             RequestedPlace::Concept(code) => {
-                return Ok(here(
-                    &NO_ANCESTORS,
-                    check_zone_or_concept(org.concepts.known(code), administers)?,
-                    None,
-                ));
+                let concepts = check_zone_or_concept(org.concepts.known(code), administers)?;
+                return Ok(here(&NO_ANCESTORS, concepts, None));
             }
             RequestedPlace::Store(lookup) if administers => {
                 lookup.find().ok_or(Reason::StoreUnknown)?
@@ -316,6 +313,8 @@ impl Index {
             RequestedPlace::MalformedTill => return Err(Reason::TillUnknown),
             RequestedPlace::Invalid => return Err(Reason::PlaceUnknown),
         };
+
+        // A store is covered by its zone, its concept and all places above these.
         let site = entry.site();
         let zones = site.zone.map_or(&NO_ANCESTORS, |zone| org.zones.chain(zone));
         let concepts = site.concept.map_or(&NO_ANCESTORS, |concept| org.concepts.chain(concept));
@@ -335,14 +334,16 @@ fn check_zone_or_concept(
     found: Option<(&Ancestors, bool)>,
     administers: bool,
 ) -> Result<&Ancestors, Reason> {
-    let (all, open) = found.ok_or(Reason::PlaceUnknown)?;
-    if open || administers { Ok(all) } else { Err(Reason::StoreInactive) }
+    let (ancestors, is_open) = found.ok_or(Reason::PlaceUnknown)?;
+    if is_open || administers { Ok(ancestors) } else { Err(Reason::StoreInactive) }
 }
 
+/// Returns false only for a request about a sub-module that isn't in the catalogue.
 fn knows_module(org: &OrgRecord, ask: Ask<'_>) -> bool {
     if let Ask::Module { module, .. } = ask { org.names.has_module(module) } else { true }
 }
 
+/// Returns whether a request is about administration, which goes on at closed places.
 fn administers(ask: Ask<'_>) -> bool {
     matches!(ask, Ask::Module { module, .. } if module.starts_with(ADMINISTRATION))
 }
@@ -359,11 +360,7 @@ fn nothing_held(ask: Ask<'_>) -> Reason {
 
 /// Step 4: returns the matched endpoint and its routes.
 fn endpoint_and_route(org: &OrgRecord, found: Match) -> Result<(Target, &Route), Reason> {
-    let target = match found {
-        Match::Malformed => return Err(Reason::PathMalformed),
-        Match::Unknown => return Err(Reason::EndpointUnknown),
-        Match::Endpoint(target) => target,
-    };
+    let target = matched_target(found)?;
     let route = org.route(target.route).ok_or(Reason::EndpointUnmapped)?;
     if !route.open && target.cell.is_none() && route.closed {
         return Err(Reason::EndpointUnmapped);
@@ -371,27 +368,56 @@ fn endpoint_and_route(org: &OrgRecord, found: Match) -> Result<(Target, &Route),
     Ok((target, route))
 }
 
-/// Step 5: an endpoint about registrations is for extensions only (APP-3, APP-4).
+/// Step 4: a sub-module must be in the catalogue. Returns the key of the requested permission, or
+/// `NOBODY` if the request is about something else.
+#[inline]
+fn requested_permission(org: &OrgRecord, ask: Ask<'_>) -> Result<u32, Reason> {
+    match ask {
+        Ask::Module { module, action } => match org.names.permission(module, action) {
+            NOBODY => Err(Reason::ModuleUnknown),
+            key => Ok(key),
+        },
+        Ask::Endpoint { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {
+            Ok(NOBODY)
+        }
+    }
+}
+
+/// Prefetches the keys that step 7 usually looks up.
+#[inline]
+fn prefetch_grants(person: &PrincipalRecord, permission: u32, called: Option<(Target, &Route)>) {
+    person.own.prefetch(permission);
+    if let Some((_, route)) = called {
+        route.scopes.iter().for_each(|scope| person.own.prefetch(scope_key(*scope)));
+    }
+}
+
+/// Step 5: applications may use an endpoint about registrations only for extensions (APP-3, APP-4).
+/// The type is taken from the stored application, else from the body, else from the query.
 #[inline(never)]
 fn is_forbidden(org: &OrgRecord, route: &Route, path: &str, body_type: Option<&str>) -> bool {
-    let Some(id) = &route.by_type else { return false };
-    let named = || {
-        let (_method, template) = id.as_str().split_once(' ')?;
-        let given = RequestPath::parse(path)?;
-        let (_, named) = canonical_segments(template)
-            .zip(given.segments())
-            .filter(|(wanted, _)| *wanted == Part::Parameter)
-            .last()?;
-        Some(named.decoded())
-    };
-    let named = named();
+    let Some(endpoint) = &route.by_type else { return false };
+    let named = last_parameter(endpoint, path);
     let stored = named.as_ref().and_then(|id| org.people.application(id));
-    let extension = match (stored, body_type) {
+
+    let is_extension = match (stored, body_type) {
         (Some(application), _) => application.extension,
+        // A server might read such an id as that of a stored application of another type.
         (None, _) if named.is_some_and(|id| !is_plain(&id)) => false,
         (None, Some(given)) => given.parse() == Ok(ApplicationType::Extension),
         (None, None) => query_once(path, "type")
             .is_some_and(|given| given.parse() == Ok(ApplicationType::Extension)),
     };
-    !extension
+    !is_extension
+}
+
+/// Returns the decoded segment of a path that matches the last parameter of the endpoint.
+fn last_parameter<'a>(endpoint: &EndpointId, path: &'a str) -> Option<Cow<'a, str>> {
+    let (_method, template) = endpoint.as_str().split_once(' ')?;
+    let path = RequestPath::parse(path)?;
+    let (_, segment) = canonical_segments(template)
+        .zip(path.segments())
+        .filter(|(part, _)| *part == Part::Parameter)
+        .last()?;
+    Some(segment.decoded())
 }

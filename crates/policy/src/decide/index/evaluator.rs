@@ -29,6 +29,7 @@ impl Outcomes {
         Self { permit: None, deny: Some(reason) }
     }
 
+    /// Adds a permit. The first one gives the reason, and the fewest obligations apply.
     fn permit(&mut self, reason: Reason, obligations: Obligations) {
         self.permit = match self.permit {
             None => Some((reason, obligations)),
@@ -36,6 +37,7 @@ impl Outcomes {
         };
     }
 
+    /// Adds a deny. The one that came nearest to a permit is kept.
     fn deny(&mut self, reason: Reason) {
         if self.deny.is_none_or(|other| nearness(reason) > nearness(other)) {
             self.deny = Some(reason);
@@ -51,6 +53,8 @@ impl Outcomes {
         }
     }
 
+    /// A permit wins over any deny, and gets the obligations `always`. `otherwise` is the reason if
+    /// no grant was tried.
     fn decision(self, always: Obligations, otherwise: Reason) -> Decision {
         match self.permit {
             Some((reason, obligations)) => {
@@ -135,7 +139,7 @@ impl Uses {
         self.found.set(self.found.get().max(used));
     }
 
-    /// Records that something held at places permits, at those given by `at`.
+    /// Records that a holding permits. `at` has a bit for each of its places that counts.
     #[inline]
     fn held(&self, held: Held<'_>, at: u32) {
         match self.marking {
@@ -158,11 +162,13 @@ impl Uses {
 }
 
 impl Evaluator<'_> {
+    /// Decides for a user. `called` is the matched endpoint if the request is a call.
     pub(super) fn user(&self, ask: Ask<'_>, called: Option<(Target, &Route)>) -> Decision {
         if self.person.owner {
             self.uses.flag(self.person.itself());
             return self.owner(ask).into();
         }
+
         let mut outcomes = Outcomes::default();
         let otherwise = match (called, ask) {
             (Some((_, route)), _) => {
@@ -170,22 +176,7 @@ impl Evaluator<'_> {
                 for permission in &route.permissions {
                     outcomes.merge(self.permission(permission.key, permission.is_read));
                 }
-                if route.endpoint_privilege.is_some() || !route.privileges.is_empty() {
-                    let wanted =
-                        || route.privileges.iter().copied().chain(route.endpoint_privilege);
-                    match self.own_places(route.is_read) {
-                        Ok(obligations) if self.has_any(wanted()) => {
-                            outcomes.permit(Reason::PermitPrivilege, obligations)
-                        }
-                        Err(reason)
-                            if wanted()
-                                .any(|privilege| self.person.privilege(privilege).is_some()) =>
-                        {
-                            outcomes.deny(reason)
-                        }
-                        Ok(_) | Err(_) => outcomes.deny(Reason::PrivilegeMissing),
-                    }
-                }
+                self.privileges_of_user(route, &mut outcomes);
                 Reason::PermissionMissing
             }
             (None, Ask::Module { action, .. }) => {
@@ -201,7 +192,27 @@ impl Evaluator<'_> {
         outcomes.decision(Obligations::empty(), otherwise)
     }
 
-    /// Whether any of several privileges is held.
+    /// Tries the privileges of an endpoint, of which one is enough. A role holds only within the
+    /// user's own places (UM-2).
+    #[inline]
+    fn privileges_of_user(&self, route: &Route, outcomes: &mut Outcomes) {
+        if route.endpoint_privilege.is_none() && route.privileges.is_empty() {
+            return;
+        }
+
+        let wanted = || route.privileges.iter().copied().chain(route.endpoint_privilege);
+        // Unlike `has_any`, this records no use.
+        let is_held = |privilege| self.person.privilege(privilege).is_some();
+        match self.own_places(route.is_read) {
+            Ok(obligations) if self.has_any(wanted()) => {
+                outcomes.permit(Reason::PermitPrivilege, obligations)
+            }
+            Err(reason) if wanted().any(is_held) => outcomes.deny(reason),
+            Ok(_) | Err(_) => outcomes.deny(Reason::PrivilegeMissing),
+        }
+    }
+
+    /// Returns whether any of several privileges is held, and records the use of those that are.
     fn has_any(&self, wanted: impl Iterator<Item = u32>) -> bool {
         let mut held = wanted.filter_map(|privilege| self.person.privilege(privilege));
         if self.uses.marking == Marking::Ignored {
@@ -248,8 +259,11 @@ impl Evaluator<'_> {
         reason
     }
 
+    /// Decides for an application. `called` is the matched endpoint if the request is a call.
     pub(super) fn application(&self, ask: Ask<'_>, called: Option<(Target, &Route)>) -> Decision {
         let mut outcomes = Outcomes::default();
+
+        // Apart from calls, an application can be permitted only by its scopes.
         let Some((target, route)) = called else {
             return match ask {
                 Ask::Module { .. } => Reason::PermissionMissing.into(),
@@ -260,20 +274,8 @@ impl Evaluator<'_> {
                 }
             };
         };
-        match route.endpoint_privilege {
-            Some(privilege) if self.has_any(std::iter::once(privilege)) => {
-                outcomes.permit(Reason::PermitEndpointPrivilege, Obligations::empty())
-            }
-            Some(_) => outcomes.deny(Reason::PrivilegeMissing),
-            None => {}
-        }
-        if !route.privileges.is_empty() {
-            if self.has_any(route.privileges.iter().copied()) {
-                outcomes.permit(Reason::PermitPrivilege, Obligations::empty());
-            } else {
-                outcomes.deny(Reason::PrivilegeMissing);
-            }
-        }
+
+        self.privileges_of_application(route, &mut outcomes);
         self.scopes_of_call(route, &mut outcomes);
         match self.own_group(target) {
             Some(Reason::PermitGroup) => {
@@ -284,6 +286,26 @@ impl Evaluator<'_> {
             None => {}
         }
         outcomes.decision(route.always(), Reason::PermissionMissing)
+    }
+
+    /// Tries the endpoint's own privilege (APP-7), then its functional privileges (APP-8).
+    #[inline]
+    fn privileges_of_application(&self, route: &Route, outcomes: &mut Outcomes) {
+        if let Some(privilege) = route.endpoint_privilege {
+            if self.has_any(std::iter::once(privilege)) {
+                outcomes.permit(Reason::PermitEndpointPrivilege, Obligations::empty());
+            } else {
+                outcomes.deny(Reason::PrivilegeMissing);
+            }
+        }
+
+        if !route.privileges.is_empty() {
+            if self.has_any(route.privileges.iter().copied()) {
+                outcomes.permit(Reason::PermitPrivilege, Obligations::empty());
+            } else {
+                outcomes.deny(Reason::PrivilegeMissing);
+            }
+        }
     }
 
     /// Returns the decision of an application's own access group; `None` for an endpoint without a
@@ -297,6 +319,7 @@ impl Evaluator<'_> {
         if held.intersects(target.needed) {
             return Some(Reason::PermitGroup);
         }
+
         Some(match self.org.left_out(slot, cell) {
             Some(left_out) if left_out.intersects(target.needed) => Reason::EndpointExcluded,
             None if held.is_empty() => Reason::ResourceNone,
@@ -325,24 +348,28 @@ impl Evaluator<'_> {
     /// `places` if it only holds at some places, and a bit for each of its places that counts.
     fn reaches(&self, held: Held<'_>, is_read: bool) -> Result<(Obligations, u32), Reason> {
         let within = held.within;
-        let whole =
+        let in_whole_org =
             || if within.everywhere { held.which(|place_id| place_id == PlaceId::ORG) } else { 0 };
-        let (at, limited) = match &self.at {
+
+        let (at, is_limited) = match &self.at {
+            // The place must lie within both the subject's reach and the grant's places.
             At::Here(covering) if self.at.is_within(within) => {
                 (held.which(|place_id| covering.has(place_id)), false)
             }
             At::Here(_) => (0, false),
+            // Without a place, a read is permitted wherever the grant holds (AC-22).
             At::Unspecified if is_read => {
-                (held.which(|place_id| self.meets_open(within, place_id)), whole() == 0)
+                (held.which(|place_id| self.meets_open(within, place_id)), in_whole_org() == 0)
             }
-            At::Unspecified => (whole(), false),
+            // Anything else without a place needs the grant in the whole org.
+            At::Unspecified => (in_whole_org(), false),
         };
+
         if at == 0 {
-            return Err(self.out_of_reach(is_read, || {
-                held.which(|place_id| self.meets(within, place_id)) != 0
-            }));
+            let meets = || held.which(|place_id| self.meets(within, place_id)) != 0;
+            return Err(self.out_of_reach(is_read, meets));
         }
-        Ok((if limited { Obligations::PLACES } else { Obligations::empty() }, at))
+        Ok((if is_limited { Obligations::PLACES } else { Obligations::empty() }, at))
     }
 
     /// Returns the reason for denying what isn't held at the requested place. `meets` tells whether
@@ -380,8 +407,9 @@ impl Evaluator<'_> {
 
     /// Whether two places may have a store in common.
     fn may_meet(&self, left: PlaceId, right: PlaceId) -> bool {
-        let (zones, concepts, stores) =
-            (&self.org.zones, &self.org.concepts, &self.org.people.stores);
+        let OrgRecord { zones, concepts, .. } = self.org;
+        let stores = &self.org.people.stores;
+
         match (left.kind(), right.kind()) {
             (Kind::Nowhere | Kind::List(_), _) | (_, Kind::Nowhere | Kind::List(_)) => false,
             (Kind::Org, _)
@@ -424,6 +452,7 @@ impl Evaluator<'_> {
         outcomes
     }
 
+    /// Tries the permission sets that grant a permission.
     fn set(&self, key: u32, is_read: bool) -> Outcomes {
         let mut outcomes = Outcomes::denied(Reason::PermissionMissing);
         for held in self.person.held(key) {
@@ -438,6 +467,8 @@ impl Evaluator<'_> {
         outcomes
     }
 
+    /// Returns what a scope for the subject's own instances permits: creating an instance, a list
+    /// that is limited to its own, or an instance that it created or is assigned (AC-18).
     fn owns(&self, operation: Operation) -> Result<Obligations, Reason> {
         if operation.is_create {
             return Ok(Obligations::empty());
@@ -445,6 +476,7 @@ impl Evaluator<'_> {
         if !operation.on_instance {
             return Ok(Obligations::OWN_ONLY);
         }
+
         let is_subject = |named: &str| match self.subject {
             Subject::User(id) => named.strip_prefix("user:").unwrap_or(named) == id,
             Subject::Application(id) => named.strip_prefix("application:") == Some(id),
@@ -462,34 +494,42 @@ impl Evaluator<'_> {
     /// the subject's.
     fn scope(&self, scope: u32, operation: Operation) -> Outcomes {
         let facts = self.org.names.scope(scope);
-        let own = facts.is_some_and(|facts| facts.own);
-        // A scope for reading makes nothing: a POST that it permits is a search.
-        let operation = Operation {
-            is_create: operation.is_create && !facts.is_some_and(|facts| facts.is_read),
-            ..operation
-        };
-        let mut outcomes = Outcomes::denied(Reason::ScopeMissing);
+        let is_own = facts.is_some_and(|facts| facts.own);
+        // A scope for reading creates nothing: a POST that it permits is a search.
+        let is_create = operation.is_create && !facts.is_some_and(|facts| facts.is_read);
+        let operation = Operation { is_create, ..operation };
+
+        // Scopes for all instances come first, since they win over own scopes (AC-17).
         let wider = facts.map_or(&[][..], |facts| &facts.wider).iter().map(|wide| (*wide, false));
-        for (scope, own) in wider.chain(std::iter::once((scope, own))) {
+        let mut outcomes = Outcomes::denied(Reason::ScopeMissing);
+        for (scope, is_own) in wider.chain(std::iter::once((scope, is_own))) {
             for held in self.person.held(scope_key(scope)) {
-                let permit = self.reaches(held, operation.is_read).and_then(|(limited, at)| {
-                    let (reason, owned) = if own {
-                        (Reason::PermitOwn, self.owns(operation)?)
-                    } else {
-                        (Reason::PermitScope, Obligations::empty())
-                    };
-                    Ok((reason, owned | limited, at))
-                });
-                match permit {
+                match self.held_scope(held, is_own, operation) {
+                    Ok((reason, obligations)) => outcomes.permit(reason, obligations),
                     Err(reason) => outcomes.deny(reason),
-                    Ok((reason, obligations, at)) => {
-                        self.uses.held(held, at);
-                        outcomes.permit(reason, obligations);
-                    }
                 }
             }
         }
         outcomes
+    }
+
+    /// Tries one holding of a scope, and records its use if it permits.
+    #[inline]
+    fn held_scope(
+        &self,
+        held: Held<'_>,
+        is_own: bool,
+        operation: Operation,
+    ) -> Result<(Reason, Obligations), Reason> {
+        let (of_place, at) = self.reaches(held, operation.is_read)?;
+        let (reason, of_instance) = if is_own {
+            (Reason::PermitOwn, self.owns(operation)?)
+        } else {
+            (Reason::PermitScope, Obligations::empty())
+        };
+
+        self.uses.held(held, at);
+        Ok((reason, of_instance | of_place))
     }
 
     /// Tries scopes of which one is enough. A scope for all instances gives the reason before an
@@ -506,37 +546,44 @@ impl Evaluator<'_> {
         outcomes.merge(any);
     }
 
+    /// Tries the scopes that an endpoint lists.
     fn scopes_of_call(&self, route: &Route, outcomes: &mut Outcomes) {
         let operation = Operation {
             is_read: route.is_read,
             is_create: route.is_create,
             on_instance: route.instance,
         };
-        if !route.all_scopes {
+        if route.all_scopes {
+            self.every_scope(&route.scopes, operation, outcomes);
+        } else {
             self.any_scope(&route.scopes, operation, outcomes);
-            return;
         }
-        // All scopes are needed, so the result is that of the worst one. Single permits may then be
-        // useless, so their use isn't tracked.
+    }
+
+    /// Tries scopes that are all needed. The result is that of the worst one, and a permit has the
+    /// obligations of all of them.
+    #[inline]
+    fn every_scope(&self, wanted: &[u32], operation: Operation, outcomes: &mut Outcomes) {
+        // The permit of a single scope may be useless, so its use isn't tracked.
         self.uses.found(Use::Untracked);
-        let (mut closed, mut open): (Option<Reason>, Option<(Reason, Obligations)>) = (None, None);
-        for scope in &route.scopes {
+
+        let mut farthest_deny: Option<Reason> = None;
+        let mut permit: Option<(Reason, Obligations)> = None;
+        for scope in wanted {
             let one = self.scope(*scope, operation);
-            match (one.permit, one.deny) {
-                (Some((reason, obligations)), _) => {
-                    open = Some(open.map_or((reason, obligations), |(worst, all)| {
-                        (worst.max(reason), all | obligations)
-                    }));
-                }
-                (None, Some(deny))
-                    if closed.is_none_or(|other| nearness(deny) < nearness(other)) =>
-                {
-                    closed = Some(deny)
-                }
-                (None, _) => {}
+            if let Some((reason, obligations)) = one.permit {
+                permit = Some(match permit {
+                    None => (reason, obligations),
+                    Some((worst, all)) => (worst.max(reason), all | obligations),
+                });
+            } else if let Some(deny) = one.deny
+                && farthest_deny.is_none_or(|other| nearness(deny) < nearness(other))
+            {
+                farthest_deny = Some(deny);
             }
         }
-        match (closed, open) {
+
+        match (farthest_deny, permit) {
             (Some(deny), _) => outcomes.deny(deny),
             (None, Some((reason, obligations))) => outcomes.permit(reason, obligations),
             (None, None) => {}
@@ -545,37 +592,34 @@ impl Evaluator<'_> {
 
     /// Tries the scopes for a request about a scope or an entity.
     fn scopes_of_ask(&self, ask: Ask<'_>, outcomes: &mut Outcomes) {
-        let (names, instance) = (&self.org.names, self.context.instance);
+        let names = &self.org.names;
+        let on_instance = self.context.instance;
         match ask {
             Ask::Scope { scope } => {
                 let number = names.asked_scope(scope).unwrap_or(NOBODY);
                 let is_read = names.scope(number).is_some_and(|facts| facts.is_read);
-                self.any_scope(
-                    &[number],
-                    Operation { is_read, is_create: false, on_instance: instance },
-                    outcomes,
-                );
+                let operation = Operation { is_read, is_create: false, on_instance };
+                self.any_scope(&[number], operation, outcomes);
             }
             Ask::Entity { entity, action: EntityAction::View } => self.node(entity, outcomes),
             Ask::Entity { entity, action } => {
                 let Some(facts) = names.entity(entity) else { return };
-                let (is_read, is_create) =
-                    (action == EntityAction::Read, action == EntityAction::Create);
+                let is_read = action == EntityAction::Read;
+                let is_create = action == EntityAction::Create;
+                let operation =
+                    Operation { is_read, is_create, on_instance: on_instance && !is_create };
+
                 let wanted = if is_read { &facts.read } else { &facts.manage };
-                self.any_scope(
-                    wanted,
-                    Operation { is_read, is_create, on_instance: instance && !is_create },
-                    outcomes,
-                );
+                self.any_scope(wanted, operation, outcomes);
             }
             Ask::Endpoint { .. } | Ask::Module { .. } | Ask::Rule { .. } => {}
         }
     }
 
-    /// A node of the navigation tree (AC-14).
+    /// Tries the scopes that open a node of the navigation tree (AC-14).
     fn node(&self, node: &str, outcomes: &mut Outcomes) {
         let Some(facts) = self.org.names.entity(node).filter(|facts| facts.node) else { return };
-        let mut look = |key: u32, obligations: Obligations| {
+        let mut try_key = |key: u32, obligations: Obligations| {
             for held in self.person.held(key) {
                 match self.reaches(held, true) {
                     Ok((limited, at)) => {
@@ -586,13 +630,15 @@ impl Evaluator<'_> {
                 }
             }
         };
+
         if let Some(domain) = self.org.names.domain(node) {
-            look(domain_key(domain), Obligations::empty());
+            try_key(domain_key(domain), Obligations::empty());
         }
+
         // Any scope from a control opens the node of a custom entity, but empty. If the scope is of
         // the node's own domain, the node was opened above.
         if facts.custom && self.person.employee {
-            look(CONTROLLED, Obligations::EMPTY);
+            try_key(CONTROLLED, Obligations::EMPTY);
         }
     }
 }
