@@ -121,12 +121,12 @@ pub struct Context<'a> {
     pub by_token: bool,
 }
 
-/// The question: may this subject do this?
+/// An access request: may this subject do this?
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Request<'a> {
     /// The org, from the caller's credential or a field of its own; never from the subject's id.
     pub org: &'a str,
-    /// Whose access.
+    /// The subject whose access is checked.
     pub subject: Subject<'a>,
     pub ask: Ask<'a>,
     /// Further facts about the request.
@@ -175,11 +175,12 @@ bitflags! {
 }
 
 impl Obligations {
-    /// Combines the obligations of two permits. If one permit obliges to less, its obligations
-    /// apply. If each obliges to something else (all instances at some places, or one's own
-    /// instances everywhere), no single answer covers what both permit, so one of them is chosen.
-    /// The one that is later in the list above is dropped: `own_only` is, if a scope for all
-    /// instances permits.
+    /// Combines the obligations of two permits. If one set is contained in the other, the smaller
+    /// set applies.
+    ///
+    /// Otherwise no single answer covers what both permit, such as all instances at some places and
+    /// one's own instances everywhere. The set with the higher flag is then dropped, so `places`
+    /// wins over `own_only`.
     pub fn either(self, other: Self) -> Self {
         // If one set contains the other, the smaller number is the contained set.
         self.min(other)
@@ -413,7 +414,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_is_read_by_what_it_is_about() {
+    fn an_ask_is_parsed_by_the_type_of_its_resource() {
         assert_eq!(
             Ask::parse("GET", "/v2/a:b"),
             Ok(Ask::Endpoint { method: "GET", path: "/v2/a:b" })

@@ -78,8 +78,9 @@ pub struct Selected<'a> {
     target: &'a Target<'a>,
 }
 
-/// How far a request is from meeting an alternative. The fields are compared in order, so the one for
-/// the request's currency and store is nearer than any other, however far its limit is exceeded.
+/// How far a request is from meeting an alternative. The fields are compared in order, so the
+/// alternative for the request's currency and store is nearer than any other, however far its limit
+/// is exceeded.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Default)]
 struct Gap {
     failed_selectors: usize,
@@ -160,6 +161,7 @@ impl<'a> Target<'a> {
         self.creator =
             owner(self.context.created_by, creator_property.unwrap_or(Properties::CREATED_BY));
         self.assignee = owner(self.context.assigned_to, Properties::ASSIGNED_TO);
+
         self.context.place = self.context.place.or_else(|| resource.text(Properties::PLACE));
         self.context.instance |= self.creator.is_some() || self.assignee.is_some();
         self
@@ -211,27 +213,21 @@ impl<'a> Target<'a> {
             Selected { request, origin: None, nearest: request, lacking: None, target: self };
         let Some(action) = self.action() else { return plain };
 
+        // Alternatives whose tests fail only explain a denial, so a permit makes them irrelevant.
         let facts = self.facts(subject);
-        let best = |is_met: bool| {
-            let all = action.asks(&facts, is_met).map(|(origin, ask)| {
-                let request = Request { ask, ..request };
-                Candidate { origin, request, decision: decide(&request) }
-            });
-            all.min_by_key(|it| it.rank((!is_met).then(|| Gap::new(it.origin, &facts))))
-        };
+        let best = |is_met| action.best_candidate(request, &facts, is_met, &decide);
         let met = best(true);
         let unmet = if met.as_ref().is_some_and(Candidate::is_held) { None } else { best(false) };
-
         let lacking = met.filter(|met| !met.is_held()).map(|met| met.request);
-        match (unmet.filter(Candidate::is_held), met.or(unmet)) {
-            (Some(Candidate { origin, request: nearest, .. }), _) => {
-                Selected { origin: Some(origin), nearest, lacking, ..plain }
-            }
-            (None, Some(Candidate { origin, request, .. })) => {
-                Selected { request, origin: Some(origin), nearest: request, lacking, target: self }
-            }
-            (None, None) => plain,
+
+        // The request of a held alternative whose tests fail would be permitted, so it must not
+        // decide. The request for `NO_SCOPE` does, which is denied.
+        if let Some(Candidate { origin, request: nearest, .. }) = unmet.filter(Candidate::is_held) {
+            return Selected { origin: Some(origin), nearest, lacking, ..plain };
         }
+
+        let Some(Candidate { origin, request, .. }) = met.or(unmet) else { return plain };
+        Selected { request, origin: Some(origin), nearest: request, lacking, target: self }
     }
 
     fn action(&self) -> Option<&Action<'a>> {
@@ -240,7 +236,27 @@ impl<'a> Target<'a> {
 }
 
 impl<'a> Action<'a> {
-    /// What the alternatives ask for whose tests hold, or those whose tests fail.
+    /// Decides `request` for each alternative that `asks` returns, and returns the best one.
+    #[inline]
+    fn best_candidate(
+        &self,
+        request: Request<'a>,
+        facts: &impl Facts,
+        is_met: bool,
+        decide: &impl Fn(&Request<'_>) -> Decision,
+    ) -> Option<Candidate<'a>> {
+        let candidates = self.asks(facts, is_met).map(|(origin, ask)| {
+            let request = Request { ask, ..request };
+            Candidate { origin, request, decision: decide(&request) }
+        });
+        candidates.min_by_key(|candidate| {
+            let gap = (!is_met).then(|| Gap::new(candidate.origin, facts));
+            candidate.rank(gap)
+        })
+    }
+
+    /// Returns what the alternatives ask for: with `is_met` those whose tests hold, and otherwise
+    /// those whose tests fail.
     fn asks(
         &self,
         facts: &impl Facts,
@@ -259,6 +275,7 @@ impl<'a> Action<'a> {
 }
 
 impl Candidate<'_> {
+    /// Whether the subject holds the alternative, regardless of its tests.
     fn is_held(&self) -> bool {
         self.decision.verdict() == Verdict::Permit
     }
@@ -273,6 +290,7 @@ impl Candidate<'_> {
 }
 
 impl<'a> Selected<'a> {
+    /// Whether the resource lacks the action, or no row matches the request.
     pub fn is_unknown(&self) -> bool {
         self.origin.is_none() && !matches!(self.target.asks, Asks::One(_))
     }

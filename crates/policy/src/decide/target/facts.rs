@@ -20,7 +20,7 @@ use crate::model::state::OrgState;
 pub(crate) struct StoreFacts<'a> {
     org: &'a OrgState,
     code: &'a StoreCode,
-    /// `None` leaves the tests of the time open.
+    /// With `None`, tests of the time have no answer.
     now: Option<Tick>,
     local_time: OnceLock<Option<MinuteOfWeek>>,
     is_open: OnceLock<Option<bool>>,
@@ -31,7 +31,7 @@ pub(super) struct RequestFacts<'a> {
     pub properties: &'a Properties,
     /// `None` unless the request names a store that exists.
     pub store: Option<StoreFacts<'a>>,
-    /// Whom the properties name that rules compare with the subject.
+    /// The person that each property names, for the properties that rules compare with the subject.
     people: BTreeMap<&'a Property, Owner<'a>>,
 }
 
