@@ -57,6 +57,8 @@ pub fn decide(state: &State, request: &Request<'_>) -> Decision {
 pub fn evaluate<'a>(state: &'a State, request: &Request<'a>) -> (Decision, Trace<'a>) {
     let mut trace = Trace::default();
     let mut decision = trace.follow(state, request).unwrap_or_else(Decision::from);
+
+    // An open endpoint ends the evaluation early, but its permit has obligations too (APP-9).
     if decision.reason == Reason::PermitOpen
         && let Some(principal) = trace.principal
     {
@@ -74,11 +76,13 @@ impl<'a> Trace<'a> {
         if !org.org.active {
             return Err(Reason::OrgSuspended);
         }
+
         // 3. The user or the application. A till or a store is judged in step 6.
         let principal = Principal::find(org, request.subject)?;
         self.principal = Some(principal);
         principal.check_active(state, request.context.by_token)?;
-        // 4. The endpoint of a call, the sub-module of the back office.
+
+        // 4 and 5. The endpoint of a call, or the sub-module of the back office.
         match request.ask {
             Ask::Endpoint { method, path } => {
                 self.reach_endpoint(state, org, request, method, path)?
@@ -88,6 +92,7 @@ impl<'a> Trace<'a> {
             }
             Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {}
         }
+
         // 6. The place; 7. the subject's grants; 8. else the nearest deny.
         let outcomes = match principal {
             Principal::Place => {
@@ -98,19 +103,18 @@ impl<'a> Trace<'a> {
                 }
             }
             Principal::User(_) | Principal::Application(_) => {
-                if let Some(text) = request.context.place {
-                    let place = people::named_place(org, text, people::administers(request.ask));
-                    self.place.insert(place).as_ref().map_err(|closed| *closed)?;
-                }
+                self.enter_named_place(org, request)?;
                 let at = self.place.as_ref().and_then(|place| place.as_ref().ok());
                 people::outcomes(state, org, principal, request, self.endpoint, at)
             }
         };
+
         let decision = outcomes.decision();
         self.outcomes = Some(outcomes);
         Ok(decision)
     }
 
+    /// Steps 4 and 5 for a call. An open endpoint ends the evaluation with `Err(PermitOpen)`.
     fn reach_endpoint(
         &mut self,
         state: &'a State,
@@ -124,19 +128,19 @@ impl<'a> Trace<'a> {
             .filter(|_| found.as_ref().err() != Some(&Reason::PathMalformed));
         let endpoint = found?;
         self.endpoint = Some(endpoint);
+
         if endpoint.routes().is_some_and(|routes| routes.open) {
             return Err(Reason::PermitOpen);
         }
         if endpoint.is_unmapped(org) {
             return Err(Reason::EndpointUnmapped);
         }
-        // 5. What applications never reach.
-        let applies = matches!(request.subject, Subject::Application(_));
-        if applies && endpoint.is_forbidden(org, path, request.context.body_type) {
-            Err(Reason::ForbiddenToApplications)
-        } else {
-            Ok(())
+
+        let is_application = matches!(request.subject, Subject::Application(_));
+        if is_application && endpoint.is_forbidden(org, path, request.context.body_type) {
+            return Err(Reason::ForbiddenToApplications);
         }
+        Ok(())
     }
 
     /// Step 6: the store and the till must exist and be active; the store is checked first. A store
@@ -148,6 +152,7 @@ impl<'a> Trace<'a> {
         if !org.is_open(store) {
             return Err(Reason::StoreInactive);
         }
+
         if let Some(till) = till {
             let till = till
                 .parse()
@@ -160,6 +165,16 @@ impl<'a> Trace<'a> {
             }
         }
         Ok(store)
+    }
+
+    /// Step 6 for a user or an application: checks the place, if the request names one.
+    fn enter_named_place(&mut self, org: &OrgState, request: &Request<'_>) -> Result<(), Reason> {
+        let Some(text) = request.context.place else { return Ok(()) };
+        let place = people::named_place(org, text, people::administers(request.ask));
+        match self.place.insert(place) {
+            Ok(_) => Ok(()),
+            Err(reason) => Err(*reason),
+        }
     }
 
     /// Step 7 for a till: checks the store's group, or the org's default group (AG-16, AG-19,

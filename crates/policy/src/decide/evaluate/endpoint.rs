@@ -45,17 +45,21 @@ impl<'a> MatchedEndpoint<'a> {
         path: &str,
     ) -> Result<Self, Reason> {
         let path = RequestPath::parse(path).ok_or(Reason::PathMalformed)?;
-        let ours = matched(platform, org, method, path).ok_or(Reason::EndpointUnknown)?;
+        let found = matched(platform, org, method, path).ok_or(Reason::EndpointUnknown)?;
+
+        // If the template doesn't end in a literal, a server may cut off a suffix such as `.json`.
         let by_suffix =
-            !matches!(canonical_segments(ours.canonical()).last(), Some(Part::Literal(_)));
+            !matches!(canonical_segments(found.canonical()).last(), Some(Part::Literal(_)));
         let readings = readings(path, by_suffix).ok_or(Reason::PathMalformed)?;
-        let is_other = |text: &String| {
-            [false, true].into_iter().any(|ignores_case| {
-                let theirs = winners(platform, org, method, text, ignores_case);
-                !theirs.is_empty() && theirs.iter().all(|endpoint| endpoint.id() != ours.id())
-            })
+
+        let matches_other = |reading: &str, ignores_case| {
+            let winners = winners(platform, org, method, reading, ignores_case);
+            !winners.is_empty() && winners.iter().all(|endpoint| endpoint.id() != found.id())
         };
-        if readings.iter().any(is_other) { Err(Reason::PathMalformed) } else { Ok(ours) }
+        let is_ambiguous = readings
+            .iter()
+            .any(|reading| matches_other(reading, false) || matches_other(reading, true));
+        if is_ambiguous { Err(Reason::PathMalformed) } else { Ok(found) }
     }
 
     /// Method and canonical template.
@@ -109,7 +113,7 @@ impl<'a> MatchedEndpoint<'a> {
             {
                 OwnReach::Instance
             }
-            // A POST that only searches makes nothing: it lists.
+            // A POST that only reads is a search, and counts as a list.
             Self::Own(endpoint)
                 if &*endpoint.method == "POST" && endpoint.level == Level::Write =>
             {
@@ -188,6 +192,7 @@ impl<'a> MatchedEndpoint<'a> {
     }
 }
 
+/// Returns the type of the application that a call about a registration concerns, if it is certain.
 fn type_of(
     endpoint: &PlatformEndpoint,
     org: &OrgState,
@@ -202,6 +207,7 @@ fn type_of(
             return None;
         }
     }
+
     match body_type {
         Some(given) => given.parse().ok(),
         None => query_once(path, "type")?.parse().ok(),
@@ -253,25 +259,30 @@ impl<'a> Templates<'a> {
         self.0.get(&method_and_parts(id.as_str())).copied()
     }
 
-    /// Returns the endpoints that get the calls of another one while that isn't there. `None`
-    /// stands for calls that no endpoint gets.
+    /// Returns the endpoints that would get the calls of endpoint `id` if that didn't exist. `None`
+    /// stands for calls that no endpoint would get.
     pub fn behind(&self, id: &EndpointId) -> Vec<Option<MatchedEndpoint<'a>>> {
         let key = method_and_parts(id.as_str());
         let (method, parts) = &key;
-        let of_get = ("GET", Vec::new());
-        let from = |bound, method| {
+
+        // A call falls back to the later endpoints of its method, and HEAD then to those of GET.
+        let first_get = ("GET", Vec::new());
+        let of_method_from = |bound, method| {
             self.0
                 .range((bound, Bound::Unbounded))
-                .take_while(move |((theirs, _), _)| *theirs == method)
+                .take_while(move |((other, _), _)| *other == method)
         };
-        let head = (*method == "HEAD").then(|| from(Bound::Included(&of_get), "GET"));
+        let of_get =
+            (*method == "HEAD").then(|| of_method_from(Bound::Included(&first_get), "GET"));
+        let fallbacks =
+            of_method_from(Bound::Excluded(&key), *method).chain(of_get.into_iter().flatten());
+
         let mut found = Vec::new();
-        for ((_, theirs), endpoint) in
-            from(Bound::Excluded(&key), *method).chain(head.into_iter().flatten())
-        {
-            if parts_meet(parts, theirs) {
+        for ((_, other_parts), endpoint) in fallbacks {
+            if parts_meet(parts, other_parts) {
                 found.push(Some(*endpoint));
-                if covers(theirs, parts) {
+                // No call gets past an endpoint that takes all of them.
+                if covers(other_parts, parts) {
                     return found;
                 }
             }
@@ -306,21 +317,29 @@ fn winners<'a>(
 ) -> Vec<MatchedEndpoint<'a>> {
     let normalise = |text: &str| if ignores_case { fold(text) } else { text.to_owned() };
     let path = normalise(path);
+
     let of_method = |method: &str| {
-        let (mut best, mut winners) = (String::new(), Vec::new());
+        let mut best = String::new();
+        let mut winners = Vec::new();
         for endpoint in endpoints(platform, org).filter(|endpoint| endpoint.method() == method) {
             let template = normalise(endpoint.canonical());
             if !takes(&template, &path) {
                 continue;
             }
+
+            // The template that sorts first has precedence.
             match canonical_segments(&template).cmp(canonical_segments(&best)) {
                 Ordering::Greater if !winners.is_empty() => {}
                 Ordering::Equal => winners.push(endpoint),
-                Ordering::Less | Ordering::Greater => (best, winners) = (template, vec![endpoint]),
+                Ordering::Less | Ordering::Greater => {
+                    best = template;
+                    winners = vec![endpoint];
+                }
             }
         }
         winners
     };
+
     let own = of_method(method);
     if own.is_empty() && method == "HEAD" { of_method("GET") } else { own }
 }

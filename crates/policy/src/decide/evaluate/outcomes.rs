@@ -125,10 +125,12 @@ pub(super) fn permit(attempts: &[Attempt<'_>]) -> Option<(Reason, Obligations)> 
         .reduce(|(first, all), (_, one)| (first, all.either(one)))
 }
 
+/// Returns the places of the permits that have exactly the obligations of the decision.
 pub(super) fn reach(attempts: &[Attempt<'_>]) -> Reach {
-    let told = permit(attempts).map(|(_, obligations)| obligations);
-    let permits =
-        attempts.iter().filter(|attempt| attempt.permits() && Some(attempt.obligations) == told);
+    let obligations_of_decision = permit(attempts).map(|(_, obligations)| obligations);
+    let permits = attempts.iter().filter(|attempt| {
+        attempt.permits() && Some(attempt.obligations) == obligations_of_decision
+    });
     permits.fold(Reach::At(Vec::new()), |all, attempt| all.or(attempt.reach.clone()))
 }
 

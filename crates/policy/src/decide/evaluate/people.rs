@@ -97,18 +97,17 @@ impl<'a> Principal<'a> {
 /// Step 6 for users and applications: the named place must exist. It must also be open, except for
 /// administration. A till stands for its store.
 pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Place, Reason> {
+    // The org, a zone or a concept.
     let Some(subject) = store_or_till(text) else {
-        let place = text
-            .parse::<Place>()
-            .ok()
-            .filter(|place| place.is_known(org))
-            .ok_or(Reason::PlaceUnknown)?;
-        return if administers || org.is_place_open(&place) {
-            Ok(place)
-        } else {
-            Err(Reason::StoreInactive)
-        };
+        let known = text.parse::<Place>().ok().filter(|place| place.is_known(org));
+        let place = known.ok_or(Reason::PlaceUnknown)?;
+        if !administers && !org.is_place_open(&place) {
+            return Err(Reason::StoreInactive);
+        }
+        return Ok(place);
     };
+
+    // A store or a till. Administration needs only the store to exist.
     let store = if administers {
         codes(subject)
             .and_then(|(store, _)| org.stores.get(store))
@@ -154,19 +153,22 @@ pub(crate) fn places_of(org: &OrgState, ask: Ask<'_>, outcomes: &Outcomes<'_>) -
     if administers(ask) {
         return reach.places(org);
     }
+
     let places = reach.open(org).places(org);
-    let without_closed = |place: &Place| {
-        let (open, closed): (Vec<Place>, Vec<Place>) = match place {
-            Place::Zone(_) | Place::Concept(_) => org
-                .stores_in(place)
-                .into_iter()
-                .map(Place::Store)
-                .partition(|it| org.is_place_open(it)),
-            Place::Org | Place::Store(_) => Default::default(),
-        };
-        if closed.is_empty() { vec![place.clone()] } else { open }
+    let open = Vec::from_iter(places.iter().flat_map(|place| without_closed_stores(org, place)));
+    Reach::of_places(&open).places(org)
+}
+
+/// Returns the place itself, or its open stores if it is a zone or a concept with a closed one.
+fn without_closed_stores(org: &OrgState, place: &Place) -> Vec<Place> {
+    let (open, closed): (Vec<Place>, Vec<Place>) = match place {
+        Place::Zone(_) | Place::Concept(_) => {
+            let stores = org.stores_in(place).into_iter().map(Place::Store);
+            stores.partition(|store| org.is_place_open(store))
+        }
+        Place::Org | Place::Store(_) => Default::default(),
     };
-    Reach::of_places(&Vec::from_iter(places.iter().flat_map(without_closed))).places(org)
+    if closed.is_empty() { vec![place.clone()] } else { open }
 }
 
 /// Returns the obligations of every permit, whatever it is based on (APP-9).
@@ -208,6 +210,7 @@ pub(crate) fn outcomes_with<'a>(
     let administers = administers(request.ask);
     let evaluator =
         Evaluator { state, org, principal, held, at, administers, context: request.context };
+
     let mut outcomes = Outcomes::none(request.ask);
     outcomes.attempts = match principal {
         Principal::User(user) if user.user_type == UserType::Owner => {
@@ -229,7 +232,7 @@ struct Operation {
     /// Whether it only reads. Without a place in the request, a read is permitted where the grant
     /// holds; other operations are denied (AC-22).
     is_read: bool,
-    /// Making a new instance, which manageOwn may (AC-18).
+    /// Whether it creates an instance, which a manageOwn scope permits (AC-18).
     is_create: bool,
     /// Whether it is about a single instance, rather than a list.
     on_instance: bool,
@@ -271,6 +274,7 @@ impl<'a> Evaluator<'a, '_> {
         if exists { vec![Attempt::new(Basis::Owner, Reason::PermitOwner)] } else { Vec::new() }
     }
 
+    /// Tries the grants of a user who isn't an owner. The first one that permits gives the reason.
     fn user(
         &self,
         user: &'a User,
@@ -279,28 +283,28 @@ impl<'a> Evaluator<'a, '_> {
     ) -> Vec<Attempt<'a>> {
         let Some(endpoint) = endpoint else {
             return match ask {
-                Ask::Module { module, action } => module.parse::<ModuleId>().map_or_else(
-                    |_invalid| Vec::new(),
-                    |module| self.permission(user, &Permission { module, action }),
-                ),
+                Ask::Module { module, action } => match module.parse::<ModuleId>() {
+                    Ok(module) => self.permission(user, &Permission { module, action }),
+                    Err(_invalid) => Vec::new(),
+                },
                 Ask::Rule { rule } => self.rule(user, rule),
                 Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => {
                     self.scopes_of_ask(ask, user.audience())
                 }
             };
         };
+
+        // A call can be permitted by a scope, a permission set or a role.
         let mut attempts = self.scopes_of_endpoint(endpoint);
+
         let permissions = endpoint.routes().map_or(&[][..], |routes| &routes.permissions);
         attempts
             .extend(permissions.iter().flat_map(|permission| self.permission(user, permission)));
-        let wanted: Vec<&PrivilegeId> =
+
+        let roles = &user.more().roles;
+        let privileges =
             endpoint.privileges().iter().chain(endpoint.endpoint_privilege()).collect();
-        attempts.extend(self.privilege(
-            &user.more().roles,
-            endpoint,
-            wanted,
-            Reason::PermitPrivilege,
-        ));
+        attempts.extend(self.privilege(roles, endpoint, privileges, Reason::PermitPrivilege));
         attempts
     }
 
@@ -313,16 +317,17 @@ impl<'a> Evaluator<'a, '_> {
     ) -> Vec<Attempt<'a>> {
         // Navigation nodes are for people. An application sees those of which it has a scope.
         let Some(endpoint) = endpoint else { return self.scopes_of_ask(ask, Audience::Customer) };
+
+        // The endpoint's own privilege (APP-7), then its functional privileges (APP-8).
+        let roles = &application.roles;
         let own = endpoint.endpoint_privilege().into_iter().collect();
-        let mut attempts =
-            self.privilege(&application.roles, endpoint, own, Reason::PermitEndpointPrivilege);
-        attempts.extend(self.privilege(
-            &application.roles,
-            endpoint,
-            endpoint.privileges().iter().collect(),
-            Reason::PermitPrivilege,
-        ));
+        let mut attempts = self.privilege(roles, endpoint, own, Reason::PermitEndpointPrivilege);
+        let functional = endpoint.privileges().iter().collect();
+        attempts.extend(self.privilege(roles, endpoint, functional, Reason::PermitPrivilege));
+
         attempts.extend(self.scopes_of_endpoint(endpoint));
+
+        // The application's own access group (AG-36).
         if let Some(mapped) = endpoint.mapped(self.org) {
             let group = own_group(self.org, application);
             let reason = group.map_or(Reason::NoAccessGroup, |group| {
@@ -344,21 +349,18 @@ impl<'a> Evaluator<'a, '_> {
         if wanted.is_empty() {
             return Vec::new();
         }
+
         let held: Vec<_> = rights_of(self.state, self.org, roles)
             .filter(|(_, right)| wanted.contains(right))
             .collect();
         if held.is_empty() {
             return vec![Attempt::new(Basis::Privilege(wanted, None), Reason::PrivilegeMissing)];
         }
+
         let permit = Ok((permit, Obligations::empty()));
         let attempt = |(role, right)| {
-            self.at_places(
-                Basis::Privilege(vec![right], Some(role)),
-                &Reach::Everywhere,
-                None,
-                endpoint.is_read(),
-                permit,
-            )
+            let basis = Basis::Privilege(vec![right], Some(role));
+            self.at_places(basis, &Reach::Everywhere, None, endpoint.is_read(), permit)
         };
         held.into_iter().map(attempt).collect()
     }
@@ -369,7 +371,7 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     /// Tries a grant that holds at certain places. `member_at` is the place of the placed
-    /// membership that it comes from.
+    /// membership that it comes from. `permit` is the grant's result if the place is right.
     fn at_places(
         &self,
         basis: Basis<'a>,
@@ -383,8 +385,10 @@ impl<'a> Evaluator<'a, '_> {
 
         let covers = |reach: &Reach| reach.covers(self.org, self.at.unwrap_or(&Place::Org));
         let reach = if covers(held_at) && covers(&limit) {
+            // The grant holds at the requested place, or in the whole org if there is none.
             Reach::Everywhere
         } else if self.at.is_none() && is_read && held_at.may_meet(self.org, &limit) {
+            // A read without a place is permitted at the open places where the grant holds (AC-22).
             let open = self.open(held_at.clone());
             let open_limit = self.open(limit.clone());
             if !open.may_meet(self.org, &open_limit) {
@@ -432,30 +436,25 @@ impl<'a> Evaluator<'a, '_> {
         let platform = &self.state.platform;
         let found = scopes::find(platform, self.org, scope);
         let is_own = found.as_ref().is_some_and(|info| info.own);
-        // A scope for reading makes nothing: a POST that it permits is a search.
+        // A scope for reading creates nothing: a POST that it permits is a search.
         let is_create =
             operation.is_create && found.is_none_or(|info| info.level != Some(ScopeLevel::ReadOwn));
         let operation = Operation { is_create, ..operation };
-        let wider = scopes::wider(platform, self.org, scope);
+
         // Scopes for all instances come first, since they win over own scopes (AC-17).
-        let global =
-            self.held.iter().filter(|it| wider.contains(&it.held.scope)).map(|it| (it, false));
-        let itself = self.held.iter().filter(|it| it.held.scope == *scope).map(|it| (it, is_own));
-        let attempt = |(GrantedScope { held, member_at }, own): (&GrantedScope<'a>, bool)| {
-            let permit = if own {
-                self.owns(operation)
-            } else {
-                Ok((Reason::PermitScope, Obligations::empty()))
-            };
-            self.at_places(
-                Basis::Scope(held.clone()),
-                &Reach::of_grant(&held.places),
-                *member_at,
-                operation.is_read,
-                permit,
-            )
-        };
-        let attempts: Vec<Attempt<'a>> = global.chain(itself).map(attempt).collect();
+        let wider = scopes::wider(platform, self.org, scope);
+        let by_wider = self
+            .held
+            .iter()
+            .filter(|granted| wider.contains(&granted.held.scope))
+            .map(|granted| self.held_scope(granted, false, operation));
+        let by_itself = self
+            .held
+            .iter()
+            .filter(|granted| granted.held.scope == *scope)
+            .map(|granted| self.held_scope(granted, is_own, operation));
+
+        let attempts: Vec<Attempt<'a>> = by_wider.chain(by_itself).collect();
         if attempts.is_empty() {
             vec![Attempt::new(Basis::ScopeNotHeld(scope.clone()), Reason::ScopeMissing)]
         } else {
@@ -463,6 +462,24 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
+    /// Tries one grant of a scope.
+    fn held_scope(
+        &self,
+        GrantedScope { held, member_at }: &GrantedScope<'a>,
+        is_own: bool,
+        operation: Operation,
+    ) -> Attempt<'a> {
+        let permit = if is_own {
+            self.owns(operation)
+        } else {
+            Ok((Reason::PermitScope, Obligations::empty()))
+        };
+        let basis = Basis::Scope(held.clone());
+        self.at_places(basis, &Reach::of_grant(&held.places), *member_at, operation.is_read, permit)
+    }
+
+    /// Returns what a scope for the subject's own instances permits: creating an instance, a list
+    /// that is limited to its own, or an instance that it created or is assigned (AC-18).
     fn owns(&self, operation: Operation) -> Result<(Reason, Obligations), Reason> {
         if operation.is_create {
             return Ok((Reason::PermitOwn, Obligations::empty()));
@@ -470,6 +487,7 @@ impl<'a> Evaluator<'a, '_> {
         if !operation.on_instance {
             return Ok((Reason::PermitOwn, Obligations::OWN_ONLY));
         }
+
         let named = [self.context.created_by, self.context.assigned_to];
         let is_own = named.into_iter().flatten().any(|name| self.principal.is(name));
         if is_own { Ok((Reason::PermitOwn, Obligations::empty())) } else { Err(Reason::NotOwner) }
@@ -488,6 +506,7 @@ impl<'a> Evaluator<'a, '_> {
         let Some(routes) = endpoint.routes().filter(|routes| !routes.scopes.is_empty()) else {
             return Vec::new();
         };
+
         let reach = endpoint.own_reach();
         let operation = Operation {
             is_read: endpoint.is_read(),
@@ -504,24 +523,26 @@ impl<'a> Evaluator<'a, '_> {
     /// Tries scopes that are all needed. The result is that of the worst one, and holds only where
     /// each of them holds.
     fn every_scope(&self, wanted: &'a [ScopeId], operation: Operation) -> Attempt<'a> {
-        let each: Vec<_> = wanted.iter().map(|scope| self.scope(scope, operation)).collect();
-        let closed = each.iter().filter(|one| permit(one).is_none()).filter_map(|one| {
-            let reason = nearest_deny(one)?;
-            one.iter().find(|attempt| attempt.reason == reason)
-        });
-        let closed = closed
-            .min_by_key(|attempt| super::nearness(attempt.reason))
-            .map(|attempt| (attempt.reason, attempt.reach.clone()));
-        let permits: Vec<_> = each.iter().filter_map(|one| permit(one)).collect();
-        let obligations = permits.iter().fold(Obligations::empty(), |all, (_, one)| all | *one);
-        let reach = self
-            .open(each.iter().fold(Reach::Everywhere, |all, one| all.and(self.org, &reach(one))));
-        let permit = permits.iter().map(|(reason, _)| *reason).max().unwrap_or(Reason::PermitScope);
-        let basis = Basis::EveryScope(wanted, each.concat());
-        match closed {
-            Some((reason, reach)) => Attempt { reach, ..Attempt::new(basis, reason) },
-            None => Attempt { obligations, reach, ..Attempt::new(basis, permit) },
+        let per_scope: Vec<_> = wanted.iter().map(|scope| self.scope(scope, operation)).collect();
+
+        // Of the scopes that are denied, the one farthest from a permit gives the reason.
+        let denial = per_scope
+            .iter()
+            .filter_map(|attempts| deciding_deny(attempts))
+            .min_by_key(|attempt| super::nearness(attempt.reason));
+        let basis = Basis::EveryScope(wanted, per_scope.concat());
+        if let Some(denial) = denial {
+            return Attempt { reach: denial.reach.clone(), ..Attempt::new(basis, denial.reason) };
         }
+
+        // The permit has the obligations of all scopes.
+        let permits: Vec<_> = per_scope.iter().filter_map(|attempts| permit(attempts)).collect();
+        let obligations = permits.iter().fold(Obligations::empty(), |all, (_, one)| all | *one);
+        let reason = permits.iter().map(|(reason, _)| *reason).max().unwrap_or(Reason::PermitScope);
+        let common_reach = per_scope
+            .iter()
+            .fold(Reach::Everywhere, |all, attempts| all.and(self.org, &reach(attempts)));
+        Attempt { obligations, reach: self.open(common_reach), ..Attempt::new(basis, reason) }
     }
 
     /// Tries the scopes for a request about a scope or an entity.
@@ -529,11 +550,9 @@ impl<'a> Evaluator<'a, '_> {
         let on_instance = self.context.instance;
         match ask {
             Ask::Scope { scope } => {
-                let Some(id) =
-                    scope.parse::<ScopeId>().ok().map(|id| scopes::canonical(self.org, &id))
-                else {
-                    return Vec::new();
-                };
+                let Ok(id) = scope.parse::<ScopeId>() else { return Vec::new() };
+                let id = scopes::canonical(self.org, &id);
+
                 let level =
                     scopes::find(&self.state.platform, self.org, &id).and_then(|info| info.level);
                 let is_read = matches!(level, Some(ScopeLevel::Read | ScopeLevel::ReadOwn));
@@ -541,13 +560,13 @@ impl<'a> Evaluator<'a, '_> {
             }
             Ask::Entity { entity, action: EntityAction::View } => self.node(entity, audience),
             Ask::Entity { entity, action } => {
-                let (is_read, is_create) =
-                    (action == EntityAction::Read, action == EntityAction::Create);
+                let is_read = action == EntityAction::Read;
+                let is_create = action == EntityAction::Create;
+                let operation =
+                    Operation { is_read, is_create, on_instance: on_instance && !is_create };
+
                 let wanted = scopes_of_entity(self.state, self.org, entity, action);
-                self.any_scope(
-                    &wanted,
-                    Operation { is_read, is_create, on_instance: on_instance && !is_create },
-                )
+                self.any_scope(&wanted, operation)
             }
             Ask::Endpoint { .. } | Ask::Module { .. } | Ask::Rule { .. } => Vec::new(),
         }
@@ -557,76 +576,89 @@ impl<'a> Evaluator<'a, '_> {
     /// domain opens it. A custom entity's node is open to every employee with a control, but is
     /// empty without a scope of the entity.
     fn node(&self, node: &str, audience: Audience) -> Vec<Attempt<'a>> {
+        let platform = &self.state.platform;
         let is_custom = self.org.entities.contains_key(node);
-        if !is_custom
-            && !self.state.platform.domains.iter().any(|domain| domain.id.as_str() == node)
-        {
+        if !is_custom && !platform.domains.iter().any(|domain| domain.id.as_str() == node) {
             return Vec::new();
         }
-        let of_node = |GrantedScope { held, .. }: &&GrantedScope<'a>| {
-            scopes::find(&self.state.platform, self.org, &held.scope)
-                .is_some_and(|info| info.domain == node)
+
+        let is_of_node = |GrantedScope { held, .. }: &&GrantedScope<'a>| {
+            scopes::find(platform, self.org, &held.scope).is_some_and(|info| info.domain == node)
         };
-        let opens = |GrantedScope { held, member_at }: &GrantedScope<'a>, obligations| {
-            self.at_places(
-                Basis::Scope(held.clone()),
-                &Reach::of_grant(&held.places),
-                *member_at,
-                true,
-                Ok((Reason::PermitScope, obligations)),
-            )
+        let attempt = |GrantedScope { held, member_at }: &GrantedScope<'a>, obligations| {
+            let basis = Basis::Scope(held.clone());
+            let permit = Ok((Reason::PermitScope, obligations));
+            self.at_places(basis, &Reach::of_grant(&held.places), *member_at, true, permit)
         };
-        let full = self.held.iter().filter(of_node).map(|held| opens(held, Obligations::empty()));
-        let others = self.held.iter().filter(|it| {
-            is_custom && audience == Audience::Employee && it.held.control.is_some() && !of_node(it)
-        });
-        full.chain(others.map(|held| opens(held, Obligations::EMPTY))).collect()
+
+        let with_content = self
+            .held
+            .iter()
+            .filter(is_of_node)
+            .map(|granted| attempt(granted, Obligations::empty()));
+
+        let opens_empty = is_custom && audience == Audience::Employee;
+        let without_content = self
+            .held
+            .iter()
+            .filter(|granted| opens_empty && granted.held.control.is_some() && !is_of_node(granted))
+            .map(|granted| attempt(granted, Obligations::EMPTY));
+
+        with_content.chain(without_content).collect()
     }
 
     /// Tries the permission sets of a user, at their places (UM-8, UM-9), and adds masking if
     /// needed.
     fn permission(&self, user: &'a User, permission: &Permission) -> Vec<Attempt<'a>> {
         let mut attempts = self.set(user, permission);
-        // Users who can't see personal data at the same place see a customer's profile masked
-        // (UM-21).
-        if permission.module.as_str() == CUSTOMER_PROFILE
-            && matches!(permission.action, Action::View | Action::Edit)
-            && let Ok(module) = CUSTOMER_PII.parse()
-            && let unmasked = self.set(user, &Permission { module, action: Action::View })
-            && permit(&unmasked)
-                .is_none_or(|(_, obligations)| obligations.contains(Obligations::PLACES))
-        {
-            attempts
-                .iter_mut()
-                .filter(|attempt| attempt.permits())
-                .for_each(|attempt| attempt.obligations |= Obligations::MASK);
+
+        let shows_profile = permission.module.as_str() == CUSTOMER_PROFILE
+            && matches!(permission.action, Action::View | Action::Edit);
+        if shows_profile && self.lacks_personal_data(user) {
+            for attempt in attempts.iter_mut().filter(|attempt| attempt.permits()) {
+                attempt.obligations |= Obligations::MASK;
+            }
         }
         attempts
     }
 
+    /// Returns whether a user may not view personal data at the requested place, or in the whole
+    /// org if there is none. Such a user sees a customer's profile masked (UM-21).
+    fn lacks_personal_data(&self, user: &'a User) -> bool {
+        let Ok(module) = CUSTOMER_PII.parse() else { return false };
+        let attempts = self.set(user, &Permission { module, action: Action::View });
+        permit(&attempts).is_none_or(|(_, obligations)| obligations.contains(Obligations::PLACES))
+    }
+
+    /// Tries the permission sets that grant a permission.
     fn set(&self, user: &'a User, permission: &Permission) -> Vec<Attempt<'a>> {
         let in_force = self.org.sets_in_force(user, self.state.clock);
         let granting =
             in_force.filter(|set| set_grants(self.state, self.org, set.grant, permission));
+
         let permit = Ok((Reason::PermitSet, Obligations::empty()));
         let is_read = permission.action == Action::View;
         let attempt = |set: EffectiveSet<'a>| {
-            self.at_places(
-                Basis::Permission(permission.clone(), Some(set)),
-                &Reach::of_grant(&set.grant.places),
-                set.member_at,
-                is_read,
-                permit,
-            )
+            let basis = Basis::Permission(permission.clone(), Some(set));
+            let held_at = Reach::of_grant(&set.grant.places);
+            self.at_places(basis, &held_at, set.member_at, is_read, permit)
         };
+
         let attempts: Vec<Attempt<'a>> = granting.map(attempt).collect();
         if attempts.is_empty() {
-            vec![Attempt::new(
-                Basis::Permission(permission.clone(), None),
-                Reason::PermissionMissing,
-            )]
+            let basis = Basis::Permission(permission.clone(), None);
+            vec![Attempt::new(basis, Reason::PermissionMissing)]
         } else {
             attempts
         }
     }
+}
+
+/// Returns the attempt that gives the reason for a deny; `None` if any attempt permits.
+fn deciding_deny<'r, 'a>(attempts: &'r [Attempt<'a>]) -> Option<&'r Attempt<'a>> {
+    if permit(attempts).is_some() {
+        return None;
+    }
+    let reason = nearest_deny(attempts)?;
+    attempts.iter().find(|attempt| attempt.reason == reason)
 }
