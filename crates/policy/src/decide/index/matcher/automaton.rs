@@ -7,7 +7,9 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use super::trie::{Branch, Trie, Tries};
-use super::{Accept, EDGE_BYTES, Edge, METHODS, Matcher, ROOT, Source, State, Table, key, scan};
+use super::{
+    Accept, EDGE_BYTES, Edge, METHODS, Matcher, ROOT, Source, State, Table, Target, key, scan,
+};
 use crate::model::path::{Part, canonical_segments, fold};
 
 /// Limits the number of the automaton's states. Beyond it only the trie is used.
@@ -43,44 +45,43 @@ pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> M
     let endpoints: Vec<(&str, Accept)> = sources
         .zip(0u32..)
         .filter_map(|(source, endpoint)| {
-            let target = source.target;
-            let by_suffix =
-                !matches!(canonical_segments(source.template).last(), Some(Part::Literal(_)));
-            let method = method_number(source.method, &mut methods)?;
-            Some((
-                source.template,
-                Accept {
-                    cell: target.cell,
-                    route: target.route,
-                    endpoint,
-                    method,
-                    needed: target.needed,
-                    by_suffix,
-                },
-            ))
+            Some((source.template, accept(source, endpoint, &mut methods)?))
         })
         .collect();
-    let folded: Vec<String> = endpoints.iter().map(|(template, _)| fold(template)).collect();
-    let trie = trie(endpoints.iter().copied());
-    let folded = self::trie(
-        folded.iter().zip(&endpoints).map(|(template, (_, accept))| (&**template, *accept)),
+
+    // The general rules need one trie of the templates as they are, and one that ignores case.
+    let folded_templates: Vec<String> =
+        endpoints.iter().map(|(template, _)| fold(template)).collect();
+    let exact = trie(endpoints.iter().copied());
+    let folded = trie(
+        folded_templates
+            .iter()
+            .zip(&endpoints)
+            .map(|(template, (_, accept))| (&**template, *accept)),
     );
-    let mut partial = false;
-    let determined = determine(&trie, budget, &mut partial).unwrap_or_else(|| {
-        partial = true;
-        Vec::new()
-    });
+
+    // An automaton that exceeds its budget gets no states, which leaves every path to the tries.
+    let (states, partial) = determine(&exact, budget).unwrap_or((Vec::new(), true));
+
     let all_if = |found: bool| if found { u64::MAX } else { 0 };
     Matcher {
-        automaton: lay_out(&determined),
-        tails: all_if(trie.iter().any(|node| node.tail.is_some())),
+        automaton: lay_out(&states),
+        tails: all_if(exact.iter().any(|node| node.tail.is_some())),
         punctuated_templates: all_if(
-            trie.iter().flat_map(|node| node.texts.keys()).any(has_punctuation),
+            exact.iter().flat_map(|node| node.texts.keys()).any(has_punctuation),
         ),
         partial,
         methods: methods.into(),
-        tries: Arc::new(Tries { exact: lay_out_trie(&trie), folded: lay_out_trie(&folded) }),
+        tries: Arc::new(Tries { exact: lay_out_trie(&exact), folded: lay_out_trie(&folded) }),
     }
+}
+
+/// Converts the endpoint with a number. `None` if there are too many methods to number its own.
+fn accept(source: Source<'_>, endpoint: u32, methods: &mut Vec<Box<str>>) -> Option<Accept> {
+    let Target { cell, needed, route } = source.target;
+    let by_suffix = !matches!(canonical_segments(source.template).last(), Some(Part::Literal(_)));
+    let method = method_number(source.method, methods)?;
+    Some(Accept { cell, route, endpoint, method, needed, by_suffix })
 }
 
 /// Returns whether a part's text has a dot or a colon, so that only segments with one can match it.
@@ -113,6 +114,7 @@ fn trie<'a>(endpoints: impl Iterator<Item = (&'a str, Accept)>) -> Vec<Node<'a>>
     nodes
 }
 
+/// Returns the number of a method. An unusual one is added to `methods` if it is new.
 fn method_number(method: &str, methods: &mut Vec<Box<str>>) -> Option<u16> {
     let at = METHODS.iter().position(|known| *known == method).unwrap_or_else(|| {
         let at = methods.iter().position(|known| **known == *method).unwrap_or_else(|| {
@@ -124,83 +126,124 @@ fn method_number(method: &str, methods: &mut Vec<Box<str>>) -> Option<u16> {
     u16::try_from(at).ok()
 }
 
-/// Computes the deterministic states. Each is a list of trie nodes in order of precedence. Returns
-/// `None` if there would be too many. A step that depends on more than whether a segment equals a
-/// literal is left out, and the automaton is then partial. This concerns literals that differ only
-/// by case, and text with a parameter, unless only segments with a dot or a colon match it.
-fn determine<'a>(trie: &[Node<'a>], budget: Budget, partial: &mut bool) -> Option<Vec<Node<'a>>> {
-    let states_max = budget.states_free + budget.states_per_node * trie.len();
-    // Long lists cost as much as many states do, so their total length is limited too.
-    let mut listed_left = 8 * states_max;
-    let mut lists: Vec<Vec<usize>> = vec![vec![0]];
-    let mut numbers: HashMap<Vec<usize>, usize, foldhash::fast::FixedState> = HashMap::default();
-    numbers.insert(vec![0], 0);
-    let mut table = Vec::new();
-    while let Some(list) = lists.get(table.len()).cloned() {
-        let nodes: Vec<&Node<'a>> = list.iter().filter_map(|node| trie.get(*node)).collect();
+/// Computes the deterministic states by subset construction, and whether the automaton is partial.
+/// Returns `None` if there would be too many states.
+///
+/// A step that depends on more than whether a segment equals a literal is left out, which makes the
+/// automaton partial. This concerns literals that differ only by case, and text with a parameter,
+/// unless only segments with a dot or a colon match it.
+fn determine<'a>(trie: &[Node<'a>], budget: Budget) -> Option<(Vec<Node<'a>>, bool)> {
+    let mut subsets = Subsets::new(budget.states_free + budget.states_per_node * trie.len());
+    let mut states = Vec::new();
+    let mut partial = false;
+
+    while let Some(subset) = subsets.lists.get(states.len()) {
+        let nodes: Vec<&Node<'a>> = subset.iter().filter_map(|node| trie.get(*node)).collect();
         let mut state = Node::default();
-        let mut reach = |next: Vec<usize>| -> Option<usize> {
-            if let Some(known) = numbers.get(&next) {
-                return Some(*known);
-            }
-            listed_left = listed_left.checked_sub(next.len())?;
-            numbers.insert(next.clone(), lists.len());
-            lists.push(next);
-            (lists.len() <= states_max).then_some(lists.len() - 1)
-        };
-        let mut literals: BTreeMap<String, BTreeSet<&'a str>> = BTreeMap::new();
-        for literal in nodes.iter().flat_map(|node| node.literals.keys()) {
-            literals.entry(fold(literal)).or_default().insert(literal);
+
+        let (literals, is_complete) = unambiguous_literals(&nodes);
+        partial |= !is_complete;
+        for literal in literals {
+            state.literals.insert(literal, subsets.intern(after_literal(&nodes, literal))?);
         }
-        // A literal that other parts match when case is ignored is left to the general rules, as is
-        // one that is ASCII only then: a path in ASCII, which has another length, may mean it.
-        let texts: Vec<(&Part<'a>, String)> = nodes
-            .iter()
-            .flat_map(|node| node.texts.keys())
-            .map(|text| (text, fold(text.as_str())))
-            .collect();
-        let is_alone = |folded: &str, alike: &BTreeSet<&str>| {
-            let same = |literal: &&str| {
-                texts.iter().all(|(text, ignoring)| {
-                    text.takes(literal) == Part::text(ignoring).takes(folded)
-                })
-            };
-            alike.len() == 1
-                && alike
-                    .iter()
-                    .all(|literal| literal.is_ascii() == folded.is_ascii() && same(literal))
-        };
-        let all = literals.len();
-        literals.retain(|folded, alike| is_alone(folded, alike));
-        let is_plain = literals.len() == all && texts.iter().all(|(text, _)| has_punctuation(text));
-        *partial |= !is_plain;
-        for literal in literals.into_values().flatten() {
-            let next = nodes.iter().flat_map(|node| {
-                let texts =
-                    node.texts.iter().filter(|(text, _)| text.takes(literal)).map(|(_, to)| *to);
-                node.literals
-                    .get(literal)
-                    .copied()
-                    .into_iter()
-                    .chain(texts)
-                    .chain(node.parameter)
-                    .chain(node.tail)
-            });
-            state.literals.insert(literal, reach(next.collect())?);
-        }
-        let next: Vec<usize> =
+
+        // A segment whose step was left out must not be taken for a parameter.
+        let after_other: Vec<usize> =
             nodes.iter().flat_map(|node| node.parameter.into_iter().chain(node.tail)).collect();
-        if is_plain && !next.is_empty() {
-            state.parameter = Some(reach(next)?);
+        if is_complete && !after_other.is_empty() {
+            state.parameter = Some(subsets.intern(after_other)?);
         }
+
+        // The nodes are in order of precedence, so the first endpoint of each method wins.
         for accept in nodes.iter().flat_map(|node| &node.accepts) {
             if state.accepts.iter().all(|known| known.method != accept.method) {
                 state.accepts.push(*accept);
             }
         }
-        table.push(state);
+        states.push(state);
     }
-    Some(table)
+    Some((states, partial))
+}
+
+/// The states of the automaton that were found so far, by number. Each is a list of trie nodes in
+/// order of precedence.
+struct Subsets {
+    lists: Vec<Vec<usize>>,
+    numbers: HashMap<Vec<usize>, usize, foldhash::fast::FixedState>,
+    states_max: usize,
+    /// Long lists cost as much as many states do, so their total length is limited too.
+    length_left: usize,
+}
+
+impl Subsets {
+    /// Starts with the state for the trie's root.
+    fn new(states_max: usize) -> Self {
+        let mut numbers = HashMap::default();
+        numbers.insert(vec![0], 0);
+        Self { lists: vec![vec![0]], numbers, states_max, length_left: 8 * states_max }
+    }
+
+    /// Returns the number of a state, and adds the state if it is new. `None` if that exceeds the
+    /// budget.
+    fn intern(&mut self, list: Vec<usize>) -> Option<usize> {
+        if let Some(known) = self.numbers.get(&list) {
+            return Some(*known);
+        }
+
+        self.length_left = self.length_left.checked_sub(list.len())?;
+        let number = self.lists.len();
+        self.numbers.insert(list.clone(), number);
+        self.lists.push(list);
+        (number < self.states_max).then_some(number)
+    }
+}
+
+/// Returns the literals of some nodes that the automaton can step by, and whether that leaves no
+/// step out.
+fn unambiguous_literals<'a>(nodes: &[&Node<'a>]) -> (Vec<&'a str>, bool) {
+    let mut by_folded: BTreeMap<String, BTreeSet<&'a str>> = BTreeMap::new();
+    for literal in nodes.iter().flat_map(|node| node.literals.keys()) {
+        by_folded.entry(fold(literal)).or_default().insert(literal);
+    }
+    let texts: Vec<(&Part<'a>, String)> = nodes
+        .iter()
+        .flat_map(|node| node.texts.keys())
+        .map(|text| (text, fold(text.as_str())))
+        .collect();
+
+    let count = by_folded.len();
+    by_folded.retain(|folded, spellings| {
+        spellings.len() == 1
+            && spellings.iter().all(|literal| is_alike_in_any_case(literal, folded, &texts))
+    });
+
+    let is_complete =
+        by_folded.len() == count && texts.iter().all(|(text, _)| has_punctuation(text));
+    (by_folded.into_values().flatten().collect(), is_complete)
+}
+
+/// Returns whether a literal matches the same `texts` when case is ignored. Each text comes with
+/// its folded form.
+///
+/// A literal that is ASCII only when folded never qualifies: an ASCII path, which has another
+/// length, may mean it.
+fn is_alike_in_any_case(literal: &str, folded: &str, texts: &[(&Part<'_>, String)]) -> bool {
+    literal.is_ascii() == folded.is_ascii()
+        && texts
+            .iter()
+            .all(|(text, folded_text)| text.takes(literal) == Part::text(folded_text).takes(folded))
+}
+
+/// Returns the trie nodes to which a segment that equals a literal leads, in order of precedence.
+fn after_literal(nodes: &[&Node<'_>], literal: &str) -> Vec<usize> {
+    let mut next = Vec::new();
+    for node in nodes {
+        next.extend(node.literals.get(literal).copied());
+        next.extend(node.texts.iter().filter(|(text, _)| text.takes(literal)).map(|(_, to)| *to));
+        next.extend(node.parameter);
+        next.extend(node.tail);
+    }
+    next
 }
 
 /// Returns the number of a state. State 0 means "no match", so the others start at 1.
@@ -226,7 +269,10 @@ fn lay_out(nodes: &[Node<'_>]) -> Table {
     let size = (4 * literals + 1).next_power_of_two().max(2);
     let shift = 64 - size.trailing_zeros();
     let mut edges = vec![Edge::default(); size];
-    let (mut states, mut accepts, mut text) = (vec![State::default()], Vec::new(), Vec::new());
+
+    let mut states = vec![State::default()];
+    let mut accepts = Vec::new();
+    let mut text = Vec::new();
     for (at, node) in nodes.iter().enumerate() {
         states.push(State {
             other: node.parameter.map_or(0, numbered),
@@ -234,6 +280,7 @@ fn lay_out(nodes: &[Node<'_>]) -> Table {
             accepts_count: u32::try_from(node.accepts.len()).unwrap_or(0),
         });
         accepts.extend(&node.accepts);
+
         for (literal, to) in &node.literals {
             let segment = scan::of_literal(literal.as_bytes());
             let edge = Edge {
@@ -246,23 +293,26 @@ fn lay_out(nodes: &[Node<'_>]) -> Table {
             if literal.len() > EDGE_BYTES {
                 text.extend(literal.as_bytes());
             }
-            let mut slot = first_slot(segment.hash, numbered(at), shift);
-            while let Some(taken) = edges.get(slot)
-                && taken.key != 0
-            {
-                slot = (slot + 1) & (size - 1);
-            }
-            if let Some(slot) = edges.get_mut(slot) {
-                *slot = edge;
-            }
+            insert_edge(&mut edges, first_slot(segment.hash, numbered(at), shift), edge);
         }
     }
+
     Table {
         states: states.into(),
         accepts: accepts.into(),
         edges: edges.into(),
         shift,
         text: text.into(),
+    }
+}
+
+/// Puts an edge into the first empty slot from `slot` on. The table's size is a power of two.
+fn insert_edge(edges: &mut [Edge], mut slot: usize, edge: Edge) {
+    while edges.get(slot).is_some_and(|taken| taken.key != 0) {
+        slot = (slot + 1) & (edges.len() - 1);
+    }
+    if let Some(empty) = edges.get_mut(slot) {
+        *empty = edge;
     }
 }
 
