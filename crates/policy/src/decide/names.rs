@@ -76,8 +76,8 @@ impl<'a> Owner<'a> {
     }
 
     /// Whether the owner is this subject. A name that nobody has, such as a leaver's, is not the
-    /// subject's. There is no answer for one that the subject shares with someone else, or that only
-    /// resembles one of the subject's names.
+    /// subject's. There is no answer for one that the subject shares with someone else, or that
+    /// only resembles one of the subject's names.
     pub fn is(&self, subject: Subject<'_>) -> Option<bool> {
         let lookup = self.lookup.as_ref()?;
         if lookup.subjects.contains(&subject) {

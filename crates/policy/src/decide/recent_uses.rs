@@ -92,9 +92,11 @@ impl RecentUses {
         FoldHasher::with_seed(0, &self.seed)
     }
 
+    /// Hashes the parts of a request that decide which grants it uses.
     fn fingerprint(&self, request: &Request<'_>, trace: Trace) -> u64 {
         let mut hasher = self.hasher();
         hasher.write(request.org.as_bytes());
+
         let (kind, id) = match request.subject {
             Subject::Store(id) => (0, id),
             Subject::Till(id) => (1, id),
@@ -104,6 +106,7 @@ impl RecentUses {
         // The length keeps the end of one text from being read as the beginning of the next.
         hasher.write_u64((id.len() as u64) << 32 | kind);
         hasher.write(id.as_bytes());
+
         match request.ask {
             Ask::Endpoint { .. } => {
                 hasher.write_u64(trace.numbering);
@@ -126,8 +129,9 @@ impl RecentUses {
                 hasher.write(rule.as_bytes());
             }
         }
+
         // Decisions about stores and tills don't depend on the context.
-        if kind > 1 {
+        if matches!(request.subject, Subject::User(_) | Subject::Application(_)) {
             let flags = [
                 request.context.instance,
                 is_own(request),
@@ -157,12 +161,13 @@ impl RecentUses {
         if ways.iter().any(|way| way.load(Ordering::Relaxed) == fingerprint) {
             return false;
         }
-        let empty = |way: &&AtomicU64| way.load(Ordering::Relaxed) == 0;
-        Some(home)
-            .filter(empty)
-            .or_else(|| ways.iter().find(empty))
-            .unwrap_or(home)
-            .store(fingerprint, Ordering::Relaxed);
+
+        // The fingerprint takes its usual slot if that is empty, else any empty one. In a full
+        // bucket it displaces the fingerprint in its usual slot.
+        let is_empty = |way: &&AtomicU64| way.load(Ordering::Relaxed) == 0;
+        let slot = if is_empty(&home) { home } else { ways.iter().find(is_empty).unwrap_or(home) };
+        slot.store(fingerprint, Ordering::Relaxed);
+
         self.grow();
         true
     }
@@ -203,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_noted_is_new_no_more_until_it_is_forgotten() {
+    fn a_recorded_use_is_not_new_until_the_table_is_cleared() {
         let uses = RecentUses::new(7);
         let asked = request(Subject::User("s/t"));
         assert!(uses.is_new(&asked, Trace::default()));
@@ -219,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_context_makes_another_request_of_people_only() {
+    fn the_context_matters_only_for_users_and_applications() {
         let uses = RecentUses::new(7);
         let at = |subject, place| Request {
             context: Context { place: Some(place), ..Context::default() },
@@ -240,7 +245,7 @@ mod tests {
 
     /// The table never grows beyond its limit, and a displaced fingerprint counts as new again.
     #[test]
-    fn it_is_bounded_and_never_takes_what_is_new_for_known() {
+    fn the_table_is_bounded_and_never_mistakes_a_new_use_for_a_known_one() {
         let uses = RecentUses::new(7);
         for n in 0..4 * BUCKETS * WAYS {
             let id = format!("s/{n}");
@@ -250,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_with_what_is_noted_and_each_is_new_a_few_times_at_most() {
+    fn growing_the_table_makes_a_use_new_only_a_few_times() {
         let uses = RecentUses::new(7);
         let ids: Vec<String> = (0..4_096).map(|n| format!("u{n}")).collect();
         let new = || {

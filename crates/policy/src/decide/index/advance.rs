@@ -19,19 +19,22 @@ impl Index {
     pub fn apply(&mut self, state_after: &State, changes: &[Delta]) {
         self.written += changes.len() as u64;
         let mut stale: Vec<(OrgCode, Stale)> = Vec::new();
+
+        // Every org's record contains numbers from the platform's catalogue.
         if changes.iter().any(is_of_platform) {
             self.names =
                 Arc::new(SymbolTable::new(&state_after.platform, None, &SymbolTable::default()));
             stale.extend(state_after.orgs.keys().map(|org| (org.clone(), Stale::Whole)));
         }
-        let clock = std::mem::replace(&mut self.clock, state_after.clock);
-        if clock != state_after.clock {
-            stale.extend(
-                Touched::by_clock(state_after, clock, state_after.clock)
-                    .into_iter()
-                    .map(|(org, what)| (org, Stale::People(what))),
-            );
+
+        // Time limits begin and end without any change to their objects.
+        let clock_before = std::mem::replace(&mut self.clock, state_after.clock);
+        if clock_before != state_after.clock {
+            let touched = Touched::by_clock(state_after, clock_before, state_after.clock);
+            stale.extend(touched.into_iter().map(|(org, what)| (org, Stale::People(what))));
         }
+
+        // Orgs, stores and tills are updated at once. Everything else is only noted as stale.
         for change in changes {
             stale.extend(Touched::by(change).map(|(org, what)| (org, Stale::People(what))));
             match (&change.after, &change.before) {
@@ -40,11 +43,14 @@ impl Index {
                 (None, None) => {}
             }
         }
+
+        // A store's entry says whether all zones and concepts above it are active.
         let any_suspended =
             changes.iter().any(|change| gate(&change.before).0 || gate(&change.after).0);
         for change in changes.iter().filter(|change| gate(&change.before) != gate(&change.after)) {
             self.put_stores_below(state_after, change, any_suspended);
         }
+
         self.refresh(state_after, stale);
     }
 
@@ -81,6 +87,17 @@ impl Index {
         }
     }
 
+    fn put_stores<'a>(
+        &mut self,
+        state: &State,
+        org: &OrgState,
+        codes: impl IntoIterator<Item = &'a StoreCode>,
+    ) {
+        for store in codes.into_iter().filter_map(|code| org.stores.get(code)) {
+            self.put_store(state, store);
+        }
+    }
+
     /// Updates the stores of a zone or a concept that was suspended, resumed or moved. A move
     /// matters only if a place is suspended now, or was before these changes (`any_suspended`).
     fn put_stores_below(&mut self, state: &State, change: &Delta, any_suspended: bool) {
@@ -89,15 +106,13 @@ impl Index {
             Some(Stored::Concept(concept)) => Place::Concept(concept.code.clone()),
             _no_gate => return,
         };
+
         let org = change
             .org()
             .and_then(|org| state.orgs.get(org))
             .filter(|org| any_suspended || org.suspended_places > 0);
         if let Some(org) = org {
-            org.stores_in(&place)
-                .iter()
-                .filter_map(|store| org.stores.get(store))
-                .for_each(|store| self.put_store(state, store));
+            self.put_stores(state, org, &org.stores_in(&place));
         }
     }
 
@@ -123,59 +138,29 @@ impl Index {
     fn refresh(&mut self, state: &State, mut stale: Vec<(OrgCode, Stale)>) {
         stale.sort_unstable();
         stale.dedup();
-        let mut named = Vec::new();
+
+        let mut newly_named = Vec::new();
         for of_org in stale.chunk_by(|(left, _), (right, _)| left == right) {
-            let Some((code, first)) = of_org.first() else { continue };
-            let shared = &self.names;
+            let Some((code, widest)) = of_org.first() else { continue };
             let Some((org, record)) = state.orgs.get(code).zip(self.orgs.record_mut(code)) else {
                 continue;
             };
-            let written = record.written();
-            if *first == Stale::Whole {
-                named.push((org, record.refresh_all(state, org, shared)));
-                self.written += record.written() - written;
-                continue;
-            }
-            let mut touched: Vec<Touched> =
-                of_org.iter().filter_map(|(_, what)| what.people().cloned()).collect();
-            let renamed = touched.contains(&Touched::Names);
-            if touched.contains(&Touched::Trees) {
-                record.refresh_trees(org);
-            }
-            if renamed {
-                let old = record.names.clone();
-                record.refresh_names(&state.platform, org, shared);
-                touched.retain(|what| *what != Touched::Names);
-                touched.extend(Touched::by_names([&old, &record.names], state, org));
-            }
-            // Endpoints that narrowed cells name have cells of their own. A change to either
-            // changes the numbers of these cells.
-            let mut places = of_org.iter().filter(|(_, what)| what.people().is_none()).peekable();
-            let narrowed = places.peek().is_some()
-                && (record.is_narrowed()
-                    || of_org.iter().any(|(_, what)| what.names_narrowed(org)));
-            if *first == Stale::Resources || narrowed {
-                record.refresh(&state.platform, org);
+
+            let written_before = record.written();
+            let stores = if *widest == Stale::Whole {
+                record.refresh_all(state, org, &self.names)
             } else {
-                if renamed || of_org.iter().any(|(_, what)| *what == Stale::Endpoints) {
-                    record.refresh_endpoints(&state.platform, org);
-                }
-                for (_, what) in places {
-                    if let Stale::Group(group) = what {
-                        record.refresh_group(org, group);
-                    }
-                }
+                refresh_parts(record, state, org, &self.names, of_org)
+            };
+            self.written += record.written() - written_before;
+            if !stores.is_empty() {
+                newly_named.push((org, stores));
             }
-            if touched.iter().any(|what| *what != Touched::Trees) {
-                named.push((org, record.refresh_people(state, org, &touched)));
-            }
-            self.written += record.written() - written;
         }
-        for (org, stores) in named {
-            stores
-                .iter()
-                .filter_map(|store| org.stores.get(store))
-                .for_each(|store| self.put_store(state, store));
+
+        // A store that an assignment names for the first time needs its new number in its entry.
+        for (org, stores) in newly_named {
+            self.put_stores(state, org, &stores);
         }
     }
 
@@ -223,6 +208,54 @@ impl Index {
         let known = self.orgs.get(store.org.as_str())?.record.known_site(store, open);
         known.or_else(|| Some(self.orgs.record_mut(&store.org)?.put_site(store, open)))
     }
+}
+
+/// Reads the stale parts of an org's record again. `shared` are the platform's symbols. Returns the
+/// stores that assignments name for the first time.
+fn refresh_parts(
+    record: &mut OrgRecord,
+    state: &State,
+    org: &OrgState,
+    shared: &Arc<SymbolTable>,
+    stale: &[(OrgCode, Stale)],
+) -> Vec<StoreCode> {
+    let parts = || stale.iter().map(|(_, part)| part);
+    let mut touched: Vec<Touched> = parts().filter_map(Stale::people).cloned().collect();
+
+    if touched.contains(&Touched::Trees) {
+        record.refresh_trees(org);
+    }
+
+    // New symbols affect only those whose keys differ between the two tables.
+    let has_new_names = touched.contains(&Touched::Names);
+    if has_new_names {
+        let old = record.names.clone();
+        record.refresh_names(&state.platform, org, shared);
+        touched.retain(|what| *what != Touched::Names);
+        touched.extend(Touched::by_names([&old, &record.names], state, org));
+    }
+
+    // Endpoints that narrowed cells name have cells of their own. A change to either changes the
+    // numbers of these cells.
+    let renumbers_narrowed = parts().any(|part| part.people().is_none())
+        && (record.is_narrowed() || parts().any(|part| part.names_narrowed(org)));
+    if parts().next() == Some(&Stale::Resources) || renumbers_narrowed {
+        record.refresh(&state.platform, org);
+    } else {
+        if has_new_names || parts().any(|part| *part == Stale::Endpoints) {
+            record.refresh_endpoints(&state.platform, org);
+        }
+        for part in parts() {
+            if let Stale::Group(group) = part {
+                record.refresh_group(org, group);
+            }
+        }
+    }
+
+    if touched.iter().all(|what| *what == Touched::Trees) {
+        return Vec::new();
+    }
+    record.refresh_people(state, org, &touched)
 }
 
 /// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place
@@ -273,7 +306,7 @@ fn stale_by(id: &ObjectId) -> Option<(OrgCode, Stale)> {
 }
 
 /// Part of an org's record that must be read again. `Whole` includes all others; `Resources`
-/// includes `Endpoints` and `Group`.
+/// includes `Endpoints` and `Group`. So the widest part sorts first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Stale {
     /// Everything except stores and tills.

@@ -76,12 +76,12 @@ impl<C: Ord + Clone + Borrow<str>> Tree<C> {
         self.nodes.get(number as usize).map_or(&NO_ANCESTORS, |node| &node.chain)
     }
 
-    /// Reads the tree again. `above` returns the parent of a code, or `None` if the org has no such
-    /// place. `is_open` tells whether a place is open.
+    /// Reads the tree again. `parent_of` returns the parent of a code, or `None` if the org has no
+    /// such place. `is_open` tells whether a place is open.
     pub fn refresh<'a>(
         &mut self,
         codes: impl Iterator<Item = &'a C>,
-        above: impl Fn(&C) -> Option<Option<C>>,
+        parent_of: impl Fn(&C) -> Option<Option<C>>,
         is_open: impl Fn(&C) -> bool,
     ) where
         C: 'a,
@@ -89,16 +89,21 @@ impl<C: Ord + Clone + Borrow<str>> Tree<C> {
         for code in codes {
             self.intern(code);
         }
+
         let all: Vec<(C, u32)> =
             self.numbers.iter().map(|(code, number)| (code.clone(), *number)).collect();
         for (code, number) in all {
-            let (known, open) = (above(&code).is_some(), is_open(&code));
-            let (mut chain, mut next) = (NO_ANCESTORS, Some(code));
+            let known = parent_of(&code).is_some();
+            let open = is_open(&code);
+
+            let mut chain = NO_ANCESTORS;
+            let mut next = Some(code);
             for slot in &mut chain {
                 let Some(here) = next else { break };
                 *slot = self.intern(&here);
-                next = above(&here).flatten();
+                next = parent_of(&here).flatten();
             }
+
             if let Some(node) = self.nodes.get_mut(number as usize) {
                 *node = Node { known, open, chain };
             }

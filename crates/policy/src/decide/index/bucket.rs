@@ -245,16 +245,19 @@ pub fn pack<'a>(entries: impl Iterator<Item = (u8, &'a [u8])> + Clone) -> Option
     let wide = bytes > usize::from(u16::MAX);
     let bound = if wide { 4 } else { 2 };
     let mut leaf = Vec::with_capacity(HEAD + count + bound * (count + 1) + bytes);
+
     // A leaf never gets 32,768 entries: a bucket is split for every sixteen stores.
     let head = u16::try_from(count).ok().filter(|count| *count > 0 && *count < WIDE)?;
     leaf.extend((head | if wide { WIDE } else { 0 }).to_le_bytes());
     leaf.extend(entries.clone().map(|(tag, _)| tag));
+
     let mut end = 0u32;
     leaf.extend(end.to_le_bytes().get(..bound)?);
     for (_, entry) in entries.clone() {
         end += u32::try_from(entry.len()).ok()?;
         leaf.extend(end.to_le_bytes().get(..bound)?);
     }
+
     for (_, entry) in entries {
         leaf.extend(entry);
     }
@@ -270,18 +273,18 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
         flags |= if record.observes { OBSERVES } else { 0 };
     }
     flags |= if matches!(tills, Tills::Table(_)) { HAS_TILL_TABLE } else { 0 };
+
     out.push(flags);
     write_number(out, key.org);
     out.push(u8::try_from(key.store.len()).unwrap_or(u8::MAX));
     out.extend(key.store);
-    write_number(
-        out,
-        record.and_then(|record| record.group).map_or(0, |slot| slot.saturating_add(1)),
-    );
+    let group = record.and_then(|record| record.group);
+    write_number(out, group.map_or(0, |slot| slot.saturating_add(1)));
     match tills {
         Tills::Here(bytes) => out.extend(bytes),
         Tills::Table(number) => out.extend(number.to_le_bytes()),
     }
+
     let site = record.map(|record| record.site).unwrap_or_default();
     if site != Site::default() {
         let mut code = vec![NO_TEXT];
@@ -444,7 +447,8 @@ fn read_number(bytes: &[u8]) -> Option<(u32, &[u8])> {
 #[inline(never)]
 fn read_long_number(first: u8, mut rest: &[u8]) -> Option<(u32, &[u8])> {
     let mut number = u32::from(first & 0x7f);
-    let (mut last, mut shift) = (first, 7);
+    let mut last = first;
+    let mut shift = 7;
     while last & 0x80 != 0 {
         let (next, tail) = rest.split_first()?;
         number |= u32::from(next & 0x7f).checked_shl(shift)?;

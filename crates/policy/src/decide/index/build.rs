@@ -21,6 +21,7 @@ impl Index {
         let mut orgs = Vec::new();
         let mut next_org = 0;
         let names = Arc::new(SymbolTable::new(&state.platform, None, &SymbolTable::default()));
+
         for (code, org) in &state.orgs {
             let mut record = OrgRecord::empty(names.clone(), seed);
             // Entries of stores are created afterwards, and use the numbers that are given here.
@@ -30,6 +31,7 @@ impl Index {
             orgs.push((code.clone(), next_org, Arc::new(record)));
             next_org += 1;
         }
+
         let orgs = Orgs::new(orgs.into_iter());
         Self {
             orgs,
@@ -58,6 +60,8 @@ pub fn put_org(record: &mut OrgRecord, org: &Org) {
 fn add_places(subjects: &mut Builder, number: u32, record: &mut OrgRecord, org: &OrgState) {
     let mut stores = org.stores.values().peekable();
     let mut tills = org.tills.values().peekable();
+
+    // Both are sorted by the store's code, so they can be merged.
     loop {
         let next_store = stores.peek().map(|store| &store.code);
         let next_till = tills.peek().map(|till| &till.store);
@@ -66,16 +70,22 @@ fn add_places(subjects: &mut Builder, number: u32, record: &mut OrgRecord, org: 
             (Some(code), None) | (None, Some(code)) => code.clone(),
             (None, None) => return,
         };
+
         let store = stores.next_if(|store| store.code == code);
         if store.is_some_and(|store| store.observe) {
             record.note_observing();
         }
-        let own = store.map(|store| {
-            let (open, group) =
-                (org.is_open(store), store.group.as_ref().map(|group| record.slot(group)));
+        let store_record = store.map(|store| {
+            let open = org.is_open(store);
+            let group = store.group.as_ref().map(|group| record.slot(group));
             Record { open, group, observes: store.observe, site: record.put_site(store, open) }
         });
-        let here = std::iter::from_fn(|| tills.next_if(|till| till.store == code));
-        subjects.add(key(number, &code), own, here.map(|till| (&till.code, till.active)));
+
+        let tills_of_store = std::iter::from_fn(|| tills.next_if(|till| till.store == code));
+        subjects.add(
+            key(number, &code),
+            store_record,
+            tills_of_store.map(|till| (&till.code, till.active)),
+        );
     }
 }

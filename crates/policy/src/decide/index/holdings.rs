@@ -130,8 +130,8 @@ impl<'a> Held<'a> {
 /// Returns the slot where the search for a key begins. Keys are consecutive numbers, so they are
 /// scattered by a multiplication.
 #[inline(always)]
-fn place(key: u32, places: usize) -> usize {
-    ((u64::from(key.wrapping_mul(0x9e37_79b1)) * places as u64) >> u32::BITS) as usize
+fn place(key: u32, slots: usize) -> usize {
+    ((u64::from(key.wrapping_mul(0x9e37_79b1)) * slots as u64) >> u32::BITS) as usize
 }
 
 /// Collects what a user or an application holds.
@@ -149,7 +149,7 @@ impl<'a, 'b> HoldingsBuilder<'a, 'b> {
         Self { interner, known: BTreeMap::new(), lists: Vec::new(), held: Vec::new() }
     }
 
-    /// Adds keys that are held at places; none are the whole org.
+    /// Adds keys that are held at places. An empty list means the whole org.
     pub fn hold(&mut self, keys: impl IntoIterator<Item = u32>, places: &'a [Place]) {
         let at = match places {
             [] => PlaceId::ORG,
@@ -169,16 +169,21 @@ impl<'a, 'b> HoldingsBuilder<'a, 'b> {
         self.held.push((self.interner.membership_key(group), PlaceId::ORG));
     }
 
+    /// Builds the hash table. `reach` has the places that limit every key.
     pub fn finish(mut self, reach: &[Place]) -> Holdings {
         self.held.sort_unstable();
         self.held.dedup();
         let of_each_key = || self.held.chunk_by(|(left, _), (right, _)| left == right);
+
         let count = of_each_key().count();
         let mut keys: Vec<(u32, Holding)> =
             (0..count + count.div_ceil(2)).map(|_| (NOBODY, Holding::new(PlaceId::ORG))).collect();
+
         for held in of_each_key() {
             let [(key, at), more @ ..] = held else { continue };
             let mut at = *at;
+
+            // A key from several assignments gets one list with the places of all of them.
             if !more.is_empty() {
                 let all = merged_places(held, &self.lists)
                     .unwrap_or_else(|| held.iter().map(|(_, at)| *at).collect());
@@ -186,6 +191,8 @@ impl<'a, 'b> HoldingsBuilder<'a, 'b> {
                 self.lists.push(PlaceId::length(all.len()));
                 self.lists.extend(all);
             }
+
+            // Linear probing: the key takes the first free slot, wrapping around at the end.
             let first = place(*key, keys.len());
             let (before, after) = keys.split_at_mut(first);
             if let Some(free) = after.iter_mut().chain(before).find(|(key, _)| *key == NOBODY) {

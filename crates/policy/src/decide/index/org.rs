@@ -271,24 +271,22 @@ impl OrgRecord {
     /// Returns where a store lies; `None` if the index doesn't know yet that it lies there, or
     /// whether it is open.
     pub fn known_site(&self, store: &Store, open: bool) -> Option<Site> {
-        let zone = store
-            .zone
-            .as_ref()
-            .map(|code| self.zones.number(code.as_str()).ok_or(()))
-            .transpose()
-            .ok()?;
-        let concept = store
-            .concept
-            .as_ref()
-            .map(|code| self.concepts.number(code.as_str()).ok_or(()))
-            .transpose()
-            .ok()?;
-        let name = self.people.stores.number(store.code.as_str());
+        let zone = match &store.zone {
+            Some(code) => Some(self.zones.number(code.as_str())?),
+            None => None,
+        };
+        let concept = match &store.concept {
+            Some(code) => Some(self.concepts.number(code.as_str())?),
+            None => None,
+        };
+        let named = &self.people.stores;
+        let name = named.number(store.code.as_str());
         let site = Site { zone, concept, name };
-        name.is_none_or(|name| {
-            self.people.stores.site(name) == site && self.people.stores.is_open(name) == open
-        })
-        .then_some(site)
+
+        // A store that assignments name has a second copy of its site, which must be current too.
+        let is_current =
+            name.is_none_or(|name| named.site(name) == site && named.is_open(name) == open);
+        is_current.then_some(site)
     }
 
     /// Returns where a store lies, and notes that in the index, with whether the store is open.
@@ -331,7 +329,7 @@ impl OrgRecord {
     /// replaces.
     pub fn refresh_endpoints(&mut self, platform: &Platform, state: &OrgState) {
         let mut routes = vec![Route::none()];
-        let mut number = |route: Option<Route>| match route {
+        let mut add_route = |route: Option<Route>| match route {
             None => 0,
             Some(route) => {
                 routes.push(route);
@@ -339,35 +337,32 @@ impl OrgRecord {
             }
         };
         let mut sources = Vec::new();
+
+        // An endpoint that takes calls from one without card data leaves that data out too (APP-9).
         let without_card_data = platform.without_card_data();
         for endpoint in state.endpoints.values().filter(|endpoint| endpoint.matchable) {
             let own = method_and_parts(endpoint.id.as_str());
-            let route = Route::of_own(
-                endpoint,
-                &self.names,
-                without_card_data.iter().any(|theirs| takes_calls(&own, theirs)),
-            );
+            let omits_card_data = without_card_data.iter().any(|other| takes_calls(&own, other));
+            let route = Route::of_own(endpoint, &self.names, omits_card_data);
+
             // An endpoint that is open to everybody needs no cell.
-            let open = route.as_ref().is_some_and(|route| route.open);
-            let cell = if open { None } else { self.cell_of(endpoint) };
-            let target = Target { cell, needed: endpoint.needed(), route: number(route) };
-            sources.push(Source {
-                method: &endpoint.method,
-                template: template_of(&endpoint.id),
-                target,
-            });
+            let is_open = route.as_ref().is_some_and(|route| route.open);
+            let cell = if is_open { None } else { self.cell_of(endpoint) };
+            let target = Target { cell, needed: endpoint.needed(), route: add_route(route) };
+            let template = template_of(&endpoint.id);
+            sources.push(Source { method: &endpoint.method, template, target });
         }
+
+        // The platform's endpoints have no resource, so no access group permits them.
         for endpoint in
             platform.endpoints.iter().filter(|endpoint| !state.endpoints.contains_key(&endpoint.id))
         {
-            let target = Target {
-                cell: None,
-                needed: Levels::empty(),
-                route: number(Some(Route::of_platform(endpoint, &self.names))),
-            };
+            let route = add_route(Some(Route::of_platform(endpoint, &self.names)));
+            let target = Target { cell: None, needed: Levels::empty(), route };
             let method = endpoint.id.as_str().split_once(' ').map_or("", |(method, _)| method);
             sources.push(Source { method, template: template_of(&endpoint.id), target });
         }
+
         self.endpoints_written += sources.len() as u64;
         self.matcher = Matcher::new(sources);
         self.routes = routes.into();
@@ -382,15 +377,18 @@ impl OrgRecord {
         }
     }
 
+    /// Gives each endpoint that a narrowed cell lists a cell of its own.
     fn number_own_cells(&mut self, state: &OrgState) {
         let cells = || state.groups.values().flat_map(|group| group.grants.iter());
         self.narrowed = cells().any(|cell| cell.narrow.is_some());
+
         let named: BTreeSet<&EndpointId> =
             cells().filter_map(|cell| cell.narrow.as_ref()).flat_map(Narrow::endpoints).collect();
         let first = self.shared_cells();
         let known = named
             .into_iter()
             .filter_map(|id| Some((id, self.shared_cell(state.endpoints.get(id)?)?)));
+
         let mut by_shared: BTreeMap<u32, Vec<(EndpointId, u32)>> = BTreeMap::new();
         for ((id, shared), own) in known.zip(first..) {
             by_shared.entry(shared).or_default().push((id.clone(), own));
@@ -414,48 +412,55 @@ impl OrgRecord {
         NonZeroU32::new(self.own_cells.get(&endpoint.id).copied().unwrap_or(shared))
     }
 
+    /// Converts a group's grants to a bit set.
     fn row(&self, group: &Group) -> Row {
         let cells = self.shared_cells() + u32::try_from(self.own_cells.len()).unwrap_or(0);
-        let mut left_out = Vec::new();
         let mut words = vec![0u64; (cells.div_ceil(CELLS) as usize).max(WORDS)];
         if group.wildcard {
             words.fill(u64::MAX);
         }
-        let mut grant = |cell: u32, levels: Levels| {
-            if let Some(word) = words.get_mut((cell / CELLS) as usize) {
-                *word |= u64::from(levels.bits()) << (2 * (cell % CELLS));
-            }
-        };
-        grant(0, Levels::R);
-        for cell_granted in group.grants.iter() {
+        // The lowest bit says that the group exists.
+        set_levels(&mut words, 0, Levels::R);
+
+        let mut left_out = Vec::new();
+        for grant in group.grants.iter() {
             // A grant on a resource that the catalogue doesn't have has no effect (AG-10).
-            let Some(resource) = self.resources.get(&cell_granted.resource) else { continue };
-            let shared = cell(*resource, cell_granted.class);
-            let mut reach = |cell: u32, admitted: bool| {
+            let Some(resource) = self.resources.get(&grant.resource) else { continue };
+            let mut add = |cell: u32, admitted: bool| {
                 if admitted {
-                    grant(cell, cell_granted.levels);
+                    set_levels(&mut words, cell, grant.levels);
                 } else {
-                    left_out.push((cell, cell_granted.levels));
+                    left_out.push((cell, grant.levels));
                 }
             };
-            reach(shared, !matches!(cell_granted.narrow, Some(Narrow::Only(_))));
+
+            // The shared cell stands for the endpoints that no narrowing lists.
+            let shared = cell(*resource, grant.class);
+            add(shared, !matches!(grant.narrow, Some(Narrow::Only(_))));
             for (id, own) in self.own_cells_by_shared.get(&shared).into_iter().flatten() {
-                reach(*own, cell_granted.admits(id));
+                add(*own, grant.admits(id));
             }
         }
-        left_out.sort_unstable_by_key(|(cell, _)| *cell);
-        let mut words: Vec<Word> =
-            words.into_iter().map(|held| Word { held, ..Word::default() }).collect();
-        let more = words.split_off(WORDS);
-        let left_out = (!left_out.is_empty()).then(|| left_out.into());
-        let mut row =
-            Row { more: (!more.is_empty()).then(|| more.into()), left_out, ..Row::default() };
-        row.words.iter_mut().zip(words).for_each(|(to, from)| *to = from);
-        row
+        Row::new(words, left_out)
     }
 }
 
 impl Row {
+    /// `words` must have at least `WORDS` items.
+    fn new(words: Vec<u64>, mut left_out: Vec<(u32, Levels)>) -> Self {
+        left_out.sort_unstable_by_key(|(cell, _)| *cell);
+        let left_out = (!left_out.is_empty()).then(|| left_out.into());
+
+        let mut words: Vec<Word> =
+            words.into_iter().map(|held| Word { held, ..Word::default() }).collect();
+        let more = words.split_off(WORDS);
+        let more = (!more.is_empty()).then(|| more.into());
+
+        let mut row = Self { more, left_out, ..Self::default() };
+        row.words.iter_mut().zip(words).for_each(|(to, from)| *to = from);
+        row
+    }
+
     #[inline(always)]
     fn held(&self, cell: u32) -> Held<'_> {
         let at = (cell / CELLS) as usize;
@@ -467,6 +472,12 @@ impl Row {
         let (bits, used) = word.map_or((0, &first.used), |word| (word.held, &word.used));
         let shift = 2 * (cell % CELLS);
         Held { levels: Levels::from_bits_truncate((bits >> shift & 3) as u8), used, shift }
+    }
+}
+
+fn set_levels(words: &mut [u64], cell: u32, levels: Levels) {
+    if let Some(word) = words.get_mut((cell / CELLS) as usize) {
+        *word |= u64::from(levels.bits()) << (2 * (cell % CELLS));
     }
 }
 

@@ -266,39 +266,45 @@ impl Touched {
     /// Returns what is affected because time limits begin or end between two moments. The moments
     /// may be in any order.
     pub fn by_clock(state: &State, from: Tick, to: Tick) -> Vec<(OrgCode, Self)> {
-        let (first, last) = (from.min(to), from.max(to));
+        let first = from.min(to);
+        let last = from.max(to);
         let after = (Tick(first.0.saturating_add(1)), ObjectId::Cluster);
         let flips = state.moments.range(after..).take_while(|(moment, _)| *moment <= last);
         flips.filter_map(|(_, id)| Self::by_object(&state.get(id)?)).collect()
     }
 
-    /// Returns the holders whose records must be rebuilt when `new` replaces the symbol table `old`.
+    /// Returns the holders whose records become stale when `new` replaces the symbol table `old`.
     pub(super) fn by_names(
         [old, new]: [&SymbolTable; 2],
         state: &State,
         org: &OrgState,
     ) -> Vec<Self> {
-        let differs = |held: &dyn Fn(&SymbolTable) -> Vec<u32>| {
+        let keys_differ = |held: &dyn Fn(&SymbolTable) -> Vec<u32>| {
             principal::keys(&held(old), old) != principal::keys(&held(new), new)
         };
-        let has_other_defaults = |audience| differs(&|names| names.defaults_of(audience).to_vec());
+
+        // Other sub-modules or default scopes may affect anybody.
+        let has_other_defaults =
+            |audience| keys_differ(&|names| names.defaults_of(audience).to_vec());
         if !old.has_modules_of(new)
             || [Audience::Employee, Audience::Customer].into_iter().any(has_other_defaults)
         {
             return vec![Self::Names];
         }
+
+        // All other scopes are held through an access control or by an application.
         let controls = org.control_groups.keys().filter(|id| {
             let held = scopes::of_control(&state.platform, org, id).unwrap_or_default();
-            differs(&|names| names.closure(held))
+            keys_differ(&|names| names.closure(held))
         });
         let applications = org
             .applications
             .values()
-            .filter(|it| differs(&|names| names.closure(it.scopes.iter())));
+            .filter(|application| keys_differ(&|names| names.closure(application.scopes.iter())));
         controls
             .cloned()
             .map(Self::Control)
-            .chain(applications.map(|it| Self::Application(it.id.clone())))
+            .chain(applications.map(|application| Self::Application(application.id.clone())))
             .collect()
     }
 
@@ -392,39 +398,25 @@ impl People {
 
         let mut groups = GroupKeys::new();
         for id in users {
-            match org.users.get(&id) {
-                Some(user) => {
-                    let person =
-                        principal::of_user(state, org, user, names, &mut interner, &mut groups);
-                    self.written += 1 + person.capacity() as u64 / KEYS_OF_RECORD;
-                    self.users.insert(id, Arc::new(person));
-                }
-                None => {
-                    self.written += 1;
-                    self.users.remove(&id);
-                }
-            }
+            self.written += 1;
+            let Some(user) = org.users.get(&id) else {
+                self.users.remove(&id);
+                continue;
+            };
+            let person = principal::of_user(state, org, user, names, &mut interner, &mut groups);
+            self.written += person.capacity() as u64 / KEYS_OF_RECORD;
+            self.users.insert(id, Arc::new(person));
         }
 
         for id in applications {
-            match org.applications.get(&id) {
-                Some(application) => {
-                    let group =
-                        application.group.as_ref().map_or(0, |group| slot(group).saturating_add(1));
-                    let person = principal::of_application(
-                        state,
-                        org,
-                        application,
-                        names,
-                        &mut interner,
-                        group,
-                    );
-                    self.applications.insert(id, Arc::new(person));
-                }
-                None => {
-                    self.applications.remove(&id);
-                }
-            }
+            let Some(application) = org.applications.get(&id) else {
+                self.applications.remove(&id);
+                continue;
+            };
+            let group = application.group.as_ref().map_or(0, |group| slot(group).saturating_add(1));
+            let person =
+                principal::of_application(state, org, application, names, &mut interner, group);
+            self.applications.insert(id, Arc::new(person));
         }
         interner.new
     }

@@ -17,7 +17,8 @@ pub struct PersistentVec<T> {
 impl<T: Clone> PersistentVec<T> {
     pub fn new(items: impl IntoIterator<Item = T>) -> Self {
         let mut items = items.into_iter();
-        let (mut top, mut len): (Vec<Arc<[T]>>, _) = (Vec::new(), 0);
+        let mut top: Vec<Arc<[T]>> = Vec::new();
+        let mut len = 0;
         loop {
             let block: Arc<[T]> = items.by_ref().take(BLOCK).collect();
             if block.is_empty() {

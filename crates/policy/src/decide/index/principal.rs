@@ -3,8 +3,8 @@
 //!
 //! A key stands for something that can be held: a scope, a permission, a domain or a membership. A
 //! scope is also held if another held scope includes it. The assignment that grants a key doesn't
-//! matter here, only its places and the reach that limits them. Assignments that aren't in force are
-//! left out; the records are created again when time limits begin or end.
+//! matter here, only its places and the reach that limits them. Assignments that aren't in force
+//! are left out; the records are created again when time limits begin or end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -108,11 +108,12 @@ fn keys_of_group<'a>(
         let Some(scopes) = scopes::of_control(&state.platform, org, &grant.control) else {
             continue;
         };
-        let (held, added) =
-            (all.entry(&grant.places).or_default(), keys(&names.closure(scopes), names));
+        let held = all.entry(&grant.places).or_default();
+        let added = keys(&names.closure(scopes), names);
         held.extend((!added.is_empty()).then_some(CONTROLLED));
         held.extend(added);
     }
+
     for held in all.values_mut() {
         held.sort_unstable();
         held.dedup();

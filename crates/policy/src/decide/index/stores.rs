@@ -119,17 +119,19 @@ impl StoreTable {
         let place = self.place(key);
         let old = place.entry();
         let record = old.and_then(bucket::Entry::record);
+
+        // Edits the tills where they are stored. The entry is rewritten only if it changes.
         let mut bytes = Vec::new();
         let tills = match old.map_or(Tills::Here(&[]), bucket::Entry::own_tills) {
             Tills::Here(old) => {
-                for (till, was) in
-                    bucket::tills(old).filter(|(till, _)| *till != code.as_str().as_bytes())
-                {
-                    bucket::write_till(&mut bytes, till, was);
+                let code = code.as_str().as_bytes();
+                for (other, is_active) in bucket::tills(old).filter(|(till, _)| *till != code) {
+                    bucket::write_till(&mut bytes, other, is_active);
                 }
                 if let Some(active) = active {
-                    bucket::write_till(&mut bytes, code.as_str().as_bytes(), active);
+                    bucket::write_till(&mut bytes, code, active);
                 }
+
                 if bytes == old {
                     return;
                 }
@@ -152,6 +154,7 @@ impl StoreTable {
                 Tills::Here(&[])
             }
         };
+
         let new = packed(key, record, tills);
         self.replace(&place, new.as_deref());
     }
@@ -168,6 +171,7 @@ impl StoreTable {
             if gone.is_empty() {
                 continue;
             }
+
             for entry in &gone {
                 if let Some(Tills::Table(number)) = bucket::read(entry).map(bucket::Entry::tills) {
                     self.till_tables.remove(&number);
@@ -187,7 +191,7 @@ impl StoreTable {
         leaves + self.rows.len() * (size_of::<[Bucket; BLOCK]>() + 16)
     }
 
-    /// Number of stores, those counted of which only tills are known.
+    /// Returns the number of stores, including those of which only tills are known.
     pub fn len(&self) -> usize {
         self.stores
     }
@@ -236,6 +240,7 @@ impl StoreTable {
             bucket::entries(old).enumerate().filter(|(at, _)| kept(*at)).map(|(_, entry)| entry);
         let packed = bucket::pack(others.chain(new.map(|new| (place.tag, new))));
         self.set(place.bucket, packed);
+
         match (place.at, new) {
             (None, Some(_)) => {
                 self.stores += 1;
@@ -257,16 +262,15 @@ impl StoreTable {
             bucket::key(entry).is_none_or(|key| bucket(hash(&self.seed, key), new + 1) == old)
         };
         let entries = || bucket::entries(leaf.as_deref().unwrap_or_default());
-        let (here, there) = (
-            bucket::pack(entries().filter(|(_, e)| stays(e))),
-            bucket::pack(entries().filter(|(_, e)| !stays(e))),
-        );
+        let kept = bucket::pack(entries().filter(|(_, entry)| stays(entry)));
+        let moved = bucket::pack(entries().filter(|(_, entry)| !stays(entry)));
+
         if new.is_multiple_of(BLOCK) {
             self.rows.push(empty_row());
         }
         self.buckets += 1;
-        self.set(old, here);
-        self.set(new, there);
+        self.set(old, kept);
+        self.set(new, moved);
     }
 
     /// Moves tills to a table of their own.
@@ -342,7 +346,7 @@ impl Place {
     }
 }
 
-/// Makes the subjects of a whole state at once.
+/// Builds the table for a whole state at once.
 #[derive(Debug)]
 pub struct Builder {
     subjects: StoreTable,
@@ -391,6 +395,7 @@ impl Builder {
         let Self { mut subjects, bytes, entries } = self;
         subjects.stores = entries.len();
         subjects.buckets = entries.len().div_ceil(LOAD).max(1);
+
         let mut start = 0;
         let mut sorted: Vec<(usize, u8, &[u8])> = entries
             .iter()
@@ -400,6 +405,8 @@ impl Builder {
             })
             .collect();
         sorted.sort_by_key(|(bucket, ..)| *bucket);
+
+        // Each bucket in turn takes its entries from the front of the sorted list.
         let mut rest = &*sorted;
         let mut next_leaf = |at: usize| {
             let (here, after) =

@@ -1,9 +1,9 @@
 //! The symbol table of an org: numbers for scopes, sub-modules, privileges and entities, and what
 //! each scope includes. Requests name these by text, and the records of people by number.
 //!
-//! The table is rebuilt when a scope, an entity or the platform's catalogue changes. Scopes and domains
-//! keep their numbers, so that most records stay valid. Orgs without scopes or entities of their own
-//! share one table.
+//! The table is rebuilt when a scope, an entity or the platform's catalogue changes. Scopes and
+//! domains keep their numbers, so that most records stay valid. Orgs without scopes or entities of
+//! their own share one table.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -80,6 +80,9 @@ struct ModuleFacts {
     offered: Actions,
 }
 
+/// A scope that is generated for a custom entity.
+type GeneratedScope = (EntityId, ScopeLevel, ScopeId);
+
 /// The symbol table of an org.
 #[derive(Clone, Debug, Default)]
 pub struct SymbolTable {
@@ -94,7 +97,9 @@ pub struct SymbolTable {
     modules: HashMap<ModuleId, ModuleFacts, FixedState>,
     privileges: HashMap<PrivilegeId, u32, FixedState>,
     defaults: BTreeMap<Audience, Box<[u32]>>,
+    /// The keys for viewing and editing a customer's profile.
     profile: [u32; 2],
+    /// The key that unmasks a profile.
     pii: u32,
 }
 
@@ -106,96 +111,100 @@ impl SymbolTable {
         if old.numbers.len() <= 2 * (old.scopes.len() + old.domains.len()) {
             names.numbers.clone_from(&old.numbers);
         }
-        let mut levels: BTreeMap<(&DomainId, &EntityId, ScopeLevel), &ScopeId> = BTreeMap::new();
-        for scope in &platform.scopes {
-            names.number_scope(&scope.id);
-            levels.entry((&scope.domain, &scope.entity, scope.level)).or_insert(&scope.id);
-        }
-        let generated = |org: &OrgState| -> Vec<(EntityId, ScopeLevel, ScopeId)> {
-            let each = |entity: &EntityId| {
-                ScopeLevel::ALL
-                    .map(|level| Some((entity.clone(), level, scopes::generated(entity, level)?)))
-            };
-            org.entities.keys().flat_map(each).flatten().collect()
-        };
-        let generated = org.map(generated).unwrap_or_default();
+
+        // Scopes refer to each other, so all get their numbers before any is described.
+        let generated = org.map(generated_scopes).unwrap_or_default();
+        platform.scopes.iter().for_each(|scope| names.number_scope(&scope.id));
         org.into_iter().flat_map(|org| org.scopes.keys()).for_each(|id| names.number_scope(id));
         generated.iter().for_each(|(.., id)| names.number_scope(id));
+
         // Later entries replace earlier ones with the same number. So the platform's scopes come
         // last and win over the org's own, which win over generated ones.
         let mut facts: BTreeMap<u32, ScopeFacts> = BTreeMap::new();
-        for (entity, level, id) in &generated {
-            let lower =
-                level.implies().iter().filter_map(|lower| scopes::generated(entity, *lower));
-            let includes = lower.filter_map(|id| names.known_scope(id.as_str())).collect();
-            let domain = names.number_domain(entity.as_str());
-            let wide = level.wider().iter().filter_map(|wide| scopes::generated(entity, *wide));
-            let wider = wide.filter_map(|id| names.known_scope(id.as_str())).collect();
-            names.note(
-                &mut facts,
-                id,
-                ScopeFacts {
-                    own: level.is_own(),
-                    is_read: is_read(*level),
-                    domain,
-                    includes,
-                    wider,
-                },
-            );
+        names.describe_generated_scopes(&mut facts, &generated);
+        if let Some(org) = org {
+            names.describe_org_scopes(&mut facts, org);
         }
-        for (id, scope) in org.into_iter().flat_map(|org| &org.scopes) {
-            let domain = names.number_domain(id.as_str().split('.').next().unwrap_or_default());
-            names.note(
-                &mut facts,
-                id,
-                ScopeFacts {
-                    own: scope.own,
-                    is_read: false,
-                    domain,
-                    includes: Box::default(),
-                    wider: Box::default(),
-                },
-            );
-        }
-        for scope in platform.scopes.iter().rev() {
-            let lower =
-                scope.level.implies().iter().filter_map(|lower| {
-                    levels.get(&(&scope.domain, &scope.entity, *lower)).copied()
-                });
-            let includes = lower
-                .chain(&scope.implies)
-                .filter_map(|id| names.known_scope(id.as_str()))
-                .collect();
-            let domain = names.number_domain(scope.domain.as_str());
-            let wide = scope
-                .level
-                .wider()
-                .iter()
-                .filter_map(|wide| levels.get(&(&scope.domain, &scope.entity, *wide)).copied());
-            let wider = wide.filter_map(|id| names.known_scope(id.as_str())).collect();
-            names.note(
-                &mut facts,
-                &scope.id,
-                ScopeFacts {
-                    own: scope.level.is_own(),
-                    is_read: is_read(scope.level),
-                    domain,
-                    includes,
-                    wider,
-                },
-            );
-        }
+        names.describe_platform_scopes(&mut facts, platform);
         names.facts = (0..number(names.numbers.len()))
             .map(|at| facts.remove(&at).unwrap_or_default())
             .collect();
-        for (id, spelt) in generated.iter().filter_map(|(.., id)| Some((id, alias(id)?))) {
-            if let (Some(number), Ok(alias)) = (names.known_scope(id.as_str()), spelt.parse()) {
-                names.aliases.insert(alias, number);
-            }
-        }
+
+        names.add_aliases(&generated);
         names.number_entities(platform, org, &generated);
         names.number_rest(platform, org);
         names
+    }
+
+    fn describe_generated_scopes(
+        &mut self,
+        facts: &mut BTreeMap<u32, ScopeFacts>,
+        generated: &[GeneratedScope],
+    ) {
+        for (entity, level, id) in generated {
+            let at_level =
+                |level: &ScopeLevel| self.known_scope(scopes::generated(entity, *level)?.as_str());
+            let includes = level.implies().iter().filter_map(at_level).collect();
+            let wider = level.wider().iter().filter_map(at_level).collect();
+
+            let domain = self.number_domain(entity.as_str());
+            let scope = ScopeFacts {
+                own: level.is_own(),
+                is_read: is_read(*level),
+                domain,
+                includes,
+                wider,
+            };
+            self.note(facts, id, scope);
+        }
+    }
+
+    /// An org's own scope includes no other. Its domain is the part of its id before the first dot.
+    fn describe_org_scopes(&mut self, facts: &mut BTreeMap<u32, ScopeFacts>, org: &OrgState) {
+        for (id, scope) in &org.scopes {
+            let domain = self.number_domain(id.as_str().split('.').next().unwrap_or_default());
+            self.note(facts, id, ScopeFacts { own: scope.own, domain, ..ScopeFacts::default() });
+        }
+    }
+
+    fn describe_platform_scopes(
+        &mut self,
+        facts: &mut BTreeMap<u32, ScopeFacts>,
+        platform: &Platform,
+    ) {
+        let mut by_level: BTreeMap<(&DomainId, &EntityId, ScopeLevel), &ScopeId> = BTreeMap::new();
+        for scope in &platform.scopes {
+            by_level.entry((&scope.domain, &scope.entity, scope.level)).or_insert(&scope.id);
+        }
+
+        // The order is reversed so that the first of two scopes with the same id wins.
+        for scope in platform.scopes.iter().rev() {
+            let level = scope.level;
+            let at_level =
+                |level: &ScopeLevel| by_level.get(&(&scope.domain, &scope.entity, *level)).copied();
+            let number_of = |id: &ScopeId| self.known_scope(id.as_str());
+            let included = level.implies().iter().filter_map(at_level).chain(&scope.implies);
+            let includes = included.filter_map(number_of).collect();
+            let wider = level.wider().iter().filter_map(at_level).filter_map(number_of).collect();
+
+            let domain = self.number_domain(scope.domain.as_str());
+            let described = ScopeFacts {
+                own: level.is_own(),
+                is_read: is_read(level),
+                domain,
+                includes,
+                wider,
+            };
+            self.note(facts, &scope.id, described);
+        }
+    }
+
+    fn add_aliases(&mut self, generated: &[GeneratedScope]) {
+        for (id, spelling) in generated.iter().filter_map(|(.., id)| Some((id, alias(id)?))) {
+            if let (Some(number), Ok(alias)) = (self.known_scope(id.as_str()), spelling.parse()) {
+                self.aliases.insert(alias, number);
+            }
+        }
     }
 
     fn intern(&mut self, name: &str) -> u32 {
@@ -223,8 +232,9 @@ impl SymbolTable {
         &mut self,
         platform: &Platform,
         org: Option<&OrgState>,
-        generated: &[(EntityId, ScopeLevel, ScopeId)],
+        generated: &[GeneratedScope],
     ) {
+        // A custom entity replaces the platform's entity of the same id.
         let mut levels: BTreeMap<&str, Vec<(ScopeLevel, &ScopeId)>> = BTreeMap::new();
         for PlatformScope { id, entity, level, .. } in &platform.scopes {
             levels.entry(entity.as_str()).or_default().push((*level, id));
@@ -234,7 +244,8 @@ impl SymbolTable {
         for (entity, level, id) in generated {
             levels.entry(entity.as_str()).or_default().push((*level, id));
         }
-        let of = |levels: &[(ScopeLevel, &ScopeId)], wanted: [ScopeLevel; 2]| {
+
+        let scopes_at = |levels: &[(ScopeLevel, &ScopeId)], wanted: [ScopeLevel; 2]| {
             levels
                 .iter()
                 .filter(|(level, _)| wanted.contains(level))
@@ -243,16 +254,19 @@ impl SymbolTable {
         };
         let mut entities: HashMap<Box<str>, EntityFacts, FixedState> = HashMap::default();
         for (entity, levels) in &levels {
-            let read = of(levels, [ScopeLevel::Read, ScopeLevel::ReadOwn]);
-            let manage = of(levels, [ScopeLevel::Manage, ScopeLevel::ManageOwn]);
+            let read = scopes_at(levels, [ScopeLevel::Read, ScopeLevel::ReadOwn]);
+            let manage = scopes_at(levels, [ScopeLevel::Manage, ScopeLevel::ManageOwn]);
             entities.insert(
                 (*entity).into(),
                 EntityFacts { scoped: true, read, manage, ..EntityFacts::default() },
             );
         }
+
+        // Custom entities and the platform's domains have navigation nodes.
         for entity in org.into_iter().flat_map(|org| org.entities.keys()) {
             let facts = entities.entry(entity.as_str().into()).or_default();
-            (facts.custom, facts.node) = (true, true);
+            facts.custom = true;
+            facts.node = true;
         }
         for domain in &platform.domains {
             entities.entry(domain.id.as_str().into()).or_default().node = true;
@@ -260,6 +274,7 @@ impl SymbolTable {
         self.entities = entities;
     }
 
+    /// Numbers sub-modules and privileges, and finds the keys for masking and the default scopes.
     fn number_rest(&mut self, platform: &Platform, org: Option<&OrgState>) {
         let modules = org.map_or_else(|| platform.modules.clone(), |org| org.modules(platform));
         for (at, module) in modules.iter().enumerate() {
@@ -270,9 +285,11 @@ impl SymbolTable {
         for (at, privilege) in platform.privileges.iter().enumerate() {
             self.privileges.entry(privilege.id.clone()).or_insert(number(at));
         }
+
         self.profile =
             [Action::View, Action::Edit].map(|action| self.permission(CUSTOMER_PROFILE, action));
         self.pii = self.permission(CUSTOMER_PII, Action::View);
+
         for audience in [Audience::Employee, Audience::Customer] {
             self.defaults.insert(audience, self.closure(platform.defaults_of(audience)).into());
         }
@@ -361,6 +378,14 @@ impl SymbolTable {
         all.sort_unstable();
         all
     }
+}
+
+fn generated_scopes(org: &OrgState) -> Vec<GeneratedScope> {
+    let of_entity = |entity: &EntityId| {
+        ScopeLevel::ALL
+            .map(|level| Some((entity.clone(), level, scopes::generated(entity, level)?)))
+    };
+    org.entities.keys().flat_map(of_entity).flatten().collect()
 }
 
 /// The other spelling of a generated scope.
