@@ -153,7 +153,7 @@ impl Document {
         if prune {
             hours::forget_pruned_places(&file, &mut present);
         }
-        Self::over(Some(file), Some(&present), prune)
+        Self::complete(Some(file), Some(&present), prune)
     }
 
     /// Returns the changes that give an org the policy of this document. Their order allows cutting

@@ -65,8 +65,12 @@ impl ActionTablePart {
 impl Part for ActionTablePart {
     type InFile = Self;
 
-    fn over(said: Option<Self>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-        let table = said.unwrap_or_else(|| Table::default().into());
+    fn complete(
+        in_file: Option<Self>,
+        present: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
+        let table = in_file.unwrap_or_else(|| Table::default().into());
         table.check_new_tests(present)?;
         Ok(table)
     }
@@ -100,8 +104,12 @@ impl From<RowPart> for Row {
 impl Part for Exclusion {
     type InFile = Self;
 
-    fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-        Ok(said.unwrap_or_default())
+    fn complete(
+        in_file: Option<Self>,
+        _: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
+        Ok(in_file.unwrap_or_default())
     }
 }
 
@@ -109,8 +117,12 @@ impl Part for Exclusion {
 impl Part for Actions {
     type InFile = Self;
 
-    fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-        Ok(said.unwrap_or(Self::empty()))
+    fn complete(
+        in_file: Option<Self>,
+        _: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
+        Ok(in_file.unwrap_or(Self::empty()))
     }
 }
 
@@ -222,13 +234,13 @@ fn put((target, kind, value): Described, to: &mut Difference<'_>) -> Result<(), 
 
 /// The entries of a section that is stored as one attachment, if any are left.
 fn merged<K: Ord + Clone, V: Clone + PartialEq>(
-    said: &BTreeMap<K, V>,
+    in_file: &BTreeMap<K, V>,
     present: &BTreeMap<K, V>,
     prunes: bool,
     removed: &V,
 ) -> Option<BTreeMap<K, V>> {
     let mut all = if prunes { BTreeMap::new() } else { present.clone() };
-    all.extend(said.clone());
+    all.extend(in_file.clone());
     all.retain(|_, value| value != removed);
     Some(all).filter(|all| !all.is_empty())
 }

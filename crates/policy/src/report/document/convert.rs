@@ -115,15 +115,15 @@ impl<'a> Difference<'a> {
     }
 
     /// The id of the access group that a document means by an id or a name.
-    pub(super) fn group(&self, said: &Option<GroupId>) -> Option<GroupId> {
-        let known = |said: &GroupId| {
+    pub(super) fn group(&self, reference: &Option<GroupId>) -> Option<GroupId> {
+        let known = |reference: &GroupId| {
             self.after
                 .orgs
                 .get(&self.code)
-                .and_then(|org| org.group(said.as_str()))
+                .and_then(|org| org.group(reference.as_str()))
                 .map(|group| group.id.clone())
         };
-        said.as_ref().map(|said| known(said).unwrap_or_else(|| said.clone()))
+        reference.as_ref().map(|reference| known(reference).unwrap_or_else(|| reference.clone()))
     }
 }
 
@@ -471,20 +471,20 @@ pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
 /// the end. If it gives another group, the store gets that one, and break-glass ends. If it gives
 /// the very group from break-glass, the store doesn't change, so the end of break-glass is returned
 /// as a change of its own.
-pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<Delta>) {
+pub(super) fn under_break_glass(org: &OrgState, wanted: Store) -> (Store, Option<Delta>) {
     let (Some(present), Some(running)) =
-        (org.stores.get(&said.code), org.overrides.get(&said.code))
+        (org.stores.get(&wanted.code), org.overrides.get(&wanted.code))
     else {
-        return (said, None);
+        return (wanted, None);
     };
     let as_is = (present.group.clone(), present.observe);
-    let as_said = (said.group.clone(), said.observe);
-    if as_said == org.group_after_break_glass(present) {
-        return (Store { group: as_is.0, observe: as_is.1, ..said }, None);
+    let as_wanted = (wanted.group.clone(), wanted.observe);
+    if as_wanted == org.group_after_break_glass(present) {
+        return (Store { group: as_is.0, observe: as_is.1, ..wanted }, None);
     }
-    let end = (as_said == as_is)
+    let end = (as_wanted == as_is)
         .then(|| Delta { before: Some(Stored::Override(running.clone())), after: None });
-    (said, end)
+    (wanted, end)
 }
 
 pub(super) fn action_tables(org: &OrgState) -> BTreeMap<EntityId, ActionTablePart> {

@@ -28,9 +28,13 @@ pub struct HoursPart(BTreeMap<String, Option<Vec<String>>>);
 impl Part for HoursPart {
     type InFile = Self;
 
-    fn over(said: Option<Self>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+    fn complete(
+        in_file: Option<Self>,
+        present: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
         let present_days = present.into_iter().flat_map(|part| part.0.keys());
-        Ok(said.unwrap_or_else(|| Self(present_days.map(|day| (day.clone(), None)).collect())))
+        Ok(in_file.unwrap_or_else(|| Self(present_days.map(|day| (day.clone(), None)).collect())))
     }
 }
 

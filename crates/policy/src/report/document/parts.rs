@@ -30,8 +30,8 @@ pub trait Part: Clone {
 
     /// Completes a file's part from the present one. `null` as the whole part gives no fields.
     /// `prune` says that whatever the result lacks will be removed.
-    fn over(
-        said: Option<Self::InFile>,
+    fn complete(
+        in_file: Option<Self::InFile>,
         present: Option<&Self>,
         prune: bool,
     ) -> Result<Self, BadDocument>;
@@ -42,35 +42,36 @@ pub trait Part: Clone {
 impl<K: Ord + Clone + fmt::Display, P: Part> Part for BTreeMap<K, P> {
     type InFile = BTreeMap<K, Option<P::InFile>>;
 
-    fn over(
-        said: Option<Self::InFile>,
+    fn complete(
+        in_file: Option<Self::InFile>,
         present: Option<&Self>,
         prune: bool,
     ) -> Result<Self, BadDocument> {
-        let Some(said) = said else {
+        let Some(in_file) = in_file else {
             return Ok(present.filter(|_| prune).cloned().unwrap_or_default());
         };
-        let whole = |(key, said): (K, Option<P::InFile>)| match P::over(
-            said,
-            present.and_then(|present| present.get(&key)),
-            prune,
-        ) {
-            Ok(part) => Ok((key, part)),
-            Err(fault) => Err(fault.within(&key)),
-        };
-        said.into_iter().map(whole).collect()
+
+        let mut parts = Self::new();
+        for (key, part) in in_file {
+            let present = present.and_then(|present| present.get(&key));
+            let part = P::complete(part, present, prune).map_err(|fault| fault.within(&key))?;
+            parts.insert(key, part);
+        }
+        Ok(parts)
     }
 }
 
 impl<P: Part> Part for Option<P> {
     type InFile = P::InFile;
 
-    fn over(
-        said: Option<P::InFile>,
+    fn complete(
+        in_file: Option<P::InFile>,
         present: Option<&Self>,
         prune: bool,
     ) -> Result<Self, BadDocument> {
-        said.map(|said| P::over(Some(said), present.and_then(Option::as_ref), prune)).transpose()
+        in_file
+            .map(|in_file| P::complete(Some(in_file), present.and_then(Option::as_ref), prune))
+            .transpose()
     }
 }
 
@@ -78,12 +79,12 @@ impl<P: Part> Part for Option<P> {
 impl Part for Arc<str> {
     type InFile = Self;
 
-    fn over(
-        said: Option<Self>,
+    fn complete(
+        in_file: Option<Self>,
         _present: Option<&Self>,
         _prune: bool,
     ) -> Result<Self, BadDocument> {
-        Ok(said.unwrap_or_default())
+        Ok(in_file.unwrap_or_default())
     }
 }
 
@@ -91,12 +92,12 @@ impl Part for Arc<str> {
 impl Part for Name {
     type InFile = Self;
 
-    fn over(
-        said: Option<Self>,
+    fn complete(
+        in_file: Option<Self>,
         _present: Option<&Self>,
         _prune: bool,
     ) -> Result<Self, BadDocument> {
-        said.ok_or_else(|| bad("", "a name is required"))
+        in_file.ok_or_else(|| bad("", "a name is required"))
     }
 }
 
@@ -105,7 +106,7 @@ impl Part for Name {
 /// empties.
 macro_rules! parts {
     ($(
-        $(#[$about:meta])* $part:ident, $in_file:ident
+        $(#[$about:meta])* $part:ident, $file_type:ident
         { $($(#[$needed_meta:meta])* $needed:ident: $needed_type:ty),* }
         { $($(#[$meta:meta])* $field:ident: $type:ty),* }
         $({ $($(#[$within_meta:meta])* $within:ident: $within_type:ty),* })?
@@ -124,7 +125,7 @@ macro_rules! parts {
         #[doc = concat!("A [`", stringify!($part), "`] in a file: any field may be absent.")]
         #[derive(Debug, Default, Deserialize)]
         #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
-        pub struct $in_file {
+        pub struct $file_type {
             $($(#[$needed_meta])* #[serde(deserialize_with = "value")] pub $needed: Option<$needed_type>,)*
             $($(#[$meta])* #[serde(deserialize_with = "value_or_empty")] pub $field: Option<$type>,)*
             $(#[serde(deserialize_with = "value_or_empty")] pub $record: Option<Option<<$record_type as Part>::InFile>>,)?
@@ -132,22 +133,22 @@ macro_rules! parts {
         }
 
         impl Part for $part {
-            type InFile = $in_file;
+            type InFile = $file_type;
 
             // Only parts with others in them read `_prune`.
-            fn over(said: Option<$in_file>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-                let said = said.unwrap_or_default();
+            fn complete(in_file: Option<$file_type>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+                let in_file = in_file.unwrap_or_default();
                 Ok(Self {
-                    $($needed: said.$needed.or_else(|| present.map(|part| part.$needed.clone())).ok_or_else(|| lacks(stringify!($needed)))?,)*
-                    $($field: said.$field.or_else(|| present.map(|part| part.$field.clone())).unwrap_or_default(),)*
-                    $($record: match said.$record {
+                    $($needed: in_file.$needed.or_else(|| present.map(|part| part.$needed.clone())).ok_or_else(|| lacks(stringify!($needed)))?,)*
+                    $($field: in_file.$field.or_else(|| present.map(|part| part.$field.clone())).unwrap_or_default(),)*
+                    $($record: match in_file.$record {
                         None => present.map(|part| part.$record.clone()).unwrap_or_default(),
                         Some(None) => Default::default(),
-                        Some(said) => Part::over(said, present.map(|part| &part.$record), _prune).map_err(|fault| fault.within(stringify!($record)))?,
+                        Some(in_file) => Part::complete(in_file, present.map(|part| &part.$record), _prune).map_err(|fault| fault.within(stringify!($record)))?,
                     },)?
-                    $($($within: match said.$within {
+                    $($($within: match in_file.$within {
                         Some(None) if _prune => return Err(bad("", NOTHING_FOLLOWS).within(stringify!($within))),
-                        said => Part::over(said.flatten(), present.map(|part| &part.$within), _prune).map_err(|fault| fault.within(stringify!($within)))?,
+                        in_file => Part::complete(in_file.flatten(), present.map(|part| &part.$within), _prune).map_err(|fault| fault.within(stringify!($within)))?,
                     },)*)?
                 })
             }
@@ -397,20 +398,21 @@ parts! {
 
 /// Declares records that are parts as they are, each with its type for files.
 macro_rules! records {
-    ($($record:ident, $in_file:ident { $($field:ident: $type:ty),* })*) => {$(
+    ($($record:ident, $file_type:ident { $($field:ident: $type:ty),* })*) => {$(
         #[doc = concat!("A [`", stringify!($record), "`] in a file: any field may be absent.")]
         #[derive(Debug, Default, Deserialize)]
         #[serde(deny_unknown_fields, default)]
-        pub struct $in_file {
+        pub struct $file_type {
             $(#[serde(deserialize_with = "value_or_empty")] pub $field: Option<$type>,)*
         }
 
         impl Part for $record {
-            type InFile = $in_file;
+            type InFile = $file_type;
 
-            fn over(said: Option<$in_file>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-                let (said, present) = (said.unwrap_or_default(), present.cloned().unwrap_or_default());
-                Ok(Self { $($field: said.$field.unwrap_or(present.$field),)* })
+            fn complete(in_file: Option<$file_type>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+                let in_file = in_file.unwrap_or_default();
+                let present = present.cloned().unwrap_or_default();
+                Ok(Self { $($field: in_file.$field.unwrap_or(present.$field),)* })
             }
         }
     )*};

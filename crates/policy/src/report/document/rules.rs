@@ -39,8 +39,12 @@ pub struct RulePart {
 impl Part for RulePart {
     type InFile = Self;
 
-    fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-        let rule = said.ok_or_else(|| bad("", "`group` and `allow` are required"))?;
+    fn complete(
+        in_file: Option<Self>,
+        _: Option<&Self>,
+        _prune: bool,
+    ) -> Result<Self, BadDocument> {
+        let rule = in_file.ok_or_else(|| bad("", "`group` and `allow` are required"))?;
         if rule.at.as_ref().is_some_and(Vec::is_empty) {
             return Err(bad("at", AT_IS_EMPTY));
         }
