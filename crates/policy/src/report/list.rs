@@ -354,157 +354,155 @@ fn list_of_org(
     text: &str,
     limit: usize,
 ) -> Window {
-    let unfiltered = text.is_empty();
-    let total = |n: usize| unfiltered.then_some(n as u64);
+    let listing = Listing { sight, org, query, text, limit };
     match &query.list {
-        List::Zones => {
-            let rows = Rows {
-                walk: |from, back| walk(&org.zones, from, back),
-                key: |z: &Arc<Zone>| z.code.to_string(),
-            };
-            let keep = |z: &Arc<Zone>| hit(text, z.code.as_str()) || hit(text, z.name.as_str());
-            rows.window(query, limit, keep, |z| zone_item(sight, org, z), total(org.zones.len()))
-        }
-        List::Concepts => {
-            let rows = Rows {
-                walk: |from, back| walk(&org.concepts, from, back),
-                key: |c: &Arc<Concept>| c.code.to_string(),
-            };
-            let keep = |c: &Arc<Concept>| hit(text, c.code.as_str()) || hit(text, c.name.as_str());
-            rows.window(
-                query,
-                limit,
-                keep,
-                |c| concept_item(sight, org, c),
-                total(org.concepts.len()),
-            )
-        }
+        List::Zones => listing.zones(),
+        List::Concepts => listing.concepts(),
         List::Stores { zone, concept, group, active, below } => {
             let places = Places {
-                zones: zone.as_ref().map(|z| zones(org, z, *below)),
-                concepts: concept.as_ref().map(|c| concepts(org, c, *below)),
+                zones: zone.as_ref().map(|zone| zones(org, zone, *below)),
+                concepts: concept.as_ref().map(|concept| concepts(org, concept, *below)),
             };
-            let group = group.as_ref().map(|group| match group {
-                GroupFilter::Effective(named) => GroupFilter::Effective(group_id(org, named)),
-                GroupFilter::Explicit(named) => GroupFilter::Explicit(group_id(org, named)),
-                GroupFilter::Inheriting => GroupFilter::Inheriting,
-            });
+            let group = group.as_ref().map(|filter| resolve_group(org, filter));
             list_stores(sight, org, query, text, limit, &places, (group.as_ref(), *active))
         }
-        List::Tills { store } => {
-            let keep = |t: &Arc<Till>| {
-                store.as_ref().is_none_or(|s| *s == t.store)
-                    && (key_hit(text, t) || t.name.as_ref().is_some_and(|n| hit(text, n.as_str())))
-            };
-            let key = |t: &Arc<Till>| format!("{}/{}", t.store, t.code);
-            match (store, sight.store_sets()) {
-                (Some(store), _) => {
-                    let seen = sight.sees_store(store);
-                    let all: Vec<Arc<Till>> =
-                        org.tills_of(store).filter(|t| seen && keep(t)).cloned().collect();
-                    let count = all.len() as u64;
-                    let rows = Rows { walk: |from, back| walk_vec(&all, from, back), key };
-                    rows.window(
-                        query,
-                        limit,
-                        |_| true,
-                        |till| till_item(sight, org, till),
-                        Some(count),
-                    )
-                }
-                (None, Some(sets)) => {
-                    let walk = |from: Bound, back: bool| -> Walk<'_, Arc<Till>> {
-                        let tills_of = move |store| {
-                            walk_vec(
-                                &org.tills_of(&store).cloned().collect::<Vec<_>>(),
-                                Bound::Open,
-                                back,
-                            )
-                        };
-                        let tills = merged(&sets, from.of_store(), back)
-                            .filter(|store| sight.sees_store(store))
-                            .flat_map(tills_of);
-                        Box::new(tills.filter(move |till| from.admits(till, back)))
-                    };
-                    Rows { walk, key }.window(
-                        query,
-                        limit,
-                        keep,
-                        |till| till_item(sight, org, till),
-                        None,
-                    )
-                }
-                (None, None) => {
-                    let rows = Rows { walk: |from, back| walk_tills(org, from, back), key };
-                    rows.window(
-                        query,
-                        limit,
-                        keep,
-                        |till| till_item(sight, org, till),
-                        total(org.tills.len()),
-                    )
-                }
-            }
-        }
-        List::Resources => {
-            let rows = Rows {
-                walk: |from, back| walk(&org.resources, from, back),
-                key: |r: &Arc<Resource>| r.id.to_string(),
-            };
-            let keep = |r: &Arc<Resource>| {
-                hit(text, r.id.as_str())
-                    || org.resource_endpoints.get(&r.id).is_some_and(|ids| {
-                        ids.iter()
-                            .filter_map(|id| org.endpoints.get(id))
-                            .any(|e| endpoint_hit(text, e))
-                    })
-            };
-            rows.window(query, limit, keep, |r| resource_item(org, r), total(org.resources.len()))
-        }
-        List::Endpoints { resource, class } => {
-            let keep = |e: &Arc<Endpoint>| {
-                resource.as_ref().is_none_or(|r| e.resource.as_ref() == Some(r))
-                    && class.is_none_or(|c| e.class == c)
-                    && (endpoint_hit(text, e)
-                        || e.resource.as_ref().is_some_and(|r| hit(text, r.as_str())))
-            };
-            let rows = Rows {
-                walk: |from, back| walk(&org.endpoints, from, back),
-                key: |e: &Arc<Endpoint>| e.id.to_string(),
-            };
-            let total = (unfiltered && class.is_none())
-                .then(|| match resource {
-                    None => Some(org.endpoints.len() as u64),
-                    Some(r) => {
-                        Some(org.resource_endpoints.get(r).map_or(0, |ids| ids.len() as u64))
-                    }
-                })
-                .flatten();
-            rows.window(
-                query,
-                limit,
-                keep,
-                |endpoint| Item::Endpoint { endpoint: endpoint.clone() },
-                total,
-            )
-        }
-        List::Groups { active } => {
-            let rows = Rows {
-                walk: |from, back| walk(&org.groups, from, back),
-                key: |g: &Arc<Group>| g.id.to_string(),
-            };
-            let keep = |g: &Arc<Group>| {
-                active.is_none_or(|a| g.active == a)
-                    && (hit(text, g.id.as_str()) || hit(text, g.name.as_str()))
-            };
-            let total = if active.is_none() { total(org.groups.len()) } else { None };
-            rows.window(query, limit, keep, |g| group_item(sight, org, g), total)
-        }
+        List::Tills { store: Some(store) } => listing.tills_of(store),
+        List::Tills { store: None } => listing.all_tills(),
+        List::Resources => listing.resources(),
+        List::Endpoints { resource, class } => listing.endpoints(resource.as_ref(), *class),
+        List::Groups { active } => listing.groups(*active),
         List::Users => Window {
-            total: total(org.users.len()).filter(|_| sight.sees_all()),
+            total: listing.total(org.users.len()).filter(|_| sight.sees_all()),
             ..list_users(sight, org, query, limit, |_| true)
         },
         _listed_before => Window::default(),
+    }
+}
+
+/// A query for one of an org's lists, with what the viewer sees.
+#[derive(Clone, Copy)]
+struct Listing<'a> {
+    sight: &'a Sight<'a>,
+    org: &'a OrgState,
+    query: &'a ListQuery,
+    /// The query's text in its search form.
+    text: &'a str,
+    limit: usize,
+}
+
+impl Listing<'_> {
+    /// The size of a list, unless the text filters it.
+    fn total(self, rows: usize) -> Option<u64> {
+        self.text.is_empty().then_some(rows as u64)
+    }
+
+    fn zones(self) -> Window {
+        let Self { sight, org, query, text, limit } = self;
+        let rows = Rows {
+            walk: |from, back| walk(&org.zones, from, back),
+            key: |z: &Arc<Zone>| z.code.to_string(),
+        };
+        let keep = |z: &Arc<Zone>| hit(text, z.code.as_str()) || hit(text, z.name.as_str());
+
+        let total = self.total(org.zones.len());
+        rows.window(query, limit, keep, |z| zone_item(sight, org, z), total)
+    }
+
+    fn concepts(self) -> Window {
+        let Self { sight, org, query, text, limit } = self;
+        let rows = Rows {
+            walk: |from, back| walk(&org.concepts, from, back),
+            key: |c: &Arc<Concept>| c.code.to_string(),
+        };
+        let keep = |c: &Arc<Concept>| hit(text, c.code.as_str()) || hit(text, c.name.as_str());
+
+        let total = self.total(org.concepts.len());
+        rows.window(query, limit, keep, |c| concept_item(sight, org, c), total)
+    }
+
+    fn tills_of(self, store: &StoreCode) -> Window {
+        let Self { sight, org, query, text, limit } = self;
+        let is_visible = sight.sees_store(store);
+        let tills: Vec<Arc<Till>> = org
+            .tills_of(store)
+            .filter(|till| is_visible && till_hit(text, till))
+            .cloned()
+            .collect();
+
+        let rows = Rows { walk: |from, back| walk_vec(&tills, from, back), key: till_key };
+        let total = Some(tills.len() as u64);
+        rows.window(query, limit, |_| true, |till| till_item(sight, org, till), total)
+    }
+
+    fn all_tills(self) -> Window {
+        let Self { sight, org, query, text, limit } = self;
+        let keep = |till: &Arc<Till>| till_hit(text, till);
+        let shown = |till: &Arc<Till>| till_item(sight, org, till);
+
+        let Some(store_sets) = sight.store_sets() else {
+            let rows = Rows { walk: |from, back| walk_tills(org, from, back), key: till_key };
+            return rows.window(query, limit, keep, shown, self.total(org.tills.len()));
+        };
+
+        // The viewer sees only some stores, so only their tills are walked.
+        let walk = |from: Bound, back: bool| -> Walk<'_, Arc<Till>> {
+            let tills_of = move |store| {
+                walk_vec(&org.tills_of(&store).cloned().collect::<Vec<_>>(), Bound::Open, back)
+            };
+            let tills = merged(&store_sets, from.of_store(), back)
+                .filter(|store| sight.sees_store(store))
+                .flat_map(tills_of);
+            Box::new(tills.filter(move |till| from.admits(till, back)))
+        };
+        Rows { walk, key: till_key }.window(query, limit, keep, shown, None)
+    }
+
+    fn resources(self) -> Window {
+        let Self { org, query, text, limit, .. } = self;
+        let rows = Rows {
+            walk: |from, back| walk(&org.resources, from, back),
+            key: |r: &Arc<Resource>| r.id.to_string(),
+        };
+        let keep = |r: &Arc<Resource>| resource_hit(text, org, r);
+
+        let total = self.total(org.resources.len());
+        rows.window(query, limit, keep, |r| resource_item(org, r), total)
+    }
+
+    fn endpoints(self, resource: Option<&ResourceId>, class: Option<Class>) -> Window {
+        let Self { org, query, text, limit, .. } = self;
+        let rows = Rows {
+            walk: |from, back| walk(&org.endpoints, from, back),
+            key: |e: &Arc<Endpoint>| e.id.to_string(),
+        };
+        let keep = |e: &Arc<Endpoint>| {
+            resource.is_none_or(|r| e.resource.as_ref() == Some(r))
+                && class.is_none_or(|c| e.class == c)
+                && (endpoint_hit(text, e)
+                    || e.resource.as_ref().is_some_and(|r| hit(text, r.as_str())))
+        };
+
+        let count = match resource {
+            None => org.endpoints.len(),
+            Some(resource) => org.resource_endpoints.get(resource).map_or(0, |ids| ids.len()),
+        };
+        let total = self.total(count).filter(|_| class.is_none());
+        rows.window(query, limit, keep, |e| Item::Endpoint { endpoint: e.clone() }, total)
+    }
+
+    fn groups(self, active: Option<bool>) -> Window {
+        let Self { sight, org, query, text, limit } = self;
+        let rows = Rows {
+            walk: |from, back| walk(&org.groups, from, back),
+            key: |g: &Arc<Group>| g.id.to_string(),
+        };
+        let keep = |g: &Arc<Group>| {
+            active.is_none_or(|active| g.active == active)
+                && (hit(text, g.id.as_str()) || hit(text, g.name.as_str()))
+        };
+
+        let total = self.total(org.groups.len()).filter(|_| active.is_none());
+        rows.window(query, limit, keep, |g| group_item(sight, org, g), total)
     }
 }
 
@@ -613,6 +611,15 @@ fn list_stores(
     }
 }
 
+/// Replaces a group's name in a filter with its id.
+fn resolve_group(org: &OrgState, filter: &GroupFilter) -> GroupFilter {
+    match filter {
+        GroupFilter::Effective(named) => GroupFilter::Effective(group_id(org, named)),
+        GroupFilter::Explicit(named) => GroupFilter::Explicit(group_id(org, named)),
+        GroupFilter::Inheriting => GroupFilter::Inheriting,
+    }
+}
+
 /// Finds a group by its id, or else by its name.
 fn group_id(org: &OrgState, named: &GroupId) -> GroupId {
     let by_name =
@@ -661,6 +668,14 @@ fn hit(wanted: &str, text: &str) -> bool {
     wanted.is_empty() || has_words(text, wanted)
 }
 
+fn till_key(till: &Arc<Till>) -> String {
+    format!("{}/{}", till.store, till.code)
+}
+
+fn till_hit(text: &str, till: &Till) -> bool {
+    key_hit(text, till) || till.name.as_ref().is_some_and(|name| hit(text, name.as_str()))
+}
+
 /// A single word without a slash can only match the store's or the till's code, so most rows need
 /// no combined text.
 fn key_hit(text: &str, till: &Till) -> bool {
@@ -669,6 +684,14 @@ fn key_hit(text: &str, till: &Till) -> bool {
     } else {
         hit(text, till.store.as_str()) || hit(text, till.code.as_str())
     }
+}
+
+/// Whether the text finds a resource or one of its endpoints.
+fn resource_hit(text: &str, org: &OrgState, resource: &Resource) -> bool {
+    hit(text, resource.id.as_str())
+        || org.resource_endpoints.get(&resource.id).is_some_and(|ids| {
+            ids.iter().filter_map(|id| org.endpoints.get(id)).any(|e| endpoint_hit(text, e))
+        })
 }
 
 fn endpoint_hit(text: &str, endpoint: &Endpoint) -> bool {
