@@ -19,20 +19,29 @@ const READING: [&str; 3] = ["_read", "_readOwn", "_read_own"];
 /// Everything odd about the scopes, the access controls and the user groups of an org.
 pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
-    let scoped = |endpoint: &Endpoint| {
-        endpoint.routes.as_ref().is_some_and(|routes| !routes.scopes.is_empty())
-    };
-    let any_scoped = org.endpoints.values().any(|endpoint| scoped(endpoint));
+    lint_endpoints(state, org, &mut found);
+
+    let used = used(org);
+    lint_scopes(org, &used, &mut found);
+    lint_entities(org, &used, &mut found);
+
+    lint_controls(state, org, &mut found);
+    lint_applications(state, org, &mut found);
+    for group in org.user_groups.values() {
+        found.extend(dropped_controls(state, org, group));
+        found.extend(without_members(org, group));
+    }
+    found
+}
+
+fn lint_endpoints(state: &State, org: &OrgState, found: &mut Vec<Finding>) {
+    let any_scoped = org.endpoints.values().any(|endpoint| requires_scope(endpoint));
     for endpoint in org.endpoints.values() {
         let place = format!("endpoint:{}", endpoint.id);
-        let permissions = endpoint.routes.iter().flat_map(|routes| &routes.permissions);
-        let gone = permissions
-            .filter(|one| org.offered(&state.platform, one.module.as_str()).is_none())
-            .map(|one| one.module.as_str());
-        found.extend(
-            dropped(&gone.collect::<Vec<_>>(), "sub-modules")
-                .map(|text| finding(LintCode::SetTombstone, place.clone(), text)),
-        );
+        if let Some(text) = dropped_modules(state, org, endpoint) {
+            found.push(finding(LintCode::SetTombstone, place.clone(), text));
+        }
+
         match endpoint.routes.as_deref() {
             Some(routes) if !routes.scopes.is_empty() => {
                 found.extend(of_routes(state, org, endpoint, routes, &place))
@@ -49,14 +58,26 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             Some(_) | None => {}
         }
     }
-    let used = used(org);
+}
+
+fn requires_scope(endpoint: &Endpoint) -> bool {
+    endpoint.routes.as_ref().is_some_and(|routes| !routes.scopes.is_empty())
+}
+
+/// Describes the sub-modules that an endpoint requires and that the org is no longer offered.
+fn dropped_modules(state: &State, org: &OrgState, endpoint: &Endpoint) -> Option<String> {
+    let permissions = endpoint.routes.iter().flat_map(|routes| &routes.permissions);
+    let gone: Vec<&str> = permissions
+        .map(|permission| permission.module.as_str())
+        .filter(|module| org.offered(&state.platform, module).is_none())
+        .collect();
+    dropped(&gone, "sub-modules")
+}
+
+fn lint_scopes(org: &OrgState, used: &BTreeSet<&ScopeId>, found: &mut Vec<Finding>) {
     for scope in org.scopes.keys() {
         let place = format!("scope:{scope}");
-        if !scope
-            .as_str()
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'))
-        {
+        if !has_usual_characters(scope) {
             found.push(finding(
                 LintCode::ScopeOdd,
                 place.clone(),
@@ -72,8 +93,15 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             ));
         }
     }
+}
+
+fn has_usual_characters(scope: &ScopeId) -> bool {
+    scope.as_str().chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'))
+}
+
+fn lint_entities(org: &OrgState, used: &BTreeSet<&ScopeId>, found: &mut Vec<Finding>) {
     for entity in org.entities.keys() {
-        if !is_entity_used(org, entity, &used) {
+        if !is_entity_used(org, entity, used) {
             found.push(finding(
                 LintCode::ScopeUnused,
                 format!("entity:{entity}"),
@@ -81,6 +109,9 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
             ));
         }
     }
+}
+
+fn lint_controls(state: &State, org: &OrgState, found: &mut Vec<Finding>) {
     for control in org.controls.values() {
         let place = format!("access-control:{}", control.id);
         if !org.control_groups.contains_key(&control.id) {
@@ -90,38 +121,35 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
                 "the access control is not assigned to any user group: assign or remove it",
             ));
         }
-        found.extend(
-            tombstones(state, org, &control.scopes)
-                .map(|text| finding(LintCode::ScopeTombstone, place, text)),
-        );
-    }
-    for application in org.applications.values() {
-        let gone = tombstones(state, org, &application.scopes);
-        found.extend(gone.map(|text| {
-            finding(LintCode::ScopeTombstone, format!("application:{}", application.id), text)
-        }));
-    }
-    for group in org.user_groups.values() {
-        let known = |id: &crate::model::ids::ControlId| {
-            org.controls.contains_key(id) || state.platform.control(id.as_str()).is_some()
-        };
-        let gone: Vec<&str> = group
-            .controls
-            .iter()
-            .map(|grant| &grant.control)
-            .filter(|id| !known(id))
-            .map(|id| id.as_str())
-            .collect();
-        if let Some(text) = dropped(&gone, "access controls") {
-            found.push(finding(
-                LintCode::ControlTombstone,
-                format!("user-group:{}", group.id),
-                text,
-            ));
+        if let Some(text) = tombstones(state, org, &control.scopes) {
+            found.push(finding(LintCode::ScopeTombstone, place, text));
         }
-        found.extend(without_members(org, group));
     }
-    found
+}
+
+fn lint_applications(state: &State, org: &OrgState, found: &mut Vec<Finding>) {
+    for application in org.applications.values() {
+        if let Some(text) = tombstones(state, org, &application.scopes) {
+            let place = format!("application:{}", application.id);
+            found.push(finding(LintCode::ScopeTombstone, place, text));
+        }
+    }
+}
+
+/// Reports the access controls of a user group that neither the org nor the platform has.
+fn dropped_controls(state: &State, org: &OrgState, group: &UserGroup) -> Option<Finding> {
+    let gone: Vec<&str> = group
+        .controls
+        .iter()
+        .map(|grant| &grant.control)
+        .filter(|id| {
+            !org.controls.contains_key(*id) && state.platform.control(id.as_str()).is_none()
+        })
+        .map(|id| id.as_str())
+        .collect();
+
+    let text = dropped(&gone, "access controls")?;
+    Some(finding(LintCode::ControlTombstone, format!("user-group:{}", group.id), text))
 }
 
 /// Reports a user group whose grants reach nobody. Its rules do not count, since owners hold them.

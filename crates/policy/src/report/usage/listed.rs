@@ -127,113 +127,157 @@ fn allocations<'a>(org: &'a OrgState, after: Option<&str>) -> impl Iterator<Item
     })
 }
 
+/// Returns the grants of the kind that [`Used::ordinal`] gives this number.
 fn of_kind(state: &State, org: &OrgState, ordinal: u8) -> Vec<Used> {
-    let users = || org.users.values();
-    let applications = || org.applications.values();
     match ordinal {
         2 => org.org.default_group.iter().cloned().map(Used::Default).collect(),
         3 => groups(org).filter(|group| !group.wildcard).flat_map(cells).collect(),
-        4 => groups(org)
-            .filter(|group| group.wildcard)
-            .map(|group| Used::Wildcard(group.id.clone()))
-            .collect(),
-        5 => {
-            let open = org
-                .endpoints
-                .values()
-                .filter(|endpoint| endpoint.routes.as_ref().is_some_and(|routes| routes.open));
-            open.map(|endpoint| Used::Open(endpoint.id.clone())).collect()
-        }
-        6 => users()
-            .filter(|user| user.user_type == UserType::Owner)
-            .map(|user| Used::Owner(user.id.clone()))
-            .collect(),
-        7 => users()
-            .flat_map(|user| {
-                org.memberships_of(user)
-                    .map(|of| Used::Membership(user.id.clone(), of.group.clone()))
-            })
-            .collect(),
-        8 => org
-            .user_groups
-            .values()
-            .flat_map(|group| {
-                group
-                    .controls
-                    .iter()
-                    .map(|grant| Used::Control(group.id.clone(), grant.control.clone()))
-            })
-            .collect(),
-        9 => org
-            .control_groups
-            .iter()
-            .filter(|(_, groups)| !groups.is_empty())
-            .flat_map(|(control, _)| scopes_of(state, org, control))
-            .collect(),
-        10 => users()
-            .flat_map(|user| user.more().sets.iter().map(move |grant| (user, grant)))
-            .flat_map(|(user, grant)| {
-                let whole = grant.places.is_empty().then_some(Place::Org);
-                let places = grant.places.iter().cloned().chain(whole);
-                places.map(|place| Used::Set(user.id.clone(), grant.set.clone(), place))
-            })
-            .collect(),
-        11 => {
-            let own = org.sets.keys();
-            let sets = own.chain(state.platform.sets.iter().map(|set| &set.id));
-            let assigned = sets.filter(|set| org.is_set_assigned(set.as_str()));
-            assigned.flat_map(|set| permissions_of(state, org, set)).collect()
-        }
-        12 => users()
-            .flat_map(|user| {
-                user.more().roles.iter().map(|of| Used::UserRole(user.id.clone(), of.role.clone()))
-            })
-            .collect(),
-        13 => {
-            let of_users =
-                org.role_users.iter().filter(|(_, users)| !users.is_empty()).map(|(role, _)| role);
-            let of_applications = org
-                .role_applications
-                .iter()
-                .filter(|(_, all)| !all.is_empty())
-                .map(|(role, _)| role);
-            of_users.chain(of_applications).flat_map(|role| rights_of(state, org, role)).collect()
-        }
-        14 => applications()
-            .flat_map(|app| {
-                app.roles.iter().map(|of| Used::ApplicationRole(app.id.clone(), of.role.clone()))
-            })
-            .collect(),
-        15 => applications()
-            .flat_map(|app| {
-                app.scopes.iter().map(|scope| {
-                    Used::ApplicationScope(app.id.clone(), scopes::canonical(org, scope))
-                })
-            })
-            .collect(),
-        16 => applications()
-            .filter_map(|app| Some(Used::ApplicationGroup(app.id.clone(), app.group.clone()?)))
-            .collect(),
-        17 => users().map(|user| Used::User(user.id.clone())).collect(),
-        18 => applications().map(|app| Used::Application(app.id.clone())).collect(),
-        19 => {
-            let of_org = state.credentials.values().filter(|credential| {
-                credential.kind.org() == Some(&org.org.org) && !credential.revoked
-            });
-            of_org.map(|credential| Used::Credential(credential.id.clone())).collect()
-        }
-        20 => org
-            .attachments
-            .all_group_sets()
-            .flat_map(|(group, sets)| sets.iter().map(move |grant| (group, grant)))
-            .flat_map(|(group, grant)| {
-                let places = grant.places.iter().cloned();
-                places.map(move |place| Used::GroupSet(group.clone(), grant.set.clone(), place))
-            })
-            .collect(),
+        4 => wildcard_groups(org),
+        5 => open_endpoints(org),
+        6 => owners(org),
+        7 => memberships(org),
+        8 => group_controls(org),
+        9 => control_scopes(state, org),
+        10 => user_sets(org),
+        11 => set_permissions(state, org),
+        12 => user_roles(org),
+        13 => role_rights(state, org),
+        14 => application_roles(org),
+        15 => application_scopes(org),
+        16 => application_groups(org),
+        17 => org.users.values().map(|user| Used::User(user.id.clone())).collect(),
+        18 => org.applications.values().map(|app| Used::Application(app.id.clone())).collect(),
+        19 => credentials(state, org),
+        20 => group_sets(org),
         // Allocations are listed apart, and there are no other kinds.
         _none => Vec::new(),
     }
+}
+
+fn wildcard_groups(org: &OrgState) -> Vec<Used> {
+    let wildcards = groups(org).filter(|group| group.wildcard);
+    wildcards.map(|group| Used::Wildcard(group.id.clone())).collect()
+}
+
+fn open_endpoints(org: &OrgState) -> Vec<Used> {
+    let endpoints = org.endpoints.values();
+    let open =
+        endpoints.filter(|endpoint| endpoint.routes.as_ref().is_some_and(|routes| routes.open));
+    open.map(|endpoint| Used::Open(endpoint.id.clone())).collect()
+}
+
+fn owners(org: &OrgState) -> Vec<Used> {
+    let owners = org.users.values().filter(|user| user.user_type == UserType::Owner);
+    owners.map(|user| Used::Owner(user.id.clone())).collect()
+}
+
+fn memberships(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for user in org.users.values() {
+        for membership in org.memberships_of(user) {
+            grants.push(Used::Membership(user.id.clone(), membership.group.clone()));
+        }
+    }
+    grants
+}
+
+fn group_controls(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for group in org.user_groups.values() {
+        for grant in group.controls.iter() {
+            grants.push(Used::Control(group.id.clone(), grant.control.clone()));
+        }
+    }
+    grants
+}
+
+fn control_scopes(state: &State, org: &OrgState) -> Vec<Used> {
+    let assigned = org.control_groups.iter().filter(|(_, groups)| !groups.is_empty());
+    assigned.flat_map(|(control, _)| scopes_of(state, org, control)).collect()
+}
+
+fn user_sets(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for user in org.users.values() {
+        for grant in user.more().sets.iter() {
+            let whole_org = grant.places.is_empty().then_some(Place::Org);
+            for place in grant.places.iter().cloned().chain(whole_org) {
+                grants.push(Used::Set(user.id.clone(), grant.set.clone(), place));
+            }
+        }
+    }
+    grants
+}
+
+fn set_permissions(state: &State, org: &OrgState) -> Vec<Used> {
+    let sets = org.sets.keys().chain(state.platform.sets.iter().map(|set| &set.id));
+    let assigned = sets.filter(|set| org.is_set_assigned(set.as_str()));
+    assigned.flat_map(|set| permissions_of(state, org, set)).collect()
+}
+
+fn user_roles(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for user in org.users.values() {
+        for grant in user.more().roles.iter() {
+            grants.push(Used::UserRole(user.id.clone(), grant.role.clone()));
+        }
+    }
+    grants
+}
+
+fn role_rights(state: &State, org: &OrgState) -> Vec<Used> {
+    let of_users =
+        org.role_users.iter().filter(|(_, users)| !users.is_empty()).map(|(role, _)| role);
+    let of_applications =
+        org.role_applications.iter().filter(|(_, all)| !all.is_empty()).map(|(role, _)| role);
+    of_users.chain(of_applications).flat_map(|role| rights_of(state, org, role)).collect()
+}
+
+fn application_roles(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for app in org.applications.values() {
+        for grant in app.roles.iter() {
+            grants.push(Used::ApplicationRole(app.id.clone(), grant.role.clone()));
+        }
+    }
+    grants
+}
+
+fn application_scopes(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for app in org.applications.values() {
+        for scope in app.scopes.iter() {
+            grants.push(Used::ApplicationScope(app.id.clone(), scopes::canonical(org, scope)));
+        }
+    }
+    grants
+}
+
+fn application_groups(org: &OrgState) -> Vec<Used> {
+    org.applications
+        .values()
+        .filter_map(|app| Some(Used::ApplicationGroup(app.id.clone(), app.group.clone()?)))
+        .collect()
+}
+
+fn credentials(state: &State, org: &OrgState) -> Vec<Used> {
+    let of_org = state
+        .credentials
+        .values()
+        .filter(|credential| credential.kind.org() == Some(&org.org.org) && !credential.revoked);
+    of_org.map(|credential| Used::Credential(credential.id.clone())).collect()
+}
+
+fn group_sets(org: &OrgState) -> Vec<Used> {
+    let mut grants = Vec::new();
+    for (group, sets) in org.attachments.all_group_sets() {
+        for grant in sets.iter() {
+            for place in grant.places.iter() {
+                grants.push(Used::GroupSet(group.clone(), grant.set.clone(), place.clone()));
+            }
+        }
+    }
+    grants
 }
 
 /// Groups that a store or an application has.
