@@ -18,7 +18,7 @@ use crate::model::name::Name;
 use crate::model::object::{ApplicationType, CredentialKind, Secret};
 use crate::model::permission::Action;
 use crate::model::place::Place;
-use crate::model::state::State;
+use crate::model::state::{OrgState, State};
 
 /// Declares [`Ability`] with the name of each variant on the wire.
 macro_rules! abilities {
@@ -192,22 +192,20 @@ fn assignable(viewer: &Viewer, rights: &AdminRights<'_>) -> Assignable {
 /// A command that needs an ability. It is only authorized, never planned, so the objects that it
 /// names need not exist.
 fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command> {
-    let state = rights.org;
-    let (org, me) = (state.org.org.clone(), rights.user.id.clone());
-    let unused = (0..).map(|n: u64| format!("sample{n}")).find(|id| {
-        let id = id.as_str();
-        !(state.users.contains_key(id)
-            || state.stores.contains_key(id)
-            || state.zones.contains_key(id))
-    })?;
+    let org = rights.org.org.org.clone();
+    let caller = rights.user.id.clone();
+    let unused = unused_id(rights.org)?;
     let id = unused.as_str();
-    let (name, description): (Name, _) = (id.parse().ok()?, "".into());
+    let name: Name = id.parse().ok()?;
+    let description = "".into();
+
     let remove = |target| Command::Remove { target, force: false };
     let put_user = |org, id: UserId| Command::PutUsers {
         org,
         mode: PutMode::Import,
         rows: vec![UserRow::new(id)],
     };
+
     Some(match ability {
         Ability::OperatePlatform => Command::RetireNode { node: 0 },
         Ability::EditOrg => Command::EditOrg { org, name },
@@ -281,7 +279,7 @@ fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command>
             org,
             group: id.into(),
             verb: Verb::Add,
-            users: vec![me],
+            users: vec![caller],
             bounds: Default::default(),
             applications: Vec::new(),
         },
@@ -290,8 +288,8 @@ fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command>
             Mutation::AssignGroupSets { org, request }.into_command()
         }
         Ability::CreateUser => put_user(org, id.parse().ok()?),
-        Ability::EditUser => put_user(org, me),
-        Ability::ManageUser => remove(ObjectId::User(org, me)),
+        Ability::EditUser => put_user(org, caller),
+        Ability::ManageUser => remove(ObjectId::User(org, caller)),
         Ability::EditSet => {
             Command::CreateSet { org, name, description, grants: Vec::new(), clone_of: None }
         }
@@ -323,5 +321,13 @@ fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command>
             Command::Suspend { target: ObjectId::Application(org, id.parse().ok()?) }
         }
         Ability::DeleteApplication => remove(ObjectId::Application(org, id.parse().ok()?)),
+    })
+}
+
+/// An ID that no user, store or zone of the org has.
+fn unused_id(org: &OrgState) -> Option<String> {
+    (0..).map(|n: u64| format!("sample{n}")).find(|id| {
+        let id = id.as_str();
+        !(org.users.contains_key(id) || org.stores.contains_key(id) || org.zones.contains_key(id))
     })
 }

@@ -13,9 +13,9 @@ use super::attachments::subjects;
 use super::impact::counted;
 use crate::model::access::Grant;
 use crate::model::codec::IdKind;
-use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, Verb};
+use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, UserRow, Verb};
 use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
+use crate::model::ids::{ApplicationId, ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
 use crate::model::moment::{describe_day, describe_end, moment};
 use crate::model::mutation::Mutation;
 use crate::model::name::Name;
@@ -217,18 +217,7 @@ impl Writer<'_> {
                     (format!("{} {}", row.method, row.path), None)
                 })
             }
-            Command::PutUsers { mode, rows, .. } => {
-                let text = self
-                    .put(Kind::User, *mode, rows, |row| (row.id.to_string(), row.name.as_ref()));
-                match rows.as_slice() {
-                    [row] => match (&row.places, mode) {
-                        (Field::To(places), PutMode::Create) => text + &self.places(places),
-                        (Field::To(places), _) => format!("{text}: acts{}", self.places(places)),
-                        _ => text,
-                    },
-                    _ => text,
-                }
-            }
+            Command::PutUsers { mode, rows, .. } => self.put_users(*mode, rows),
             Command::SetStoresActive { stores, active, .. } => {
                 format!("{} {}", if *active { "resume" } else { "suspend" }, self.stores(stores))
             }
@@ -301,13 +290,7 @@ impl Writer<'_> {
                 self.assign(&self.name(Kind::UserGroup, group), *verb, Kind::Control, controls)
             }
             Command::AssignMembers { group, verb, users, bounds, .. } => {
-                let users = listed(users, "user", |user| self.name(Kind::User, user));
-                let (group, period) = (self.name(Kind::UserGroup, group), self.period(*bounds));
-                match verb {
-                    Verb::Add => format!("add {users} to {group}{period}"),
-                    Verb::Remove => format!("remove {users} from {group}"),
-                    Verb::Set => format!("replace the members of {group} with {users}{period}"),
-                }
+                self.assign_members(group, *verb, users, *bounds)
             }
             Command::RegisterApplication { name, roles, .. } => match roles.as_deref() {
                 None => format!("register application {name}"),
@@ -319,18 +302,7 @@ impl Writer<'_> {
                 format!("edit application {}", self.name(Kind::Application, application))
             }
             Command::RotateKey { application, overlap_ms, key, .. } => {
-                let lifetime = key
-                    .lasts_ms
-                    .map(|ms| format!(", valid for {},", duration(ms)))
-                    .unwrap_or_default();
-                let old = match overlap_ms {
-                    None | Some(0) => "revoke the old keys now".to_owned(),
-                    Some(ms) => format!("keep the old keys valid for {}", duration(*ms)),
-                };
-                format!(
-                    "issue a new key for {}{lifetime} and {old}",
-                    self.name(Kind::Application, application)
-                )
+                self.rotate_key(application, key.lasts_ms, *overlap_ms)
             }
             Command::CreateCredential { id, kind, .. } => {
                 format!("create credential {id} for {}", self.credential_holder(kind))
@@ -366,6 +338,51 @@ impl Writer<'_> {
             Command::RestoreCluster { .. } => "restore the cluster".to_owned(),
             Command::Tick { .. } => "advance the cluster's clock".to_owned(),
         }
+    }
+
+    /// Describes the creation or the edit of users, with the places of a single one.
+    fn put_users(&self, mode: PutMode, rows: &[UserRow]) -> String {
+        let text = self.put(Kind::User, mode, rows, |row| (row.id.to_string(), row.name.as_ref()));
+        let [UserRow { places: Field::To(places), .. }] = rows else { return text };
+
+        match mode {
+            PutMode::Create => text + &self.places(places),
+            PutMode::Edit | PutMode::Import => format!("{text}: acts{}", self.places(places)),
+        }
+    }
+
+    fn assign_members(
+        &self,
+        group: impl Display,
+        verb: Verb,
+        users: &[UserId],
+        bounds: Bounds,
+    ) -> String {
+        let users = listed(users, "user", |user| self.name(Kind::User, user));
+        let group = self.name(Kind::UserGroup, group);
+        let period = self.period(bounds);
+
+        match verb {
+            Verb::Add => format!("add {users} to {group}{period}"),
+            Verb::Remove => format!("remove {users} from {group}"),
+            Verb::Set => format!("replace the members of {group} with {users}{period}"),
+        }
+    }
+
+    fn rotate_key(
+        &self,
+        application: &ApplicationId,
+        lasts_ms: Option<u64>,
+        overlap_ms: Option<u64>,
+    ) -> String {
+        let application = self.name(Kind::Application, application);
+        let lifetime =
+            lasts_ms.map(|ms| format!(", valid for {},", duration(ms))).unwrap_or_default();
+        let old_keys = match overlap_ms {
+            None | Some(0) => "revoke the old keys now".to_owned(),
+            Some(ms) => format!("keep the old keys valid for {}", duration(ms)),
+        };
+        format!("issue a new key for {application}{lifetime} and {old_keys}")
     }
 
     /// The name of an object. A command may refer to a bundle by its name already.

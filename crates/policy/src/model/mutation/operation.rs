@@ -189,44 +189,8 @@ impl Mutation {
                 edit: Edit::Replacing,
                 feature: Some(Feature::v3("moving or copying rights", "assign them one by one")),
             },
-            Self::Rule { org, request, .. } => Operation {
-                name: request.name(),
-                org: Some(org),
-                sender: Sender::Administrator,
-                urgency: match request {
-                    RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => {
-                        Urgency::Growth
-                    }
-                    RuleCommand::Remove => Urgency::Urgent,
-                },
-                approval: Approval::Required,
-                nesting: Nesting::Compound,
-                edit: match request {
-                    RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => {
-                        Edit::Replacing
-                    }
-                    RuleCommand::Remove => Edit::Exact,
-                },
-                feature: Some(Feature::RULES),
-            },
-            Self::Hours { org, request, .. } => Operation {
-                name: request.name(),
-                org: Some(org),
-                sender: Sender::Administrator,
-                urgency: match request {
-                    HoursCommand::Set(opening) if opening.is_closed() => Urgency::Urgent,
-                    HoursCommand::Set(_) => Urgency::Growth,
-                    // The hours that the place then inherits may be longer.
-                    HoursCommand::Remove { .. } => Urgency::Ordinary,
-                },
-                approval: Approval::Required,
-                nesting: Nesting::Compound,
-                edit: match request {
-                    HoursCommand::Set(_) => Edit::Replacing,
-                    HoursCommand::Remove { .. } => Edit::Exact,
-                },
-                feature: Some(Feature::HOURS),
-            },
+            Self::Rule { org, request, .. } => rule(org, request),
+            Self::Hours { org, request, .. } => hours(org, request),
             Self::PlaceMembers { org, request } => Operation {
                 name: "user-group members",
                 org: Some(org),
@@ -267,26 +231,7 @@ impl Mutation {
             },
             Self::RunSchedule { org, .. } => schedule_step("schedule run", org),
             Self::FailSchedule { org, .. } => schedule_step(EntryKind::ScheduleFail.name(), org),
-            Self::Review { org, request } => Operation {
-                name: request.name(),
-                org: Some(org),
-                sender: Sender::Administrator,
-                urgency: match request {
-                    ReviewCommand::Decide { verdict: Verdict::Revoked, .. } => Urgency::Urgent,
-                    _other => Urgency::Growth,
-                },
-                // Only a revocation changes the policy, and only a deletion destroys evidence.
-                approval: match request {
-                    ReviewCommand::Decide { verdict: Verdict::Revoked, .. }
-                    | ReviewCommand::Delete { .. } => Approval::Required,
-                    ReviewCommand::Decide { verdict: Verdict::Confirmed, .. }
-                    | ReviewCommand::Create { .. }
-                    | ReviewCommand::Close { .. } => Approval::Exempt,
-                },
-                nesting: Nesting::Proposal,
-                edit: Edit::Exact,
-                feature: Some(Feature::REVIEWS),
-            },
+            Self::Review { org, request } => review(org, request),
             Self::RecordReview { org, .. } => Operation {
                 urgency: Urgency::Growth,
                 feature: Some(Feature::v3("recording a review's rights", "close the review")),
@@ -378,6 +323,69 @@ impl From<Verb> for Edit {
             Verb::Add => Self::Additive,
             Verb::Remove => Self::Exact,
         }
+    }
+}
+
+fn rule<'a>(org: &'a OrgCode, request: &RuleCommand) -> Operation<'a> {
+    Operation {
+        name: request.name(),
+        org: Some(org),
+        sender: Sender::Administrator,
+        urgency: match request {
+            RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => Urgency::Growth,
+            RuleCommand::Remove => Urgency::Urgent,
+        },
+        approval: Approval::Required,
+        nesting: Nesting::Compound,
+        edit: match request {
+            RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => Edit::Replacing,
+            RuleCommand::Remove => Edit::Exact,
+        },
+        feature: Some(Feature::RULES),
+    }
+}
+
+fn hours<'a>(org: &'a OrgCode, request: &HoursCommand) -> Operation<'a> {
+    Operation {
+        name: request.name(),
+        org: Some(org),
+        sender: Sender::Administrator,
+        urgency: match request {
+            HoursCommand::Set(opening) if opening.is_closed() => Urgency::Urgent,
+            HoursCommand::Set(_) => Urgency::Growth,
+            // The hours that the place then inherits may be longer.
+            HoursCommand::Remove { .. } => Urgency::Ordinary,
+        },
+        approval: Approval::Required,
+        nesting: Nesting::Compound,
+        edit: match request {
+            HoursCommand::Set(_) => Edit::Replacing,
+            HoursCommand::Remove { .. } => Edit::Exact,
+        },
+        feature: Some(Feature::HOURS),
+    }
+}
+
+fn review<'a>(org: &'a OrgCode, request: &ReviewCommand) -> Operation<'a> {
+    Operation {
+        name: request.name(),
+        org: Some(org),
+        sender: Sender::Administrator,
+        urgency: match request {
+            ReviewCommand::Decide { verdict: Verdict::Revoked, .. } => Urgency::Urgent,
+            _other => Urgency::Growth,
+        },
+        // Only a revocation changes the policy, and only a deletion destroys evidence.
+        approval: match request {
+            ReviewCommand::Decide { verdict: Verdict::Revoked, .. }
+            | ReviewCommand::Delete { .. } => Approval::Required,
+            ReviewCommand::Decide { verdict: Verdict::Confirmed, .. }
+            | ReviewCommand::Create { .. }
+            | ReviewCommand::Close { .. } => Approval::Exempt,
+        },
+        nesting: Nesting::Proposal,
+        edit: Edit::Exact,
+        feature: Some(Feature::REVIEWS),
     }
 }
 

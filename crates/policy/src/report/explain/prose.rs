@@ -19,7 +19,48 @@ pub fn asked(ask: Ask<'_>) -> String {
 
 /// Returns one sentence that says what permitted the request, or what was missing.
 pub fn sentence(explanation: &Explanation) -> String {
-    let Explanation { org, subject, method, path, reason, .. } = explanation;
+    if let Some(denied) = explanation.would_deny {
+        return format!(
+            "permitted in observe mode: {}; with enforcement the request would be denied \
+             ({denied})",
+            short_cell(explanation)
+        );
+    }
+    if may_come_from_grant(explanation.reason)
+        && let Some(grant) = deciding(explanation)
+    {
+        return grant;
+    }
+    describe_reason(explanation)
+}
+
+/// Whether one of the subject's grants can give this reason. Naming that grant says more than
+/// describing the reason.
+fn may_come_from_grant(reason: Reason) -> bool {
+    matches!(
+        reason,
+        Reason::PermitGroup
+            | Reason::PermitScope
+            | Reason::PermitOwn
+            | Reason::PermitSet
+            | Reason::PermitEndpointPrivilege
+            | Reason::PermitPrivilege
+            | Reason::ScopeMissing
+            | Reason::NotOwner
+            | Reason::OutOfScope
+            | Reason::StoreInactive
+            | Reason::PermissionMissing
+            | Reason::PrivilegeMissing
+            | Reason::ResourceNone
+            | Reason::NeedsRead
+            | Reason::NeedsWrite
+            | Reason::EndpointExcluded
+    )
+}
+
+fn describe_reason(explanation: &Explanation) -> String {
+    let Explanation { org, subject, path, reason, .. } = explanation;
+
     // The place that the request names, or the subject itself if that is a store or a till.
     let named = explanation
         .steps
@@ -28,30 +69,8 @@ pub fn sentence(explanation: &Explanation) -> String {
     let place = named.unwrap_or(subject);
     let place = place.split_once(':').map_or(place, |(_, id)| id);
     let store = place.rsplit_once('/').map_or(place, |(store, _)| store);
-    if let Some(denied) = explanation.would_deny {
-        return format!(
-            "permitted in observe mode: {}; with enforcement the request would be denied \
-             ({denied})",
-            short_cell(explanation)
-        );
-    }
+
     match reason {
-        Reason::PermitGroup
-        | Reason::PermitScope
-        | Reason::PermitOwn
-        | Reason::PermitSet
-        | Reason::PermitEndpointPrivilege
-        | Reason::PermitPrivilege
-        | Reason::ScopeMissing
-        | Reason::NotOwner
-        | Reason::OutOfScope
-        | Reason::StoreInactive
-        | Reason::PermissionMissing
-        | Reason::PrivilegeMissing
-            if deciding(explanation).is_some() =>
-        {
-            deciding(explanation).unwrap_or_default()
-        }
         Reason::PermitGroup | Reason::PermitDefaultGroup => permitted(explanation),
         Reason::PermitOpen => "the endpoint is public".to_owned(),
         Reason::PermitOwner => "the user is an owner of the organisation".to_owned(),
@@ -100,30 +119,9 @@ pub fn sentence(explanation: &Explanation) -> String {
         }
         Reason::OrgUnknown => format!("organisation `{org}` not found"),
         Reason::OrgSuspended => format!("organisation `{org}` is suspended"),
-        Reason::PathMalformed if RequestPath::parse(path).is_some() => format!(
-            "the path `{path}` is ambiguous: a server that ignores letter case, text after \
-             `;` or `.`, or percent-encoding could route it to another endpoint; spell it as \
-             in the catalogue, or use another ID"
-        ),
-        Reason::PathMalformed => format!(
-            "the path `{path}` is malformed: it must start with a slash and must not contain \
-             an empty segment, `.`, `..`, `#`, a backslash, an encoded slash or a control \
-             character"
-        ),
+        Reason::PathMalformed => malformed_path(path),
         Reason::EndpointUnknown => unknown_endpoint(explanation),
-        Reason::EndpointUnmapped => match &explanation.miss {
-            Some(Miss::Resource { named: Some(resource) }) => {
-                format!(
-                    "{method} {path} belongs to resource `{resource}`, which is not in the \
-                     catalogue"
-                )
-            }
-            Some(_) | None => {
-                format!(
-                    "{method} {path} is not mapped to a resource, so no access group can grant it"
-                )
-            }
-        },
+        Reason::EndpointUnmapped => unmapped_endpoint(explanation),
         Reason::StoreUnknown => format!("store `{store}` not found in organisation `{org}`"),
         Reason::StoreInactive => closed_store(explanation, store),
         Reason::TillUnknown if place.contains('/') => {
@@ -134,14 +132,6 @@ pub fn sentence(explanation: &Explanation) -> String {
         Reason::NoAccessGroup if subject.starts_with("application:") => {
             format!("`{subject}` has no access group")
         }
-        Reason::ResourceNone
-        | Reason::NeedsRead
-        | Reason::NeedsWrite
-        | Reason::EndpointExcluded
-            if deciding(explanation).is_some() =>
-        {
-            deciding(explanation).unwrap_or_default()
-        }
         Reason::NoAccessGroup => format!(
             "store `{store}` has no access group, and organisation `{org}` has no default group"
         ),
@@ -151,6 +141,35 @@ pub fn sentence(explanation: &Explanation) -> String {
         | Reason::EndpointExcluded => short_cell(explanation),
         Reason::StateUnavailable | Reason::Behind | Reason::Unavailable | Reason::Compacted => {
             format!("the node could not decide: {reason}")
+        }
+    }
+}
+
+fn malformed_path(path: &str) -> String {
+    if RequestPath::parse(path).is_some() {
+        return format!(
+            "the path `{path}` is ambiguous: a server that ignores letter case, text after \
+             `;` or `.`, or percent-encoding could route it to another endpoint; spell it as \
+             in the catalogue, or use another ID"
+        );
+    }
+    format!(
+        "the path `{path}` is malformed: it must start with a slash and must not contain \
+         an empty segment, `.`, `..`, `#`, a backslash, an encoded slash or a control \
+         character"
+    )
+}
+
+fn unmapped_endpoint(explanation: &Explanation) -> String {
+    let Explanation { method, path, .. } = explanation;
+    match &explanation.miss {
+        Some(Miss::Resource { named: Some(resource) }) => {
+            format!(
+                "{method} {path} belongs to resource `{resource}`, which is not in the catalogue"
+            )
+        }
+        Some(_) | None => {
+            format!("{method} {path} is not mapped to a resource, so no access group can grant it")
         }
     }
 }
