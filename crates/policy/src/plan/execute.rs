@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::limits::{REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS};
 use crate::model::codec;
-use crate::model::command::{Actor, Command, Envelope};
+use crate::model::command::{Actor, Command, Envelope, Idempotency};
 use crate::model::effects::{AuditHeader, Step, Write};
 use crate::model::erasure::Erasure;
 use crate::model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick};
@@ -28,22 +28,36 @@ pub struct Executed {
     pub changes: Vec<Delta>,
     /// The entry for the audit log; `None` if nothing changed.
     pub row: Option<AuditRow>,
-    /// The request whose outcome was stored; `None` for a repeated request, and for an id that was
-    /// refused.
+    /// The request whose outcome was stored; `None` for a retry, and for an ID that was refused.
     pub recorded: Option<RequestId>,
-    /// What was stored for it.
+    /// The record that was stored for that request.
     pub record: Option<Arc<Recorded>>,
     /// Requests whose outcomes were removed.
     pub evicted: Vec<RequestId>,
-    /// Every outcome up to this ID is among them.
+    /// The ID up to which all outcomes were removed.
     pub evicted_upto: Option<RequestId>,
-    /// Whether the outcome is that of an earlier try.
+    /// Whether the outcome is that of an earlier attempt.
     pub repeated: bool,
     /// The erasure that preceded the changes.
     pub erasure: Option<Erasure>,
 }
 
 impl Executed {
+    /// An execution that has changed no object, and recorded nothing.
+    fn without_changes(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            changes: Vec::new(),
+            row: None,
+            recorded: None,
+            record: None,
+            evicted: Vec::new(),
+            evicted_upto: None,
+            repeated: false,
+            erasure: None,
+        }
+    }
+
     /// The step that repeats this execution on another node. `state` is the state right after it.
     pub fn step(&self, state: &State) -> Step {
         let is_above_bound = |id: &RequestId| self.evicted_upto.is_none_or(|upto| *id > upto);
@@ -88,100 +102,40 @@ pub fn execute_with(
     envelope: &Envelope,
     plan: impl FnOnce(&State, Submission<'_>, Tick) -> Result<Plan, Rejection>,
 ) -> Executed {
-    // If a stamp is far behind the last one, the last one was wrong. Time then continues from the
-    // new stamp.
-    let is_back = envelope.proposed_at.0.saturating_add(STAMP_BACK_MS) < state.tick.0;
-    state.tick = if is_back { envelope.proposed_at } else { state.tick.max(envelope.proposed_at) };
-    let now = state.tick;
-    if is_back {
-        // Outcomes of the wrong time were the latest, and what they have displaced may be of any
-        // time until now.
-        let last_of = |at: u64| RequestId(u128::MAX).remade_at(Tick(at));
-        state.requests_floor = state
-            .requests_floor
-            .clamp(last_of(now.0.saturating_sub(REQUEST_TRAVEL_MS)), last_of(now.0));
+    let now = advance_time(state, envelope.proposed_at);
+    if let Some(answer) = answer_from_request_id(state, envelope, now) {
+        return answer;
     }
-    let mut executed = Executed {
-        outcome: refused_id(RejectionCode::RequestExpired),
-        changes: Vec::new(),
-        row: None,
-        recorded: None,
-        record: None,
-        evicted: Vec::new(),
-        evicted_upto: None,
-        repeated: false,
-        erasure: None,
-    };
-    if let Some(earlier) = state.requests.get(&envelope.request_id) {
-        executed.repeated = earlier.actor == envelope.actor;
-        executed.outcome = if executed.repeated {
-            earlier.outcome.clone()
-        } else {
-            refused_id(RejectionCode::RequestIdTaken)
-        };
-        return executed;
-    }
-    let made_at = envelope.request_id.made_at();
-    if state.is_forgotten(&envelope.actor, envelope.request_id)
-        || made_at.0 + REQUEST_KEPT_MS < now.0
-    {
-        return executed;
-    }
-    if is_ahead(made_at, now) {
-        executed.outcome = refused_id(RejectionCode::RequestAhead);
-        return executed;
-    }
+
     let version = state.cluster_version;
     let decoded = codec::decode(&envelope.command, version);
     let idempotency = decoded.as_ref().ok().and_then(|decoded| decoded.idempotency);
-    let replayed = match (&envelope.actor, &idempotency) {
-        (Actor::Credential(id), Some(idempotency)) => state.outcome_for_key(id, idempotency),
-        _without => None,
-    };
-    let is_replay = replayed.is_some();
-    let planned = |state: &State| {
-        let mutation = decoded?.mutation;
-        Ok((plan(state, Submission::new(envelope, &mutation), now)?, mutation))
-    };
-    executed.outcome = replayed.unwrap_or_else(|| match planned(state) {
-        Err(rejection) => {
-            Outcome::Rejected(version_gate::explain(version, &envelope.command, rejection))
-        }
-        Ok((mut plan, mutation)) => {
-            let redactor = erasure::redact(state, &mut plan);
-            let changed = plan.after.is_some();
-            if let Some(after) = plan.after {
-                *state = after;
-                state.revision = Revision(state.revision.0 + 1);
-                let mut row =
-                    row(state.revision, now, envelope, &mutation, plan.actor_label, &plan.changes);
-                if let (Some(redactor), Some(reason)) = (&redactor, &mut row.reason) {
-                    redactor.text(reason);
-                }
-                executed.row = Some(row);
-                executed.erasure = plan.erasure;
-                executed.changes = plan.changes;
-            }
-            Outcome::Committed {
-                revision: state.revision,
-                changed,
-                warnings: few_warnings(plan.warnings),
-            }
-        }
-    });
+
     // A replay is recorded too, so that its own ID can be queried, but the key stays with the first
-    // request. After a conflict the key stays free, so that the sender can read again and retry.
+    // request.
+    if let (Actor::Credential(id), Some(key)) = (&envelope.actor, &idempotency)
+        && let Some(outcome) = state.outcome_for_key(id, key)
+    {
+        return record_outcome(state, envelope, Executed::without_changes(outcome), None, now);
+    }
+
+    let planned = decoded.and_then(|decoded| {
+        let plan = plan(state, Submission::new(envelope, &decoded.mutation), now)?;
+        Ok((plan, decoded.mutation))
+    });
+    let executed = match planned {
+        Ok((plan, mutation)) => commit(state, envelope, &mutation, plan, now),
+        Err(rejection) => {
+            let rejection = version_gate::explain(version, &envelope.command, rejection);
+            Executed::without_changes(Outcome::Rejected(rejection))
+        }
+    };
+
+    // After a conflict the key stays free, so that the sender can read again and retry.
     let is_conflict =
         matches!(&executed.outcome, Outcome::Rejected(it) if it.code == RejectionCode::Conflict);
-    let idempotency = idempotency.filter(|_| !is_replay && !is_conflict).map(Box::new);
-    // The outcome is stored last.
-    let actor = executed.row.as_ref().map_or(&envelope.actor, |row| &row.actor).clone();
-    let outcome = executed.outcome.clone();
-    let record = Arc::new(Recorded { actor: actor.clone(), at: now, outcome, idempotency });
-    state.remember(envelope.request_id, record.clone());
-    (executed.recorded, executed.record) = (Some(envelope.request_id), Some(record));
-    (executed.evicted, executed.evicted_upto) = evict(state, &actor, now);
-    executed
+    let idempotency = idempotency.filter(|_| !is_conflict);
+    record_outcome(state, envelope, executed, idempotency, now)
 }
 
 /// Whether executing an envelope would only return the outcome of an earlier attempt.
@@ -194,7 +148,109 @@ pub fn is_retry(state: &State, envelope: &Envelope) -> bool {
         || matches!(&envelope.actor, Actor::Credential(id) if has_key(id))
 }
 
-fn row(
+/// Moves replicated time to an envelope's timestamp, and returns the new time. Time goes back only
+/// if the timestamp is so far behind that an earlier one must have been wrong.
+fn advance_time(state: &mut State, proposed_at: Tick) -> Tick {
+    let was_wrong = proposed_at.0.saturating_add(STAMP_BACK_MS) < state.tick.0;
+    if !was_wrong {
+        state.tick = state.tick.max(proposed_at);
+        return state.tick;
+    }
+    state.tick = proposed_at;
+
+    // Outcomes with the wrong time counted as the newest, so they may have evicted those of any
+    // time until now. The floor must refuse such requests, and still admit new ones.
+    let last_id_at = |ms: u64| RequestId(u128::MAX).remade_at(Tick(ms));
+    let lowest = last_id_at(proposed_at.0.saturating_sub(REQUEST_TRAVEL_MS));
+    let highest = last_id_at(proposed_at.0);
+    state.requests_floor = state.requests_floor.clamp(lowest, highest);
+    proposed_at
+}
+
+/// Answers a retry with its earlier outcome, and refuses a request ID that is taken, expired or in
+/// the future. Returns `None` for a new request.
+fn answer_from_request_id(state: &State, envelope: &Envelope, now: Tick) -> Option<Executed> {
+    let id = envelope.request_id;
+    let refuse = |code| Some(Executed::without_changes(refused_id(code)));
+
+    if let Some(earlier) = state.requests.get(&id) {
+        if earlier.actor != envelope.actor {
+            return refuse(RejectionCode::RequestIdTaken);
+        }
+        let outcome = earlier.outcome.clone();
+        return Some(Executed { repeated: true, ..Executed::without_changes(outcome) });
+    }
+
+    if state.is_forgotten(&envelope.actor, id) || has_expired(id, now) {
+        return refuse(RejectionCode::RequestExpired);
+    }
+    if is_ahead(id.made_at(), now) {
+        return refuse(RejectionCode::RequestAhead);
+    }
+    None
+}
+
+fn has_expired(id: RequestId, now: Tick) -> bool {
+    id.made_at().0 + REQUEST_KEPT_MS < now.0
+}
+
+/// Applies a plan as the next revision. A plan without changes gets no revision and no audit entry.
+fn commit(
+    state: &mut State,
+    envelope: &Envelope,
+    mutation: &Mutation,
+    mut plan: Plan,
+    now: Tick,
+) -> Executed {
+    let redactor = erasure::redact(state, &mut plan);
+    let warnings = few_warnings(plan.warnings);
+    let Some(after) = plan.after else {
+        let outcome = Outcome::Committed { revision: state.revision, changed: false, warnings };
+        return Executed::without_changes(outcome);
+    };
+
+    *state = after;
+    state.revision = Revision(state.revision.0 + 1);
+
+    let mut row =
+        audit_row(state.revision, now, envelope, mutation, plan.actor_label, &plan.changes);
+    if let (Some(redactor), Some(reason)) = (&redactor, &mut row.reason) {
+        redactor.text(reason);
+    }
+
+    let outcome = Outcome::Committed { revision: state.revision, changed: true, warnings };
+    Executed {
+        changes: plan.changes,
+        row: Some(row),
+        erasure: plan.erasure,
+        ..Executed::without_changes(outcome)
+    }
+}
+
+/// Stores the outcome for retries, and evicts older ones. This is the last step of an execution.
+fn record_outcome(
+    state: &mut State,
+    envelope: &Envelope,
+    mut executed: Executed,
+    idempotency: Option<Idempotency>,
+    now: Tick,
+) -> Executed {
+    let actor = executed.row.as_ref().map_or(&envelope.actor, |row| &row.actor).clone();
+    let record = Arc::new(Recorded {
+        actor: actor.clone(),
+        at: now,
+        outcome: executed.outcome.clone(),
+        idempotency: idempotency.map(Box::new),
+    });
+    state.remember(envelope.request_id, record.clone());
+    executed.recorded = Some(envelope.request_id);
+    executed.record = Some(record);
+
+    (executed.evicted, executed.evicted_upto) = evict(state, &actor, now);
+    executed
+}
+
+fn audit_row(
     revision: Revision,
     at: Tick,
     envelope: &Envelope,
@@ -261,22 +317,26 @@ fn refused_id(code: RejectionCode) -> Outcome {
 /// limit go first, so that no org displaces the outcomes of others. A request whose outcome was
 /// removed can't be repeated. Returns the removed IDs, and the ID up to which all were removed.
 fn evict(state: &mut State, actor: &Actor, now: Tick) -> (Vec<RequestId>, Option<RequestId>) {
-    let mut upto = None;
     let mut evicted: Vec<RequestId> = state.excess_request(actor).into_iter().collect();
     evicted.iter().for_each(|id| state.forget(*id));
+
+    let mut upto = None;
     while let Some((oldest, _)) = state.requests.get_min() {
         let oldest = *oldest;
-        let too_old = oldest.made_at().0 + REQUEST_KEPT_MS < now.0;
+        let too_old = has_expired(oldest, now);
         if !too_old && state.requests.len() <= REQUESTS_KEPT_MAX {
             break;
         }
-        // Of a time that was wrong: otherwise what is made now would go at once.
+
+        // Outcomes with a wrong time in the future go first. Otherwise they would stay, and each
+        // new outcome would be evicted at once as the oldest.
         let latest = state.requests.get_max().map(|(latest, _)| *latest);
         if let Some(wrong) = latest.filter(|latest| !too_old && state.is_of_the_future(*latest)) {
             state.forget(wrong);
             evicted.push(wrong);
             continue;
         }
+
         state.forget(oldest);
         state.requests_floor = state.requests_floor.max(oldest);
         evicted.push(oldest);
