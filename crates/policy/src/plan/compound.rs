@@ -22,18 +22,21 @@ pub(super) fn plan(
     parts: &[Mutation],
     edits: &[AttachmentEdit],
 ) -> Result<(), Rejection> {
+    // The credentials that accompany an edit do not count as parts.
     let allowance: usize = edits.iter().map(credentials_for).sum();
     let credentials =
         parts.iter().filter(|it| matches!(it.command(), Some(Command::CreateCredential { .. })));
     check_size(parts.len() - credentials.count().min(allowance), edits.len())?;
+
     let mut result = Parts::new(draft);
     for part in parts {
         check_combinable(org, part)?;
         result.plan(draft, submission.nested(part))?;
     }
     for edit in edits {
-        let (state, meta) = (&mut result.state, draft.new_meta());
-        result.changed.push(attachments::edit(state, submission.actor, org, edit, meta)?);
+        let meta = draft.new_meta();
+        let id = attachments::edit(&mut result.state, submission.actor, org, edit, meta)?;
+        result.changed.push(id);
     }
     result.finish(draft)
 }
@@ -77,13 +80,11 @@ impl Parts {
         Ok(())
     }
 
+    /// Adds the net change of each object to the draft, in the order of their first changes.
     fn finish(self, draft: &mut Draft<'_>) -> Result<(), Rejection> {
         let mut seen = BTreeSet::<&ObjectId>::new();
         for id in self.changed.iter().filter(|id| seen.insert(id)) {
-            match self.state.get(id) {
-                Some(object) => draft.put(object),
-                None => draft.remove(id),
-            }
+            draft.put_or_remove(id, self.state.get(id));
         }
         draft.can_be_undone()
     }

@@ -2,10 +2,11 @@
 
 use super::draft::Draft;
 use super::{
-    Origin, applications, catalogue, compound, controls, credential_terms, credentials, erasure,
-    exclusions, group_sets, groups, hours, issuers, may_assign, orgs, placed_memberships, places,
-    platform, policy_files, proposals, provision, removals, reviews, roles, rules, schedules,
-    scopes, sets, sign_ins, time, undo, user_groups, users, widening,
+    Origin, applications, audit_retention, catalogue, compound, controls, credential_terms,
+    credentials, erasure, exclusions, group_sets, groups, hours, issuers, may_assign, orgs,
+    placed_memberships, places, platform, policy_files, proposals, provision, reassignment,
+    removals, reviews, roles, rules, schedules, scopes, sets, sign_ins, time, undo, user_groups,
+    users, widening,
 };
 use crate::model::command::Command;
 use crate::model::mutation::{Mutation, Submission};
@@ -44,7 +45,7 @@ pub(super) fn plan(
         Mutation::PlaceMembers { org, request } => placed_memberships::plan(draft, org, request),
         Mutation::MayAssign { org, request } => may_assign::plan(draft, org, request),
         Mutation::Widen { org, request } => widening::plan(draft, org, request),
-        Mutation::Reassign { org, request } => super::reassignment::plan(draft, org, request),
+        Mutation::Reassign { org, request } => reassignment::plan(draft, org, request),
         Mutation::Schedule { org, scheduled, due, time_zone } => {
             schedules::create(draft, submission, origin, org, scheduled, *due, time_zone.as_ref())
         }
@@ -55,10 +56,8 @@ pub(super) fn plan(
         Mutation::FailSchedule { org, id, failure } => schedules::fail(draft, org, *id, failure),
         Mutation::Review { org, request } => reviews::plan(draft, submission, origin, org, request),
         Mutation::RecordReview { org, id } => reviews::continue_recording(draft, org, id),
-        Mutation::SetAuditRetention { days } => super::audit_retention::set(draft, *days),
-        Mutation::PruneAudit { floor, newest } => {
-            super::audit_retention::prune(draft, *floor, *newest)
-        }
+        Mutation::SetAuditRetention { days } => audit_retention::set(draft, *days),
+        Mutation::PruneAudit { floor, newest } => audit_retention::prune(draft, *floor, *newest),
     }
 }
 
@@ -192,14 +191,8 @@ fn plan_basic(
         Command::PutIssuer { org, issuer } => issuers::put(draft, org, issuer)?,
         Command::RemoveIssuer { org, issuer } => issuers::remove(draft, org, issuer)?,
         Command::BreakGlass { org, stores, group, lasts_ms } => {
-            time::break_glass(
-                draft,
-                org,
-                stores,
-                group,
-                *lasts_ms,
-                submission.reason.map(|reason| &**reason),
-            )?;
+            let reason = submission.reason.map(|reason| &**reason);
+            time::break_glass(draft, org, stores, group, *lasts_ms, reason)?;
         }
         Command::Invite { org, user, id, secret, lasts_ms } => {
             users::invite(draft, org, user, id, secret, *lasts_ms)?

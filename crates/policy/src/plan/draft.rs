@@ -17,7 +17,9 @@ use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
 pub(super) struct Draft<'a> {
     pub(super) state: &'a State,
     now: Tick,
-    by: Arc<str>,
+    /// The label of the actor, which goes into the `Meta` of each changed object.
+    author: Arc<str>,
+    /// The revision that the plan would create.
     revision: Revision,
     changes: Vec<Delta>,
     reads: Vec<(ObjectId, Revision)>,
@@ -26,12 +28,12 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(state: &'a State, now: Tick, by: Arc<str>) -> Self {
+    pub(super) fn new(state: &'a State, now: Tick, author: Arc<str>) -> Self {
         let revision = Revision(state.revision.0 + 1);
         Self {
             state,
             now,
-            by,
+            author,
             revision,
             changes: Vec::new(),
             reads: Vec::new(),
@@ -45,24 +47,24 @@ impl<'a> Draft<'a> {
         self.now
     }
 
-    /// Returns the moment so many milliseconds from now, for a time limit. Limits are judged by
-    /// `State::clock`. That is ahead of `now` after clocks were wrong and have been set right, and
-    /// a limit before it would never take effect.
+    /// Returns the moment `ms` milliseconds from now, for a time limit. Limits are compared with
+    /// `State::clock`, which is ahead of `now` after a wrong clock has been corrected. A limit
+    /// before it would never take effect.
     pub(super) fn later(&self, ms: u64) -> Tick {
         Tick(self.now.max(self.state.clock).0.saturating_add(ms))
     }
 
     /// The `Meta` of a new object.
     pub(super) fn new_meta(&self) -> Meta {
-        self.new_meta_by(self.by.clone())
+        self.new_meta_by(self.author.clone())
     }
 
     /// Like `new_meta`, with another creator. Built-in objects show the vendor (AG-13).
-    pub(super) fn new_meta_by(&self, by: Arc<str>) -> Meta {
+    pub(super) fn new_meta_by(&self, creator: Arc<str>) -> Meta {
         Meta {
-            created_by: by.clone(),
+            created_by: creator.clone(),
             created_at: self.now,
-            updated_by: by,
+            updated_by: creator,
             updated_at: self.now,
             revision: self.revision,
         }
@@ -77,14 +79,16 @@ impl<'a> Draft<'a> {
         {
             return self.remove(&object.id());
         }
+
         let before = self.state.get(&object.id());
         if let Some(before) = &before {
             *object.meta_mut() = before.meta().clone();
             if *before == object {
                 return;
             }
+
             let meta = object.meta_mut();
-            meta.updated_by = self.by.clone();
+            meta.updated_by = self.author.clone();
             meta.updated_at = self.now;
             meta.revision = self.revision;
         }
@@ -106,25 +110,30 @@ impl<'a> Draft<'a> {
         }
     }
 
+    /// Adds or replaces an object, or removes it if there is none.
+    pub(super) fn put_or_remove(&mut self, id: &ObjectId, object: Option<Stored>) {
+        match object {
+            Some(object) => self.put(object),
+            None => self.remove(id),
+        }
+    }
+
     /// Sets or removes objects, whatever the plan has done to them so far. An object that was
     /// already changed keeps its position among the changes.
     pub(super) fn rewrite(&mut self, mut objects: BTreeMap<ObjectId, Option<Stored>>) {
         let rewritten: BTreeSet<ObjectId> = objects.keys().cloned().collect();
-        let set = |draft: &mut Self, id: ObjectId, object: Option<Stored>| match object {
-            Some(object) => draft.put(object),
-            None => draft.remove(&id),
-        };
         for change in self.take_changes() {
             let Some(id) = change.id().filter(|id| rewritten.contains(id)) else {
                 self.changes.push(change);
                 continue;
             };
             if let Some(object) = objects.remove(&id) {
-                set(self, id, object);
+                self.put_or_remove(&id, object);
             }
         }
+
         for (id, object) in objects {
-            set(self, id, object);
+            self.put_or_remove(&id, object);
         }
     }
 
@@ -183,6 +192,7 @@ impl<'a> Draft<'a> {
         Err(Rejection::new(RejectionCode::TooMany, message))
     }
 
+    /// Turns the draft into a plan, which also depends on every object that it changes.
     pub(super) fn finish(mut self, actor_label: Arc<str>) -> Plan {
         for change in &self.changes {
             if let Some(id) = change.id() {
@@ -192,6 +202,7 @@ impl<'a> Draft<'a> {
         }
         self.reads.sort();
         self.reads.dedup();
+
         Plan {
             changes: self.changes,
             reads: self.reads,

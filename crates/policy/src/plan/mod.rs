@@ -1,9 +1,9 @@
 //! Plans a command: computes what it would change, or why it is refused. All rules of
-//! administration are in this folder. Each is a function of the state and the envelope, so a
+//! administration are in this directory. Each is a function of the state and the envelope, so a
 //! preview plans what the leader does.
 //!
-//! `planned` has the steps: authorize the actor, check that what the actor had read is unchanged,
-//! compute the changes, complete them, and validate the result.
+//! Start at `planned`, which has the steps: authorize the actor, check that what the actor had read
+//! is unchanged, compute the changes, complete them, and validate the result.
 
 mod action_tables;
 mod administrative_groups;
@@ -76,8 +76,9 @@ use crate::authority::{authorize, out_of_reach};
 use crate::model::codec;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::erasure::Erasure;
-use crate::model::ids::{ObjectId, Revision, Tick};
+use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
 use crate::model::mutation::{Mutation, Sender, Submission};
+use crate::model::name::check_text;
 use crate::model::not_found;
 use crate::model::object::Proposal;
 use crate::model::outcome::{Rejection, RejectionCode};
@@ -132,13 +133,17 @@ pub fn plan_submission(
     now: Tick,
 ) -> Result<Plan, Rejection> {
     let mut plan = planned(state, submission, now, Origin::Direct)?;
-    // Nobody reads the warnings of the other senders.
+
+    // Warn of the pending work that the change voids. Only administrators read warnings.
     if submission.mutation.operation().sender == Sender::Administrator
         && deferred::may_void(state, submission.mutation)
     {
-        let later = deferred_outcome(state, submission, &plan, now)?;
-        let (outcome, from) = later.as_ref().map_or((&plan, Tick(0)), |(plan, due)| (plan, *due));
-        let voided = deferred::warn_of_voided(state, submission.actor, outcome, now, from);
+        let voided = match deferred_outcome(state, submission, &plan, now)? {
+            Some((outcome, due)) => {
+                deferred::warn_of_voided(state, submission.actor, &outcome, now, due)
+            }
+            None => deferred::warn_of_voided(state, submission.actor, &plan, now, Tick(0)),
+        };
         plan.warnings.extend(voided);
     }
     Ok(plan)
@@ -157,6 +162,7 @@ pub(crate) fn plan_outcome(
             let warnings = deduplicated([outcome.warnings, plan.warnings].concat());
             plan = Plan { warnings, ..outcome };
         }
+
         let is_deferred =
             matches!(submission.mutation, Mutation::Propose { .. } | Mutation::Schedule { .. });
         Ok((plan, is_deferred))
@@ -173,17 +179,18 @@ fn deferred_outcome(
 ) -> Result<Option<(Plan, Tick)>, Rejection> {
     let intent = deferred::new_intent(&plan.changes).map(|(_, intent)| intent);
     let effective = state.effective_mutation(submission.mutation);
+
     let (mut outcome, from) = match (&*effective, submission.mutation) {
         (Mutation::Schedule { scheduled, due, .. }, _) => {
             let scheduled = submission.nested(&scheduled.mutation);
             (schedules::outcome(state, scheduled, *due, intent)?, *due)
         }
-        // Its proposer may not learn what a request would do.
+        // The author of a request must not learn what it would do.
         _ if intent.is_some_and(|intent| intent.is_request) => return Ok(None),
         (proposed, Mutation::Propose { org, .. }) => {
             (proposals::outcome(state, submission, org, proposed, now)?, Tick(0))
         }
-        // Where two people must agree, the approval of a request proposes it.
+        // If the organisation requires approval, approving a request turns it into a proposal.
         (requested, Mutation::Basic(Command::Approve { org, .. })) if intent.is_some() => {
             (proposals::outcome(state, submission, org, requested, now)?, Tick(0))
         }
@@ -225,7 +232,7 @@ enum Origin<'a> {
     Part,
 }
 
-/// Plans a mutation of any origin.
+/// Plans a mutation of any origin. The order of the checks decides which rejection the actor gets.
 fn planned(
     state: &State,
     submission: Submission<'_>,
@@ -239,22 +246,26 @@ fn planned(
     }
     check_reads(state, submission)?;
     if let Some(reason) = submission.reason {
-        crate::model::name::check_text(reason).map_err(|why| {
+        check_text(reason).map_err(|why| {
             Rejection::new(RejectionCode::TextInvalid, format!("invalid reason: {why}"))
         })?;
     }
+
     let mut draft = Draft::new(state, now, actor_label.clone());
     dispatch::plan(&mut draft, submission, origin)?;
     complete(&mut draft, submission, origin)?;
     let mut plan = draft.finish(actor_label);
+
     if !plan.changes.is_empty() {
         let after = validate(state, submission, &plan.changes)?;
-        // A later part can take away what an earlier one conflicts with.
+        // A compound change is checked for exclusions as a whole, because a later part can take
+        // away what an earlier one conflicts with.
         if !matches!(origin, Origin::Part) && *submission.actor != Actor::System {
             exclusions::check(state, &after, &plan.changes, now)?;
         }
         plan.after = Some(after);
     }
+
     plan.warnings = warnings(state, submission, origin, &plan);
     Ok(plan)
 }
@@ -263,9 +274,13 @@ fn planned(
 /// changes of the previous ones.
 fn complete(
     draft: &mut Draft<'_>,
-    submission @ Submission { actor, mutation, .. }: Submission<'_>,
+    submission: Submission<'_>,
     origin: Origin<'_>,
 ) -> Result<(), Rejection> {
+    let Submission { actor, mutation, .. } = submission;
+
+    // A deferred change is reduced to what was intended. A new one is checked for credentials that
+    // its actor must not create.
     match (origin, mutation) {
         (Origin::Pending(proposal), _) => patch::rebase(draft, proposal, mutation)?,
         (Origin::Scheduled(differences @ [_, ..], source), _) => {
@@ -283,6 +298,8 @@ fn complete(
     if !matches!(mutation, Mutation::SignIn { .. }) {
         sign_ins::check_records_unchanged(draft)?;
     }
+
+    // Update the attachments that depend on the changed users and issuers.
     directories::track_suspensions(draft, mutation.suspended());
     issuer_options::follow_issuers(draft);
     // A tick settles users itself, at the time that it advances to.
@@ -290,18 +307,22 @@ fn complete(
         temporary_places::follow(draft)?;
         placed_memberships::follow(draft);
     }
-    // The outermost plan has the changes of all nested ones.
+
+    // Only the outermost plan fails pending work, since it has the changes of all nested ones.
     if matches!(origin, Origin::Direct) {
         deferred::fail_distrusted(draft, submission);
     }
+
     attachments::record_authors(draft, actor);
     attachments::remove_with_targets(draft);
     attachments::warn_of_effects(draft);
+
     credentials::end_invitations(draft);
     // A directory sees no credentials, but a leaver's invitations must be revoked all the same.
     let is_provision = matches!(mutation, Mutation::Provision { .. });
     credentials::end_invitations_by(draft, if is_provision { &Actor::System } else { actor });
     credentials::warn_of_open_invitations(draft, actor);
+
     catalogue::warn_of_cells(draft);
     Ok(())
 }
@@ -314,14 +335,17 @@ fn validate(
 ) -> Result<State, Rejection> {
     let mut after = state.clone();
     changes.iter().for_each(|change| after.apply(change));
+
     authorize::check_plan(state, &after, submission, changes)?;
-    // The passing of time can't be refused.
+
+    // The cluster's own changes, such as the passing of time, cannot be refused.
     if *submission.actor != Actor::System {
         invariants::check(state, &after, changes).map_err(|rejection| {
             policy_files::name_object(rejection, submission.mutation, state, &after, changes)
         })?;
         version_gate::check_changes(state.cluster_version, changes)?;
     }
+
     authorize::check_self_lockout(state, &after, submission.actor)?;
     Ok(after)
 }
@@ -333,14 +357,17 @@ fn warnings(
     origin: Origin<'_>,
     plan: &Plan,
 ) -> Vec<Arc<str>> {
-    let (changes, mut all) = (&plan.changes, plan.warnings.clone());
+    let changes = &plan.changes;
     match mutation {
         // Warnings name objects that the directory must not see.
         Mutation::Provision { .. } => return Vec::new(),
         Mutation::SignIn { request, .. } => return sign_ins::warnings(state, request, changes),
         _other => {}
     }
+
+    let mut all = plan.warnings.clone();
     let Some(after) = &plan.after else { return deduplicated(all) };
+
     if let Mutation::Apply { org, .. } = mutation
         && let Some((old, new)) = state.orgs.get(org).zip(after.orgs.get(org))
     {
@@ -351,6 +378,7 @@ fn warnings(
     all.extend(users::warn_of_owner_resuming(state, actor, mutation));
     all.extend(out_of_reach::warnings(state, changes, actor));
     all.extend(out_of_reach::warn_of_lost_places(state, changes, actor));
+
     // A later part of a compound change can change the same objects again.
     if !matches!(origin, Origin::Part) {
         all.extend(applications::warn_of_no_access(after, changes));
@@ -374,7 +402,8 @@ fn warnings(
     deduplicated(all)
 }
 
-/// An approved or scheduled change also brings the warnings of its own plan.
+/// Removes repeated warnings, which arise because an approved or scheduled change also brings those
+/// of its own plan.
 fn deduplicated(mut warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
     let mut seen = BTreeSet::new();
     warnings.retain(|warning| seen.insert(warning.clone()));
@@ -386,28 +415,32 @@ fn deduplicated(mut warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
 /// whether it exists.
 fn check_reads(state: &State, submission: Submission<'_>) -> Result<(), Rejection> {
     let viewer = Viewer::of_actor(state, submission.actor);
-    let seen = |id: &ObjectId| viewer.as_ref().is_none_or(|viewer| visible(viewer, state, id));
-    let present = |id: &ObjectId| {
-        state.get(id).filter(|_| seen(id)).map_or(Revision(0), |o| o.meta().revision)
+    let is_visible =
+        |id: &ObjectId| viewer.as_ref().is_none_or(|viewer| visible(viewer, state, id));
+    let current_revision = |id: &ObjectId| {
+        let object = state.get(id).filter(|_| is_visible(id));
+        object.map_or(Revision(0), |object| object.meta().revision)
     };
-    let moved: Vec<&ObjectId> = submission
+
+    let changed: Vec<&ObjectId> = submission
         .reads
         .iter()
-        .filter(|(id, revision)| present(id) != *revision)
+        .filter(|(id, revision)| current_revision(id) != *revision)
         .map(|(id, _)| id)
         .collect();
-    if moved.is_empty() {
+    if changed.is_empty() {
         return Ok(());
     }
+
     Err(Rejection::new(
         RejectionCode::Conflict,
         "objects that this change depends on have changed since they were read: read them again \
          and retry",
     )
-    .with_examples(moved))
+    .with_examples(changed))
 }
 
-/// The org a command is about.
-fn org<'a>(state: &'a State, org: &crate::model::ids::OrgCode) -> Result<&'a OrgState, Rejection> {
+/// Finds the organisation that a command names, or rejects the command.
+fn org<'a>(state: &'a State, org: &OrgCode) -> Result<&'a OrgState, Rejection> {
     state.orgs.get(org).map(|org| &**org).ok_or_else(|| not_found::org(org))
 }
