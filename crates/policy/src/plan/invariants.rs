@@ -39,14 +39,14 @@ pub(super) struct Transition<'a> {
 /// of the size of a large change.
 pub(super) fn places_rewritten(changes: &[Delta]) -> usize {
     let objects = changes.iter().flat_map(|change| change.before.iter().chain(&change.after));
-    let named = |object: &Stored| match object {
+    let count_references = |object: &Stored| match object {
         Stored::User(user) => user.more().places_named() + user.more().groups.len(),
         Stored::UserGroup(group) => group.places_named(),
         Stored::Attachment(attachment) => attachment.grants().places_named(),
         Stored::Rule(rule) => rule.terms.at.len() + rule.terms.except.len(),
         _names_none => 0,
     };
-    objects.map(named).sum()
+    objects.map(count_references).sum()
 }
 
 /// Rejects a plan if the state after it would break a rule.
@@ -55,6 +55,7 @@ pub(super) fn check(before: &State, after: &State, changes: &[Delta]) -> Result<
     if changes.iter().any(|change| matches!(change.after, Some(Stored::Platform(_)))) {
         return Ok(());
     }
+
     let places = places_rewritten(changes);
     if places > PLACES_REWRITTEN_MAX {
         let message = format!(
@@ -63,12 +64,14 @@ pub(super) fn check(before: &State, after: &State, changes: &[Delta]) -> Result<
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
+
     let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).collect();
     for org in orgs {
         // A new org is created by one command, which makes it valid.
         let (Some(old), Some(new)) = (before.orgs.get(org), after.orgs.get(org)) else { continue };
         Transition { after, old, new }.check(changes)?;
     }
+
     names::check(after, changes)
 }
 
@@ -84,7 +87,8 @@ pub(super) fn rejected_object(
     cause.id().map(ObjectId::subject)
 }
 
-/// Whether a change calls for the search for an active owner, which reads every user.
+/// Whether a change could leave no active owner. The search for one reads every user, so it is
+/// skipped otherwise.
 fn may_lose_owner(state: &State, change: &Delta) -> bool {
     if state.cluster_version < ClusterVersion::V2 {
         return matches!(change.id(), Some(ObjectId::User(..)));
@@ -97,8 +101,8 @@ fn may_add_to_members(change: &Delta) -> bool {
     match (&change.before, &change.after) {
         (Some(Stored::User(old)), Some(Stored::User(new))) => {
             let had = &old.more().groups;
-            let mut groups = new.more().groups.iter();
-            groups.any(|new| had.binary_search_by(|had| had.group.cmp(&new.group)).is_err())
+            let is_new = |group| had.binary_search_by(|had| had.group.cmp(group)).is_err();
+            new.more().groups.iter().map(|membership| &membership.group).any(is_new)
         }
         (None, Some(Stored::User(user))) => !user.more().groups.is_empty(),
         (Some(Stored::Control(old)), Some(Stored::Control(new))) => old.scopes != new.scopes,
@@ -109,6 +113,75 @@ fn may_add_to_members(change: &Delta) -> bool {
         (_, Some(Stored::Rule(_))) => true,
         (_, Some(other)) => matches!(other.attached_grants(), Grants::PlacedMemberships(..)),
         (_, None) => false,
+    }
+}
+
+/// The places that some changes remove.
+fn removed_places(changes: &[Delta]) -> BTreeSet<Place> {
+    let places = removed_objects(changes).filter_map(|object| match object {
+        Stored::Zone(zone) => Some(Place::Zone(zone.code.clone())),
+        Stored::Concept(concept) => Some(Place::Concept(concept.code.clone())),
+        Stored::Store(store) => Some(Place::Store(store.code.clone())),
+        _other => None,
+    });
+    places.collect()
+}
+
+/// The users that some changes remove.
+fn removed_users(changes: &[Delta]) -> BTreeSet<&UserId> {
+    let users = removed_objects(changes).filter_map(|object| match object {
+        Stored::User(user) => Some(&user.id),
+        _other => None,
+    });
+    users.collect()
+}
+
+fn removed_objects(changes: &[Delta]) -> impl Iterator<Item = &Stored> {
+    let removals = changes.iter().filter(|change| change.after.is_none());
+    removals.filter_map(|change| change.before.as_ref())
+}
+
+fn writes_zone_or_concept(change: &Delta) -> bool {
+    matches!(change.after, Some(Stored::Zone(_) | Stored::Concept(_)))
+}
+
+fn check_text_field(field: &str, text: &str) -> Result<(), Rejection> {
+    check_text(text).map_err(|why| {
+        Rejection::new(RejectionCode::TextInvalid, format!("invalid {field}: {why}"))
+    })
+}
+
+/// What a plan's tombstones are compared with. An ID is retired only when its object is removed,
+/// and restored only together with that object.
+#[derive(Default)]
+struct TombstoneContext {
+    removed_ids: BTreeSet<String>,
+    created_ids: BTreeSet<String>,
+    erases_user: bool,
+}
+
+impl TombstoneContext {
+    /// Stays empty for a plan without tombstones, which does not need it.
+    fn new(changes: &[Delta]) -> Self {
+        let is_tombstone = |change: &Delta| {
+            matches!(
+                (&change.before, &change.after),
+                (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), None)
+            )
+        };
+        if !changes.iter().any(is_tombstone) {
+            return Self::default();
+        }
+
+        let ids_where = |is_wanted: fn(&Delta) -> bool| -> BTreeSet<String> {
+            let wanted = changes.iter().filter(|change| is_wanted(change));
+            wanted.filter_map(Delta::id).map(|id| id.to_string()).collect()
+        };
+        Self {
+            removed_ids: ids_where(|change| change.after.is_none()),
+            created_ids: ids_where(|change| change.before.is_none()),
+            erases_user: changes.iter().any(Delta::marks_erasure),
+        }
     }
 }
 
@@ -123,102 +196,77 @@ impl<'a> Transition<'a> {
         Some(Self { after, old: before.orgs.get(org)?, new: after.orgs.get(org)? })
     }
 
+    /// Applies every rule. Their order decides which rejection the actor gets.
     fn check(self, changes: &[Delta]) -> Result<(), Rejection> {
-        let retires = |change: &Delta| {
-            matches!(
-                (&change.before, &change.after),
-                (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), None)
-            )
-        };
-        // An id is retired when its object is removed, and restored together with it.
-        let retiring = if changes.iter().any(retires) { changes } else { &[] };
-        let ids = |is_one: fn(&Delta) -> bool| -> BTreeSet<String> {
-            retiring
-                .iter()
-                .filter(|change| is_one(change))
-                .filter_map(Delta::id)
-                .map(|id| id.to_string())
-                .collect()
-        };
-        let (gone, come) =
-            (ids(|change| change.after.is_none()), ids(|change| change.before.is_none()));
-        let erases = retiring.iter().any(Delta::marks_erasure);
-        let mut trees = false;
-        let mut owners = false;
+        let tombstones = TombstoneContext::new(changes);
         for change in changes {
-            match (&change.before, &change.after) {
-                // Only their own mutations make these: undos and policy files refuse them.
-                _ if change.marks_erasure() || change.changes_record() => {}
-                (_, Some(Stored::Attachment(attachment))) => {
-                    attachments::validate(self, attachment)?
-                }
-                // An erasure retires a hash of the ID.
-                (None, Some(Stored::Tombstone(_))) if erases => {}
-                (_, Some(Stored::Tombstone(retired))) if !gone.contains(&*retired.what) => {
-                    return Err(Rejection::new(
-                        RejectionCode::NotUndoable,
-                        format!(
-                            "ID `{}` can be retired only when its object is removed",
-                            retired.what
-                        ),
-                    ));
-                }
-                (Some(Stored::Tombstone(retired)), None) if !come.contains(&*retired.what) => {
-                    let message = format!(
-                        "ID `{}` is permanently retired: its object cannot be restored",
-                        retired.what
-                    );
-                    return Err(Rejection::new(RejectionCode::IdRetired, message));
-                }
-                (before, Some(object)) => {
-                    self.written(before.as_ref(), object)?;
-                    trees |= matches!(object, Stored::Zone(_) | Stored::Concept(_));
-                    owners |= may_lose_owner(self.after, change);
-                }
-                (Some(object), None) => {
-                    owners |= may_lose_owner(self.after, change);
-                    self.absence(object)?;
-                }
-                (None, None) => {}
-            }
+            self.check_change(change, &tombstones)?;
         }
-        if trees {
+
+        self.check_across_objects(changes)?;
+
+        // Nothing may refer to a removed place or user.
+        let places = removed_places(changes);
+        removals::unnamed(self.new, &places)?;
+        directories::check(self, changes, &places)?;
+        followers::check(self, changes, &places)?;
+        users::shut_out(self.after, &self.new.org.org, &removed_users(changes))?;
+
+        // The organisation must keep a usable default group, if it has one, and an active owner.
+        groups::is_allocatable(self.new, self.new.org.default_group.as_ref())?;
+        if changes.iter().any(|change| may_lose_owner(self.after, change)) {
+            users::has_owner(self.new)?;
+        }
+        Ok(())
+    }
+
+    fn check_change(self, change: &Delta, tombstones: &TombstoneContext) -> Result<(), Rejection> {
+        let TombstoneContext { removed_ids, created_ids, erases_user } = tombstones;
+        match (&change.before, &change.after) {
+            // Only their own mutations make these: undos and policy files refuse them.
+            _ if change.marks_erasure() || change.changes_record() => Ok(()),
+            (_, Some(Stored::Attachment(attachment))) => attachments::validate(self, attachment),
+            // An erasure retires a hash of the ID.
+            (None, Some(Stored::Tombstone(_))) if *erases_user => Ok(()),
+            (_, Some(Stored::Tombstone(retired))) if !removed_ids.contains(&*retired.what) => {
+                let message =
+                    format!("ID `{}` can be retired only when its object is removed", retired.what);
+                Err(Rejection::new(RejectionCode::NotUndoable, message))
+            }
+            (Some(Stored::Tombstone(retired)), None) if !created_ids.contains(&*retired.what) => {
+                let message = format!(
+                    "ID `{}` is permanently retired: its object cannot be restored",
+                    retired.what
+                );
+                Err(Rejection::new(RejectionCode::IdRetired, message))
+            }
+            (before, Some(object)) => self.check_written(before.as_ref(), object),
+            (Some(object), None) => self.check_removed(object),
+            (None, None) => Ok(()),
+        }
+    }
+
+    /// Applies the rules and limits that concern several objects together.
+    fn check_across_objects(self, changes: &[Delta]) -> Result<(), Rejection> {
+        if changes.iter().any(writes_zone_or_concept) {
             rows::validate_trees(self.new)?;
         }
         if changes.iter().any(may_add_to_members) {
             user_groups::check_member_count(self)?;
             rules::check_member_count(self)?;
         }
+
         group_sets::check(self, changes)?;
         administrative_groups::check(self, changes)?;
         placed_memberships::check(self, changes)?;
         rules::check(self, changes)?;
         scopes::validate_use(self, changes)?;
         exclusions::validate(self, changes)?;
-        modules::validate(self)?;
-        let gone = changes
-            .iter()
-            .filter(|change| change.after.is_none())
-            .filter_map(|change| change.before.as_ref());
-        let (mut places, mut left) = (BTreeSet::new(), BTreeSet::new());
-        for object in gone {
-            match object {
-                Stored::Zone(zone) => _ = places.insert(Place::Zone(zone.code.clone())),
-                Stored::Concept(concept) => _ = places.insert(Place::Concept(concept.code.clone())),
-                Stored::Store(store) => _ = places.insert(Place::Store(store.code.clone())),
-                Stored::User(user) => _ = left.insert(&user.id),
-                _ => {}
-            }
-        }
-        removals::unnamed(self.new, &places)?;
-        directories::check(self, changes, &places)?;
-        followers::check(self, changes, &places)?;
-        users::shut_out(self.after, &self.new.org.org, &left)?;
-        groups::is_allocatable(self.new, self.new.org.default_group.as_ref())?;
-        if owners { users::has_owner(self.new) } else { Ok(()) }
+        modules::validate(self)
     }
 
-    /// Applies the rules that concern the object of one change.
+    /// Applies the rules that concern the object of one change, to find which one a rejection is
+    /// about.
     fn check_alone(self, change: &Delta) -> Result<(), Rejection> {
         match (&change.before, &change.after) {
             (_, Some(Stored::Attachment(attachment))) => attachments::validate(self, attachment),
@@ -226,95 +274,66 @@ impl<'a> Transition<'a> {
                 groups::is_allocatable(self.new, org.default_group.as_ref())
             }
             (before, Some(object)) => {
-                self.written(before.as_ref(), object)?;
+                self.check_written(before.as_ref(), object)?;
                 rules::check_types(self.new, std::slice::from_ref(change))?;
                 names::check(self.after, std::slice::from_ref(change))
             }
-            (Some(object), None) => self.absence(object),
+            (Some(object), None) => self.check_removed(object),
             (None, None) => Ok(()),
         }
     }
 
     /// Checks an object that is created or changed.
-    fn written(self, before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
+    fn check_written(self, before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
         if before.is_none() {
             removals::not_retired(self.new, &object.id())?;
             names::check_new(self.old, &self.after.platform, object)?;
         }
-        self.object(object)?;
+        self.check_content(object)?;
         attachments::check_identifiers(self.new, object)
     }
 
-    fn object(self, object: &Stored) -> Result<(), Rejection> {
-        let text = |what: &str, text: &str| {
-            check_text(text).map_err(|why| {
-                Rejection::new(RejectionCode::TextInvalid, format!("invalid {what}: {why}"))
-            })
-        };
+    fn check_content(self, object: &Stored) -> Result<(), Rejection> {
         match object {
-            Stored::Store(store) => {
-                if let Some(zone) =
-                    store.zone.as_ref().filter(|zone| !self.new.zones.contains_key(*zone))
-                {
-                    return Err(not_found::place(&Place::Zone(zone.clone())));
-                }
-                if let Some(concept) = store
-                    .concept
-                    .as_ref()
-                    .filter(|concept| !self.new.concepts.contains_key(*concept))
-                {
-                    return Err(not_found::place(&Place::Concept(concept.clone())));
-                }
-                groups::is_allocatable(self.new, store.group.as_ref())?;
-                rows::validate_details(store)
-            }
+            Stored::Store(store) => self.check_store(store),
             Stored::Till(till) if !self.new.stores.contains_key(&till.store) => {
                 Err(not_found::store(&till.store))
             }
             Stored::Group(group) => {
-                text("description", &group.description).and_then(|()| groups::validate(self, group))
+                check_text_field("description", &group.description)?;
+                groups::validate(self, group)
             }
-            Stored::Resource(resource) => text("description", &resource.description),
-            Stored::Endpoint(endpoint) => {
-                if let Some(resource) = endpoint
-                    .resource
-                    .as_ref()
-                    .filter(|resource| !self.new.resources.contains_key(*resource))
-                {
-                    return Err(catalogue::resource_unknown(std::iter::once(resource)));
-                }
-                routes::validate(self, endpoint)
-            }
+            Stored::Resource(resource) => check_text_field("description", &resource.description),
+            Stored::Endpoint(endpoint) => self.check_endpoint(endpoint),
             Stored::Scope(scope) => {
-                text("description", &scope.description).and_then(|()| scopes::validate(self, scope))
+                check_text_field("description", &scope.description)?;
+                scopes::validate(self, scope)
             }
             Stored::Entity(entity) => scopes::validate_entity(self, entity),
-            Stored::Control(control) => text("description", &control.description)
-                .and_then(|()| controls::validate(self, control)),
-            Stored::UserGroup(group) => text("description", &group.description)
-                .and_then(|()| user_groups::validate(self, group)),
+            Stored::Control(control) => {
+                check_text_field("description", &control.description)?;
+                controls::validate(self, control)
+            }
+            Stored::UserGroup(group) => {
+                check_text_field("description", &group.description)?;
+                user_groups::validate(self, group)
+            }
             Stored::User(user) => users::validate(self, user),
             Stored::Rule(rule) => rules::validate(self, rule),
             Stored::Hours(entry) => hours::validate(self, entry),
             Stored::Set(set) => {
-                text("description", &set.description).and_then(|()| sets::validate(self, set))
+                check_text_field("description", &set.description)?;
+                sets::validate(self, set)
             }
             Stored::Role(role) => {
-                text("description", &role.description).and_then(|()| roles::validate(self, role))
+                check_text_field("description", &role.description)?;
+                roles::validate(self, role)
             }
             Stored::Application(application) => {
-                text("source", application.source.as_deref().unwrap_or_default())
-                    .and_then(|()| applications::validate(self, application))
+                check_text_field("source", application.source.as_deref().unwrap_or_default())?;
+                applications::validate(self, application)
             }
-            Stored::Settings(settings) => {
-                text("contact", settings.contact.as_deref().unwrap_or_default())?;
-                issuers::validate(self, settings)?;
-                if settings.approval_required && !self.old.approval_required() {
-                    proposals::check_two_approvers(self.after, self.new)
-                } else {
-                    Ok(())
-                }
-            }
+            Stored::Settings(settings) => self.check_settings(settings),
             Stored::Org(_)
             | Stored::Zone(_)
             | Stored::Concept(_)
@@ -333,8 +352,43 @@ impl<'a> Transition<'a> {
         }
     }
 
+    fn check_store(self, store: &Store) -> Result<(), Rejection> {
+        if let Some(zone) = &store.zone
+            && !self.new.zones.contains_key(zone)
+        {
+            return Err(not_found::place(&Place::Zone(zone.clone())));
+        }
+        if let Some(concept) = &store.concept
+            && !self.new.concepts.contains_key(concept)
+        {
+            return Err(not_found::place(&Place::Concept(concept.clone())));
+        }
+
+        groups::is_allocatable(self.new, store.group.as_ref())?;
+        rows::validate_details(store)
+    }
+
+    fn check_endpoint(self, endpoint: &Endpoint) -> Result<(), Rejection> {
+        if let Some(resource) = &endpoint.resource
+            && !self.new.resources.contains_key(resource)
+        {
+            return Err(catalogue::resource_unknown(std::iter::once(resource)));
+        }
+        routes::validate(self, endpoint)
+    }
+
+    fn check_settings(self, settings: &Settings) -> Result<(), Rejection> {
+        check_text_field("contact", settings.contact.as_deref().unwrap_or_default())?;
+        issuers::validate(self, settings)?;
+
+        if settings.approval_required && !self.old.approval_required() {
+            proposals::check_two_approvers(self.after, self.new)?;
+        }
+        Ok(())
+    }
+
     /// Checks that nothing refers to a removed object.
-    fn absence(self, object: &Stored) -> Result<(), Rejection> {
+    fn check_removed(self, object: &Stored) -> Result<(), Rejection> {
         let new = self.new;
         match object {
             Stored::Zone(o) => removals::zone_unused(new, &o.code),
@@ -347,15 +401,17 @@ impl<'a> Transition<'a> {
             Stored::UserGroup(o) => user_groups::unused(new, &o.id),
             Stored::Role(o) => roles::unassigned(new, &o.id),
             Stored::Application(o) => applications::unkeyed(self.after, new, &o.id),
-            Stored::Tombstone(_) | Stored::Attachment(_) | Stored::Record(_) | Stored::Erasure(_) | Stored::Till(_)
+            // `check` looks for the references to these once, for the whole plan.
+            Stored::User(_) | Stored::Scope(_) | Stored::Entity(_) => Ok(()),
+            Stored::Tombstone(_)
+            | Stored::Attachment(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_)
+            | Stored::Till(_)
             | Stored::AuditRetention(_)
             | Stored::Endpoint(_)
             | Stored::Rule(_)
             | Stored::Hours(_)
-            // All at once.
-            | Stored::User(_)
-            | Stored::Scope(_)
-            | Stored::Entity(_)
             | Stored::Org(_)
             | Stored::Cluster(_)
             | Stored::Override(_)
