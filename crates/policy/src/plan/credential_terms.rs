@@ -35,6 +35,7 @@ pub(super) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejec
         let message = "the lifetime ends after the year 9999: omit it for no expiry";
         return Err(Rejection::new(RejectionCode::LifetimeInvalid, message));
     }
+
     for change in draft.take_changes() {
         let Some(mut object) = change.after else { continue };
         if let (None, Stored::Credential(credential)) = (&change.before, &mut object) {
@@ -70,6 +71,7 @@ pub(super) fn check_bindings(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rej
         _ => None,
     });
     let Some(name) = name.filter(|_| are_supported(draft.state)) else { return Ok(()) };
+
     match Viewer::of_actor(draft.state, actor) {
         Some(viewer) if viewer.principal != Principal::Operator => {
             let message = format!(
@@ -96,10 +98,12 @@ pub(super) fn check_rebinding(
     if state.credentials.contains_key(id) {
         return Ok(false);
     }
+
     if !earlier.revoked {
         let message = format!("`{name}` is already bound to a credential: revoke that one first");
         return Err(Rejection::new(RejectionCode::CredentialExists, message));
     }
+
     draft.warn(format!(
         "`{name}` was bound to a credential that is revoked: every unexpired certificate with \
          this name is accepted again"

@@ -1,10 +1,11 @@
-//! Credentials. The client makes the secret; only its hash comes here.
+//! Creates and revokes credentials, and revokes the invitations that a change makes unsafe. The
+//! client generates each secret, and sends only its hash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::objects::list_names;
+use super::objects::{list_items, list_names};
 use super::{credential_terms, follower_keys, org as org_of, sign_ins};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible};
@@ -20,7 +21,7 @@ use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Grants, Stored};
 
-/// Users whose credentials a warning names. Of the others it says how many they are.
+/// The most users whose credentials a warning names. The others are only counted.
 const USERS_NAMED: usize = 5;
 
 pub(super) fn create(
@@ -51,12 +52,13 @@ pub(super) fn create(
             ));
         }
         CredentialKind::User { org, user } => {
-            let record =
-                org_of(draft.state, org)?.users.get(user).ok_or_else(|| not_found::user(user))?;
+            let org = org_of(draft.state, org)?;
+            let record = org.users.get(user).ok_or_else(|| not_found::user(user))?;
             super::users::check_can_sign_in(record)?;
-            warn_of_requester_access(draft, org_of(draft.state, org)?, user);
+            warn_of_requester_access(draft, org, user);
         }
     }
+
     put(draft, id, label, kind, secret, Bounds::ALWAYS)
 }
 
@@ -69,9 +71,11 @@ pub(super) fn put(
     secret: &Secret,
     bounds: Bounds,
 ) -> Result<(), Rejection> {
-    if !credential_terms::check_rebinding(draft, id, label, secret)? {
+    let is_rebinding = credential_terms::check_rebinding(draft, id, label, secret)?;
+    if !is_rebinding {
         check_new(draft.state, id, secret)?;
     }
+
     let credential = Credential {
         id: id.clone(),
         label: label.clone(),
@@ -104,50 +108,64 @@ pub(super) fn check_new(
 }
 
 /// Revokes a credential. Actors can't revoke their own last credential; another person must do it.
-/// Warns if an application loses its last key and is still let in.
 pub(super) fn revoke(
     draft: &mut Draft<'_>,
     id: &CredentialId,
     actor: &Actor,
 ) -> Result<(), Rejection> {
     let credential = draft.state.credentials.get(id).ok_or_else(|| not_found::credential(id))?;
+
     let is_own = *actor == Actor::Credential(id.clone());
     // At version 1, only application keys expire, and applications cannot revoke.
-    let another = draft
+    let has_another = draft
         .state
         .valid_credentials_of(credential.kind.holder())
         .any(|other| other.id != *id && other.kind == credential.kind);
-    if is_own && !another && draft.state.sign_in_of(credential).is_none() {
+    if is_own && !has_another && draft.state.sign_in_of(credential).is_none() {
         let message = format!("`{id}` is your last credential: ask someone else to revoke it");
         return Err(Rejection::new(RejectionCode::SelfLockout, message));
     }
-    if let CredentialKind::Application { org, application } = &credential.kind
+
+    warn_of_token_access(draft, credential);
+    put_revoked(draft, credential);
+    sign_ins::revoke_session(draft, credential);
+    follower_keys::complete_revocation(draft, credential);
+    Ok(())
+}
+
+/// Marks a credential as revoked, without any check or further effect.
+pub(super) fn put_revoked(draft: &mut Draft<'_>, credential: &Credential) {
+    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..credential.clone() })));
+}
+
+/// Warns if an application loses its last key, but can still authenticate with tokens.
+fn warn_of_token_access(draft: &mut Draft<'_>, revoked: &Credential) {
+    if let CredentialKind::Application { org, application } = &revoked.kind
         && let Some(org) = draft.state.orgs.get(org).filter(|org| org.tokens_name_applications())
         && let Some(record) = org.applications.get(application).filter(|record| record.active)
-        && draft.state.valid_keys_of(record).map(|key| &key.id).eq([id])
+        && draft.state.valid_keys_of(record).map(|key| &key.id).eq([&revoked.id])
     {
         draft.warn(format!(
             "`application:{application}` can still authenticate with tokens from an identity \
              provider: suspend the application to block it"
         ));
     }
-    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
-    sign_ins::revoke_session(draft, credential);
-    follower_keys::complete_revocation(draft, credential);
-    Ok(())
 }
 
-/// Revokes invitations that were made for less than they would give now: those of users who rise in
-/// rank, and those of a whole org that begins to require approval. Whoever made a code can have
-/// kept it. They can also have signed in with it, so warnings name the credentials of users who
-/// rise, and of all who are to approve each other's changes.
+/// Revokes the invitations that would now give more than they were issued for: those of promoted
+/// users, and all of an org that begins to require approval. The inviter may have kept the code.
+///
+/// The inviter may also have redeemed it already, so warnings name the credentials of the promoted
+/// users, and of the admins who will approve each other's changes.
 pub(super) fn end_invitations(draft: &mut Draft<'_>) {
     let state = draft.state;
-    let (mut users, mut trusted) = (BTreeSet::new(), BTreeSet::new());
+    let mut affected = BTreeSet::new();
+    let mut more_trusted = BTreeSet::new();
     for change in draft.changes() {
         match (&change.before, &change.after) {
+            // A higher rank sorts first.
             (Some(Stored::User(old)), Some(Stored::User(new))) if new.user_type < old.user_type => {
-                trusted.extend(change.id())
+                more_trusted.extend(change.id())
             }
             (_, Some(Stored::Settings(new))) if new.approval_required => {
                 let Some(org) = state.orgs.get(&new.org).filter(|org| !org.approval_required())
@@ -156,40 +174,189 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
                 };
                 for user in org.users.values() {
                     let id = ObjectId::User(new.org.clone(), user.id.clone());
-                    // Few people can sign in, and it takes longer to find out what somebody
-                    // administers.
-                    let approves = state.valid_credentials_of(id.clone()).next().is_some()
+                    // The cheap test comes first: few users can sign in.
+                    let is_approver = state.valid_credentials_of(id.clone()).next().is_some()
                         && AdminRights { state, org, user }.administers();
-                    let among = if approves { &mut trusted } else { &mut users };
-                    among.insert(id);
+                    if is_approver {
+                        more_trusted.insert(id);
+                    } else {
+                        affected.insert(id);
+                    }
                 }
             }
             _other => {}
         }
     }
-    users.extend(trusted.iter().cloned());
-    if users.is_empty() {
+    affected.extend(more_trusted.iter().cloned());
+    if affected.is_empty() {
         return;
     }
-    let open = users
+
+    let invitations = affected
         .into_iter()
         .flat_map(|user| state.credentials_of(user))
-        .filter(|one| is_open_invitation(one));
-    if !revoke_invitations(draft, open).is_empty() {
+        .filter(|credential| is_open_invitation(credential));
+    let invitees = revoke_invitations(draft, invitations);
+    if !invitees.is_empty() {
         draft.warn("this change revokes unused invitations: invite those users again");
     }
-    warn_of_credentials(draft, trusted);
+
+    warn_of_credentials(draft, more_trusted);
 }
 
-/// Revokes the invitations that were made by an admin or an owner who is removed, is suspended,
-/// falls in rank or has a credential revoked, and by an operator's credential that is revoked:
-/// whoever kept a code would be let in as somebody else. A warning names what else they made and
-/// still lets in, such as keys of applications. A credential from before cluster version 3 has only
-/// a label for its issuer, so invitations by others with the same label end too, if the actor sees
-/// them.
+/// Revokes the invitations whose issuers lose trust, because an issuer who kept a code could sign
+/// in as the invited user. A warning names the other valid credentials that they issued, such as
+/// the keys of applications. Both are limited to the credentials that the actor sees.
 pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     let state = draft.state;
-    let stops = |change: &&Delta| match (&change.before, &change.after) {
+    let distrusted = Distrusted::new(state, draft.changes());
+    if distrusted.holders.is_empty() {
+        return;
+    }
+
+    let viewer = Viewer::of_actor(state, actor);
+    let is_visible = |credential: &Credential| {
+        let id = ObjectId::Credential(credential.id.clone());
+        viewer.as_ref().is_none_or(|viewer| visible(viewer, state, &id))
+    };
+
+    let invitations = state.credentials.values().filter(|credential| {
+        is_open_invitation(credential)
+            && distrusted.rank_of_issuer(credential) == Some(IssuerRank::MayInvite)
+            && is_visible(credential)
+    });
+    let invitees = revoke_invitations(draft, invitations);
+    if !invitees.is_empty() {
+        draft.warn(format!(
+            "this change also revokes invitations whose creators lose access, because they may \
+             have kept the codes: invite {} again",
+            list_items(&invitees)
+        ));
+    }
+
+    let exposed: Vec<&str> = state
+        .credentials
+        .values()
+        .filter(|credential| distrusted.exposes(credential, actor) && is_visible(credential))
+        .map(|credential| credential.id.as_str())
+        .collect();
+    if !exposed.is_empty() {
+        draft.warn(format!(
+            "users who lose access created credentials that are still valid, and may have kept \
+             the secrets: rotate or revoke {}",
+            list_names(&exposed)
+        ));
+    }
+}
+
+/// The issuers of credentials who lose trust by a change: a user who is removed, suspended or
+/// demoted or has a credential revoked, and an operator's credential that is revoked.
+struct Distrusted<'a> {
+    /// The state before the change.
+    state: &'a State,
+    /// The users and credentials that the change removes, suspends, demotes or revokes.
+    objects: BTreeSet<ObjectId>,
+    /// The holders of the affected credentials that can issue others.
+    holders: BTreeSet<ObjectId>,
+    /// The labels under which they may be recorded as creators, by org. An operator has no org,
+    /// and issues credentials in all of them.
+    labels: BTreeMap<(Option<&'a OrgCode>, Arc<str>), IssuerRank>,
+}
+
+impl<'a> Distrusted<'a> {
+    fn new(state: &'a State, changes: &[Delta]) -> Self {
+        let objects: BTreeSet<ObjectId> =
+            changes.iter().filter(|change| withdraws_trust(change)).filter_map(Delta::id).collect();
+        let credentials = objects.iter().flat_map(|id| match id {
+            ObjectId::Credential(id) => state.credentials.get(id).into_iter().collect::<Vec<_>>(),
+            user => state.credentials_of(user.clone()).collect(),
+        });
+
+        let mut holders = BTreeSet::new();
+        let mut labels = BTreeMap::new();
+        for credential in credentials {
+            let Some(rank) = IssuerRank::of(state, credential) else { continue };
+            holders.insert(credential.kind.holder());
+            for label in creator_labels(credential) {
+                let highest = labels.entry((credential.kind.org(), label)).or_insert(rank);
+                *highest = rank.max(*highest);
+            }
+        }
+        Self { state, objects, holders, labels }
+    }
+
+    /// The rank of a credential's issuer; `None` unless that issuer is distrusted.
+    fn rank_of_issuer(&self, credential: &Credential) -> Option<IssuerRank> {
+        if let Some(issuer) = self.state.issuer_of(credential) {
+            let is_distrusted = match issuer.kind {
+                // All operators have the same holder, so only the credential tells them apart.
+                CredentialKind::Operator => {
+                    self.objects.contains(&ObjectId::Credential(issuer.id.clone()))
+                }
+                _ => self.holders.contains(&issuer.kind.holder()),
+            };
+            return IssuerRank::of(self.state, issuer).filter(|_| is_distrusted);
+        }
+
+        // A credential from before cluster version 3 has only its issuer's label, so this also
+        // matches other issuers with the same label.
+        let label = &credential.meta.created_by;
+        [credential.kind.org(), None]
+            .into_iter()
+            .filter_map(|org| self.labels.get(&(org, label.clone())).copied())
+            .max()
+    }
+
+    /// Whether a credential stays valid although a distrusted issuer may know its secret.
+    fn exposes(&self, credential: &Credential, actor: &Actor) -> bool {
+        let is_valid = !credential.revoked
+            && credential.bounds.hold(self.state.clock)
+            && !is_open_invitation(credential)
+            && !self.state.is_retired_key(credential);
+        if !is_valid || self.rank_of_issuer(credential).is_none() {
+            return false;
+        }
+
+        let holder = credential.kind.holder();
+        let is_itself_distrusted =
+            self.objects.contains(&ObjectId::Credential(credential.id.clone()))
+                || self.objects.contains(&holder);
+        // An actor who revokes an old credential of their own continues with the new one.
+        let is_replacement =
+            *actor == Actor::Credential(credential.id.clone()) && self.holders.contains(&holder);
+        !is_itself_distrusted && !is_replacement
+    }
+}
+
+/// What a credential's holder may issue.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum IssuerRank {
+    /// A standard user, who cannot invite.
+    Standard,
+    /// An admin, an owner or an operator.
+    MayInvite,
+}
+
+impl IssuerRank {
+    /// Returns `None` for a credential that cannot issue others.
+    fn of(state: &State, credential: &Credential) -> Option<Self> {
+        match &credential.kind {
+            CredentialKind::Operator => Some(Self::MayInvite),
+            CredentialKind::User { org, user } => {
+                let user = state.orgs.get(org).and_then(|org| org.users.get(user));
+                let may_invite = user.is_some_and(|user| user.user_type != UserType::Standard);
+                Some(if may_invite { Self::MayInvite } else { Self::Standard })
+            }
+            CredentialKind::EnforcementPoint { .. }
+            | CredentialKind::Application { .. }
+            | CredentialKind::Invitation { .. } => None,
+        }
+    }
+}
+
+/// Whether a change removes, suspends or demotes a user, or revokes a credential.
+fn withdraws_trust(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
         (Some(Stored::User(old)), Some(Stored::User(new))) => {
             (old.active && !new.active) || new.user_type > old.user_type
         }
@@ -198,204 +365,127 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
             new.revoked && !old.revoked
         }
         _other => false,
-    };
-    let stopped: BTreeSet<ObjectId> =
-        draft.changes().iter().filter(stops).filter_map(Delta::id).collect();
-    let theirs = stopped.iter().flat_map(|id| match id {
-        ObjectId::Credential(id) => state.credentials.get(id).into_iter().collect::<Vec<_>>(),
-        holder => state.credentials_of(holder.clone()).collect(),
-    });
-    // Whether the holder of a credential may invite; none if nothing is made with it.
-    let invites = |one: &Credential| match &one.kind {
-        CredentialKind::Operator => Some(true),
-        CredentialKind::User { org, user } => Some(
-            state
-                .orgs
-                .get(org)
-                .and_then(|org| org.users.get(user))
-                .is_some_and(|user| user.user_type != UserType::Standard),
-        ),
-        CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Application { .. }
-        | CredentialKind::Invitation { .. } => None,
-    };
-    // Operators, who have no org, make credentials in each.
-    let (mut makers, mut holders) =
-        (BTreeMap::<(Option<&OrgCode>, Arc<str>), bool>::new(), BTreeSet::new());
-    for one in theirs {
-        if let Some(invites) = invites(one) {
-            // A label may look like somebody else's id.
-            let label =
-                (!one.label.as_str().starts_with("user:")).then(|| one.label.as_str().into());
-            for name in label.into_iter().chain([one.kind.holder().to_string().into()]) {
-                *makers.entry((one.kind.org(), name)).or_default() |= invites;
-            }
-            holders.insert(one.kind.holder());
-        }
     }
-    if makers.is_empty() {
-        return;
+}
+
+/// The values of `Meta::created_by` that can stand for a credential: its label, unless that could
+/// pass for the ID of a user, and the ID of its holder.
+fn creator_labels(credential: &Credential) -> Vec<Arc<str>> {
+    let mut labels = Vec::new();
+    if !credential.label.as_str().starts_with("user:") {
+        labels.push(credential.label.as_str().into());
     }
-    let viewer = Viewer::of_actor(state, actor);
-    let sees = |one: &Credential| {
-        viewer
-            .as_ref()
-            .is_none_or(|viewer| visible(viewer, state, &ObjectId::Credential(one.id.clone())))
-    };
-    // Whether the maker of a credential may invite; none if it is by somebody else.
-    let maker = |one: &Credential| {
-        if let Some(issuer) = state.issuer_of(one) {
-            let has_stopped = match issuer.kind {
-                CredentialKind::Operator => {
-                    stopped.contains(&ObjectId::Credential(issuer.id.clone()))
-                }
-                _ => holders.contains(&issuer.kind.holder()),
-            };
-            return invites(issuer).filter(|_| has_stopped);
-        }
-        [one.kind.org(), None]
-            .into_iter()
-            .filter_map(|org| makers.get(&(org, one.meta.created_by.clone())).copied())
-            .max()
-    };
-    let open = state
-        .credentials
-        .values()
-        .filter(|one| is_open_invitation(one) && maker(one) == Some(true) && sees(one));
-    let ended = revoke_invitations(draft, open);
-    if !ended.is_empty() {
-        let users: Vec<&str> = ended.iter().map(String::as_str).collect();
-        draft.warn(format!(
-            "this change also revokes invitations whose creators lose access, because they may \
-             have kept the codes: invite {} again",
-            list_names(&users)
-        ));
-    }
-    let lets_in = |one: &Credential| {
-        !one.revoked
-            && one.bounds.hold(state.clock)
-            && !is_open_invitation(one)
-            && !state.is_retired_key(one)
-    };
-    let is_stopped = |one: &Credential| {
-        stopped.contains(&ObjectId::Credential(one.id.clone()))
-            || stopped.contains(&one.kind.holder())
-    };
-    // Whoever replaces a credential of their own goes on with this one.
-    let replaces = |one: &Credential| {
-        *actor == Actor::Credential(one.id.clone()) && holders.contains(&one.kind.holder())
-    };
-    let kept = state.credentials.values().filter(|one| {
-        lets_in(one) && maker(one).is_some() && !is_stopped(one) && !replaces(one) && sees(one)
-    });
-    let kept: Vec<&str> = kept.map(|one| one.id.as_str()).collect();
-    if !kept.is_empty() {
-        draft.warn(format!(
-            "users who lose access created credentials that are still valid, and may have kept \
-             the secrets: rotate or revoke {}",
-            list_names(&kept)
-        ));
-    }
+    labels.push(credential.kind.holder().to_string().into());
+    labels
 }
 
 /// Revokes invitations, except those that the plan has changed already: an approved change brings
 /// its own. Returns the users who could still have used one.
 fn revoke_invitations<'a>(
     draft: &mut Draft<'_>,
-    open: impl Iterator<Item = &'a Arc<Credential>>,
+    invitations: impl Iterator<Item = &'a Arc<Credential>>,
 ) -> Vec<String> {
-    let done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
-    let mut ended = Vec::new();
-    for invitation in open.filter(|one| !done.contains(&ObjectId::Credential(one.id.clone()))) {
-        if invitation.bounds.hold(draft.state.clock) {
-            ended.push(invitation.kind.holder().to_string());
-        }
-        draft.put(Stored::Credential(Arc::new(Credential {
-            revoked: true,
-            ..(**invitation).clone()
-        })));
-    }
-    ended
-}
+    let changed: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
 
-/// Tells with which credentials users can sign in already: somebody else may have one of them.
-pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectId>) {
-    let state = draft.state;
-    let mut more = 0;
-    for (user, place) in users
-        .into_iter()
-        .filter(|user| state.valid_credentials_of(user.clone()).next().is_some())
-        .zip(1..)
-    {
-        if place > USERS_NAMED {
-            more += 1;
+    let mut invitees = Vec::new();
+    for invitation in invitations {
+        if changed.contains(&ObjectId::Credential(invitation.id.clone())) {
             continue;
         }
-        let theirs: Vec<&str> =
-            state.valid_credentials_of(user.clone()).map(|one| one.id.as_str()).collect();
+        if invitation.bounds.hold(draft.state.clock) {
+            invitees.push(invitation.kind.holder().to_string());
+        }
+        put_revoked(draft, invitation);
+    }
+    invitees
+}
+
+/// Names the credentials with which users can already sign in: somebody else may hold one of them.
+pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectId>) {
+    let state = draft.state;
+    let mut with_credentials =
+        users.into_iter().filter(|user| state.valid_credentials_of(user.clone()).next().is_some());
+
+    for user in with_credentials.by_ref().take(USERS_NAMED) {
+        let ids = state.valid_credentials_of(user.clone()).map(|credential| credential.id.as_str());
         draft.warn(format!(
             "`{user}` can already sign in with {}: revoke any credential that the user does not \
              recognise",
-            list_names(&theirs)
+            list_items(ids)
         ));
     }
+
+    let more = with_credentials.count();
     if more > 0 {
         draft
             .warn(format!("other users who can already sign in: {more}; review their credentials"));
     }
 }
 
-/// Tells whoever gives a user more that somebody else has invited that user: who has the code gets
-/// it too.
+/// Warns an actor who gives access to a user whom somebody else has invited: whoever holds the code
+/// gains that access too.
 pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>, actor: &Actor) {
-    let gains = |change: &Delta| match (&change.before, &change.after) {
+    let state = draft.state;
+    let changes = draft.changes();
+    let assignees = changes.iter().filter(|change| adds_assignment(change)).filter_map(Delta::id);
+    let members = changes.iter().flat_map(|change| members_gaining_sets(state, change));
+    let invitations = assignees
+        .map(ObjectId::subject)
+        .chain(members)
+        .flat_map(|user| state.credentials_of(user))
+        .filter(|credential| is_open_invitation(credential) && credential.bounds.hold(state.clock));
+
+    let viewer = Viewer::of_actor(state, actor);
+    let actor_label = draft.new_meta().created_by;
+    let invitees: BTreeSet<String> = invitations
+        .filter(|invitation| !is_issued_by(state, invitation, viewer.as_ref(), &actor_label))
+        .map(|invitation| invitation.kind.holder().to_string())
+        .collect();
+    if invitees.is_empty() {
+        return;
+    }
+
+    let quoted = invitees.iter().take(EXAMPLES_MAX).map(|user| format!("`{user}`"));
+    let names = quoted.collect::<Vec<_>>().join(", ");
+    draft.warn(format!(
+        "someone else has a pending invitation for {names}: anyone holding that code gains this \
+         access too, unless you invite them again"
+    ));
+}
+
+/// Whether the actor issued a credential. Only the label is compared if no issuer is recorded.
+fn is_issued_by(
+    state: &State,
+    credential: &Credential,
+    actor: Option<&Viewer>,
+    actor_label: &str,
+) -> bool {
+    match state.issuer_of(credential).zip(actor) {
+        Some((issuer, actor)) if actor.user().is_none() => issuer.id == actor.credential,
+        Some((issuer, actor)) => state.principal(issuer) == actor.principal,
+        None => *credential.meta.created_by == *actor_label,
+    }
+}
+
+/// Whether a change gives a user another permission set, user group, role or placed membership.
+fn adds_assignment(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
         (Some(Stored::User(old)), Some(Stored::User(new))) => {
-            let (old, new) = (old.more(), new.more());
-            let sets = |of: &UserMore| {
-                of.sets.iter().map(|grant| grant.set.clone()).collect::<BTreeSet<_>>()
-            };
-            let groups = |of: &UserMore| {
-                of.groups.iter().map(|membership| membership.group.clone()).collect::<BTreeSet<_>>()
-            };
-            let roles = |of: &UserMore| {
-                of.roles.iter().map(|grant| grant.role.clone()).collect::<BTreeSet<_>>()
-            };
-            !(sets(new).is_subset(&sets(old))
-                && groups(new).is_subset(&groups(old))
-                && roles(new).is_subset(&roles(old)))
+            let old = old.more();
+            let new = new.more();
+            has_new_key(&old.sets, &new.sets, |grant| &grant.set)
+                || has_new_key(&old.groups, &new.groups, |membership| &membership.group)
+                || has_new_key(&old.roles, &new.roles, |grant| &grant.role)
         }
         (before, after) => {
             !placed_groups(after.as_ref()).is_subset(&placed_groups(before.as_ref()))
         }
-    };
-    let (state, by) = (draft.state, draft.new_meta().created_by);
-    let gaining = draft.changes().iter().filter(|change| gains(change)).filter_map(Delta::id);
-    let members = draft.changes().iter().flat_map(|change| members_gaining_sets(state, change));
-    let open = gaining
-        .map(ObjectId::subject)
-        .chain(members)
-        .flat_map(|user| state.credentials_of(user))
-        .filter(|one| is_open_invitation(one) && one.bounds.hold(state.clock));
-    let viewer = Viewer::of_actor(state, actor);
-    let is_own = |one: &Credential| match state.issuer_of(one).zip(viewer.as_ref()) {
-        Some((issuer, viewer)) if viewer.user().is_none() => issuer.id == viewer.credential,
-        Some((issuer, viewer)) => state.principal(issuer) == viewer.principal,
-        None => one.meta.created_by == by,
-    };
-    let users: BTreeSet<String> =
-        open.filter(|one| !is_own(one)).map(|one| one.kind.holder().to_string()).collect();
-    if !users.is_empty() {
-        let names = users
-            .iter()
-            .take(EXAMPLES_MAX)
-            .map(|user| format!("`{user}`"))
-            .collect::<Vec<_>>()
-            .join(", ");
-        draft.warn(format!(
-            "someone else has a pending invitation for {names}: anyone holding that code gains \
-             this access too, unless you invite them again"
-        ));
     }
+}
+
+fn has_new_key<T, K: Ord>(old: &[T], new: &[T], key: impl Fn(&T) -> &K) -> bool {
+    let old_keys: BTreeSet<&K> = old.iter().map(&key).collect();
+    new.iter().any(|item| !old_keys.contains(key(item)))
 }
 
 /// The groups and places of the placed memberships in a stored object.
@@ -412,10 +502,15 @@ fn placed_groups(object: Option<&Stored>) -> BTreeSet<(&UserGroupId, &Place)> {
 fn members_gaining_sets(state: &State, change: &Delta) -> Vec<ObjectId> {
     let Some(group) = change.after.as_ref().and_then(group_of_sets) else { return Vec::new() };
     let Some(org) = change.org().and_then(|org| state.orgs.get(org)) else { return Vec::new() };
+
     let had = org.attachments.group_sets(&group);
     let sets = stored_sets(change.after.as_ref());
     let gains = sets.iter().any(|grant| had.iter().all(|old| old.set != grant.set));
-    let members = gains.then(|| org.members_of(&group)).into_iter().flatten();
+    if !gains {
+        return Vec::new();
+    }
+
+    let members = org.members_of(&group).into_iter();
     members.map(|user| ObjectId::User(org.org.org.clone(), user)).collect()
 }
 
@@ -424,7 +519,7 @@ pub(super) fn is_open_invitation(credential: &Credential) -> bool {
     !credential.revoked && matches!(credential.kind, CredentialKind::Invitation { .. })
 }
 
-/// Tells whoever approves a way in that its maker has it too.
+/// Warns the approver of a user's credential or invitation that its requester knows the secret.
 pub(super) fn warn_of_requester_access(draft: &mut Draft<'_>, org: &OrgState, user: &UserId) {
     if org.approval_required() {
         draft.warn(format!(
