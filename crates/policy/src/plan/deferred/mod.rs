@@ -87,6 +87,7 @@ impl<'a> Pending<'a> {
             let state = self.trusting(state, credential);
             self.plan_as(&state, &Actor::Credential(credential.clone()), now)
         };
+
         let plan = plan_for(self.author())?;
         if let Some(Err(rejection)) = self.approver(state).map(plan_for) {
             let message =
@@ -105,7 +106,10 @@ impl<'a> Pending<'a> {
     ) -> Result<Plan, Rejection> {
         let mutation = &codec::decode(self.command(), state.cluster_version)?.mutation;
         let intent = self.intent(state);
-        intent.map_or(Ok(()), |intent| references::check_unchanged(state, mutation, intent))?;
+        if let Some(intent) = intent {
+            references::check_unchanged(state, mutation, intent)?;
+        }
+
         let submit = |request_id, reason: &'a Option<Arc<str>>| Submission {
             request_id,
             actor,
@@ -146,11 +150,13 @@ impl<'a> Pending<'a> {
         std::iter::once(self.author()).chain(self.approver(state))
     }
 
-    /// The state in which a credential has neither expired nor logged out, which says nothing about
-    /// trust. A revocation has already failed the work: see [`fail_distrusted`].
+    /// Returns the state as if a credential had neither expired nor logged out, since neither is a
+    /// reason to distrust its work. A revocation has already failed the work: see
+    /// [`fail_distrusted`].
     fn trusting<'s>(self, state: &'s State, id: &CredentialId) -> Cow<'s, State> {
         let expiring = state.credentials.get(id).filter(|it| it.bounds.not_after.is_some());
         let Some(credential) = expiring else { return Cow::Borrowed(state) };
+
         let revoked = match (state.sign_in_of(credential), self) {
             (None, _) => credential.revoked,
             // A later sign-in can have reused the credential's ID.
@@ -161,24 +167,32 @@ impl<'a> Pending<'a> {
         };
         let bounds = Bounds { not_before: None, not_after: Some(Tick(u64::MAX)) };
         let trusted = Credential { revoked, bounds, ..Credential::clone(credential) };
+
         let mut state = state.clone();
         state.put(&Stored::Credential(Arc::new(trusted)));
         Cow::Owned(state)
     }
 }
 
-/// Keeps the leading work that one change may plan again, and returns how much it dropped.
+/// Truncates the list to the work that one change may plan again. Returns the number of dropped
+/// items.
 pub(super) fn limit_replanning(state: &State, work: &mut Vec<Pending<'_>>) -> usize {
     let mut spent = 0;
-    let fits = |work: &&Pending<'_>| {
-        let bytes = serde_json::to_vec(work.command()).map_or(0, |bytes| bytes.len());
-        let objects = work.intent(state).map_or(0, |intent| intent.objects.len());
-        let had_room = spent < REPLANNED_OBJECTS_MAX;
-        spent += BASE_COST + objects.max(bytes / BYTES_PER_OBJECT);
-        had_room
-    };
-    let kept = work.iter().take_while(fits).count();
+    let mut kept = 0;
+    for item in work.iter() {
+        if spent >= REPLANNED_OBJECTS_MAX {
+            break;
+        }
+        spent += replanning_cost(state, *item);
+        kept += 1;
+    }
     work.drain(kept..).count()
+}
+
+fn replanning_cost(state: &State, work: Pending<'_>) -> usize {
+    let bytes = serde_json::to_vec(work.command()).map_or(0, |bytes| bytes.len());
+    let objects = work.intent(state).map_or(0, |intent| intent.objects.len());
+    BASE_COST + objects.max(bytes / BYTES_PER_OBJECT)
 }
 
 /// The intent of a mutation that is being submitted, given its plan.

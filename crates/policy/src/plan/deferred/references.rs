@@ -37,6 +37,7 @@ pub(super) fn check_unchanged(
 ) -> Result<(), Rejection> {
     let current = resolve(state, mutation);
     let Some(moved) = current.difference(&intent.references).next() else { return Ok(()) };
+
     let message = format!(
         "`{}` now refers to another object than when the change was submitted: submit it again",
         abbreviate(&moved.text)
@@ -52,10 +53,12 @@ pub(super) fn is_any_lost(work: Pending<'_>, before: &State, after: &State) -> b
         let found = org.and_then(|org| find(state, org, reference.kind, &reference.text));
         found.as_ref() == Some(&reference.id)
     };
+
     let mut references = work.intent(before).into_iter().flat_map(|intent| &intent.references);
     references.any(|reference| matches(before, reference) && !matches(after, reference))
 }
 
+/// Resolves the ID or name of a bundle to its ID.
 pub(super) fn find(
     state: &State,
     org: &OrgState,

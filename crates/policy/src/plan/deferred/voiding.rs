@@ -15,7 +15,7 @@ use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
 use crate::plan::credentials::is_open_invitation;
 use crate::plan::draft::Draft;
-use crate::plan::objects::list_names;
+use crate::plan::objects::list_items;
 use crate::plan::requests;
 use crate::plan::{Plan, schedules};
 
@@ -29,6 +29,7 @@ pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submis
     if state.cluster_version < ClusterVersion::V2 {
         return;
     }
+
     let leavers = draft.changes().iter().filter(|it| stops_user(it)).filter_map(Delta::id);
     let mut distrusted: Vec<_> = leavers.flat_map(|user| state.credentials_of(user)).collect();
     if let Mutation::Basic(Command::RevokeCredential { id }) = submission.mutation {
@@ -36,7 +37,9 @@ pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submis
     }
     let Some(org) = distrusted.iter().find_map(|it| state.orgs.get(it.kind.org()?)) else { return };
     let distrusted: BTreeSet<&CredentialId> = distrusted.iter().map(|it| &it.id).collect();
-    let finished: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
+
+    let already_changed: BTreeSet<ObjectId> =
+        draft.changes().iter().filter_map(Delta::id).collect();
     let failure = Failure {
         code: RejectionCode::CredentialRefused.as_str().into(),
         message: "its author or approver was suspended or removed, or their credential was revoked"
@@ -44,9 +47,8 @@ pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submis
     };
     let mut failed = Vec::new();
     for work in Pending::all(org) {
-        if work.credentials(state).all(|it| !distrusted.contains(it))
-            || finished.contains(&work.id())
-        {
+        let is_distrusted = work.credentials(state).any(|id| distrusted.contains(id));
+        if !is_distrusted || already_changed.contains(&work.id()) {
             continue;
         }
         match work {
@@ -55,6 +57,7 @@ pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submis
         }
         failed.push(work.id());
     }
+
     if !failed.is_empty() {
         draft.warn(format!(
             "this change voids the pending work that the user or credential submitted or approved: \
@@ -66,12 +69,13 @@ pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submis
 
 /// Whether there is any pending work that a mutation could void.
 pub(in crate::plan) fn may_void(state: &State, mutation: &Mutation) -> bool {
-    let has_work = |org: &OrgState| Pending::all(org).next().is_some();
-    state.cluster_version >= ClusterVersion::V2
-        && mutation
-            .operation()
-            .org
-            .is_none_or(|it| state.orgs.get(it).is_some_and(|it| has_work(it)))
+    if state.cluster_version < ClusterVersion::V2 {
+        return false;
+    }
+
+    // A mutation without an organisation can affect any of them.
+    let Some(org) = mutation.operation().org else { return true };
+    state.orgs.get(org).is_some_and(|org| Pending::all(org).next().is_some())
 }
 
 /// Names the pending work that could take effect before a plan, but not after it. The plan takes
@@ -90,23 +94,13 @@ pub(in crate::plan) fn warn_of_voided(
     if work.is_empty() {
         return Vec::new();
     }
-    let mut changed: BTreeSet<ObjectId> =
-        plan.changes.iter().filter_map(Delta::id).map(ObjectId::subject).collect();
-    changed.extend(plan.changes.iter().filter_map(invited_user));
-    let affects_any = plan.changes.iter().any(|change| !affects_only_itself(change));
-    let is_named = |work: &Pending<'_>| {
-        work.intent(state).is_some_and(|intent| !intent.objects.is_disjoint(&changed))
-            || work.credentials(state).any(|id| changed.contains(&ObjectId::Credential(id.clone())))
-    };
-    work.retain(|work| (affects_any || is_named(work)) && state.get(&work.id()).is_some());
-    work.sort_by_cached_key(|work| !is_named(work));
-    let unchecked = limit_replanning(state, &mut work);
-    work.retain(|work| {
-        (!would_succeed(*work, after, actor, now) && would_succeed(*work, state, actor, now))
-            || (work.is_request(state) && loses_premise(*work, state, after))
-    });
 
-    let (voided, mut warnings) = (Vec::from_iter(work.into_iter().map(Pending::id)), Vec::new());
+    keep_exposed(state, &plan.changes, &mut work);
+    let unchecked = limit_replanning(state, &mut work);
+    work.retain(|work| is_voided(*work, state, after, actor, now));
+    let voided: Vec<ObjectId> = work.into_iter().map(Pending::id).collect();
+
+    let mut warnings = Vec::new();
     if !voided.is_empty() {
         warnings.push(format!(
             "this change voids pending work: {}; cancel or withdraw it, and submit it again if it \
@@ -121,6 +115,33 @@ pub(in crate::plan) fn warn_of_voided(
         ));
     }
     warnings.into_iter().map(Arc::from).collect()
+}
+
+/// Keeps the work that existed before the changes, and that they could affect. Work that involves a
+/// changed object goes first, because not all work may be planned again.
+fn keep_exposed(before: &State, changes: &[Delta], work: &mut Vec<Pending<'_>>) {
+    let mut changed: BTreeSet<ObjectId> =
+        changes.iter().filter_map(Delta::id).map(ObjectId::subject).collect();
+    changed.extend(changes.iter().filter_map(invited_user));
+    let may_affect_any = changes.iter().any(|change| !affects_only_itself(change));
+
+    work.retain(|work| {
+        (may_affect_any || involves_any(*work, before, &changed))
+            && before.get(&work.id()).is_some()
+    });
+    work.sort_by_cached_key(|work| !involves_any(*work, before, &changed));
+}
+
+/// Whether work depends on one of the objects, or was submitted or approved with one of them.
+fn involves_any(work: Pending<'_>, state: &State, objects: &BTreeSet<ObjectId>) -> bool {
+    work.intent(state).is_some_and(|intent| !intent.objects.is_disjoint(objects))
+        || work.credentials(state).any(|id| objects.contains(&ObjectId::Credential(id.clone())))
+}
+
+fn is_voided(work: Pending<'_>, before: &State, after: &State, actor: &Actor, now: Tick) -> bool {
+    let begins_to_fail =
+        !would_succeed(work, after, actor, now) && would_succeed(work, before, actor, now);
+    begins_to_fail || (work.is_request(before) && loses_premise(work, before, after))
 }
 
 /// Whether a change takes away something that a request names. Its actor may be unable to grant the
@@ -141,18 +162,24 @@ fn would_succeed(work: Pending<'_>, state: &State, actor: &Actor, now: Tick) -> 
         work.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
     let objects = work.intent(state).into_iter().flat_map(|intent| intent.objects.iter().cloned());
     let state = state.projected(clock, holders.chain(objects));
+
     // A request's author may not make the change. Planning it with the actor's rights tells the
     // actor nothing that a preview would not.
-    if work.is_request(&state) { work.plan_as(&state, actor, now) } else { work.plan(&state, now) }
-        .is_ok()
+    if work.is_request(&state) {
+        work.plan_as(&state, actor, now).is_ok()
+    } else {
+        work.plan(&state, now).is_ok()
+    }
 }
 
-/// Whoever invites a user can no longer assign them a group through `may-assign`.
+/// The user whom a change invites. That can void work, because whoever invites a user can no longer
+/// assign them a group through `may-assign`.
 fn invited_user(change: &Delta) -> Option<ObjectId> {
     let Some(Stored::Credential(credential)) = &change.after else { return None };
     is_open_invitation(credential).then(|| credential.kind.holder())
 }
 
+/// Whether a change suspends or removes a user.
 fn stops_user(change: &Delta) -> bool {
     match (&change.before, &change.after) {
         (Some(Stored::User(old)), Some(Stored::User(new))) => old.active && !new.active,
@@ -161,7 +188,8 @@ fn stops_user(change: &Delta) -> bool {
     }
 }
 
-/// The catalogue and the credentials of operators matter to every organisation.
+/// The organisations whose work the changes can void. The catalogue and the credentials of
+/// operators matter to all of them.
 fn affected_orgs<'a>(state: &'a State, changes: &[Delta]) -> impl Iterator<Item = &'a OrgState> {
     let mut codes: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).collect();
     if changes.iter().any(|change| change.org().is_none() && change.before.is_some()) {
@@ -173,7 +201,7 @@ fn affected_orgs<'a>(state: &'a State, changes: &[Delta]) -> impl Iterator<Item 
 }
 
 /// Whether a change matters only to work that involves the same object. These are the frequent
-/// changes, which thus plan nothing again.
+/// changes, so most plans have no work to plan again.
 fn affects_only_itself(change: &Delta) -> bool {
     match (&change.before, &change.after) {
         (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
@@ -191,8 +219,9 @@ fn affects_only_itself(change: &Delta) -> bool {
 fn describe(state: &State, actor: &Actor, work: &[ObjectId]) -> String {
     let viewer = Viewer::of_actor(state, actor);
     let is_seen = |id: &&ObjectId| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id));
-    let seen: Vec<String> = work.iter().filter(is_seen).map(ToString::to_string).collect();
-    let names = list_names(&Vec::from_iter(seen.iter().map(String::as_str)));
+    let seen: Vec<&ObjectId> = work.iter().filter(is_seen).collect();
+
+    let names = list_items(&seen);
     match (seen.len(), work.len() - seen.len()) {
         (_, 0) => names,
         (0, hidden) => format!("{hidden} of the proposals and schedules that you cannot see"),
