@@ -37,42 +37,49 @@ pub(super) fn validate(
         let message = format!("invalid action table of `{entity}`: {fault}");
         Rejection::new(NewerCode::ActionTableInvalid, message)
     };
-    if table.rows.len() > ACTION_ROWS_MAX {
-        let rows = table.rows.len();
-        return Err(invalid(format!("it has {rows} rows, but the maximum is {ACTION_ROWS_MAX}")));
-    }
-    if table.rows.is_empty() && table.creator_property.is_none() {
-        return Err(invalid("it is empty: add a row, or clear the table".to_owned()));
-    }
-    if let Some(property) = &table.creator_property {
-        check_name("the creator property", property).map_err(invalid)?;
-    }
-    if table.properties.len() > ACTION_PROPERTIES_MAX {
-        return Err(invalid(format!("it declares more than {ACTION_PROPERTIES_MAX} properties")));
-    }
+    check_outline(table).map_err(invalid)?;
+
     // A scope that the platform has dropped may stay, and so may a condition.
     let old = org.old.attachments.get(entity, AttachmentKind::ActionTable);
     let old_rows = match old.map(|old| &old.value) {
         Some(AttachmentValue::ActionTable(old)) => &old.rows[..],
         _none => &[],
     };
-    let present: Vec<ScopeId> = old_rows.iter().flat_map(|row| row.scopes.clone()).collect();
-    let is_additive = table.is_additive();
+    let old_scopes: Vec<ScopeId> = old_rows.iter().flat_map(|row| row.scopes.clone()).collect();
+
+    let check_in_table = if table.is_additive() { check_requirements } else { check_reachable };
     for (index, row) in table.rows.iter().enumerate() {
-        let at = |fault: &str| format!("row {}: {fault}", index + 1);
-        let check_kind = if is_additive { check_requirements } else { check_reachable };
-        check_row(row)
-            .and_then(|()| check_kind(table, index, row))
-            .map_err(|fault| invalid(at(&fault)))?;
+        let invalid_row = |fault: String| invalid(format!("row {}: {fault}", index + 1));
+        check_row(row).map_err(invalid_row)?;
+        check_in_table(table, index, row).map_err(invalid_row)?;
+
         if let Some(condition) = &row.when
             && old_rows.iter().all(|old| old.when != row.when)
         {
-            check_no_operator(&condition.property).map_err(|fault| invalid(at(&fault)))?;
+            check_no_operator(&condition.property).map_err(invalid_row)?;
         }
-        scopes::known(org.after, org.new, &row.scopes, &present).map_err(|unknown| Rejection {
-            message: invalid(at(&unknown.message)).message,
-            ..unknown
+        scopes::known(org.after, org.new, &row.scopes, &old_scopes).map_err(|unknown| {
+            Rejection { message: invalid_row(unknown.message.to_string()).message, ..unknown }
         })?;
+    }
+    Ok(())
+}
+
+/// Checks a table apart from the content of its rows.
+fn check_outline(table: &Table) -> Result<(), String> {
+    let rows = table.rows.len();
+    if rows > ACTION_ROWS_MAX {
+        return Err(format!("it has {rows} rows, but the maximum is {ACTION_ROWS_MAX}"));
+    }
+    if rows == 0 && table.creator_property.is_none() {
+        return Err("it is empty: add a row, or clear the table".to_owned());
+    }
+
+    if let Some(property) = &table.creator_property {
+        check_name("the creator property", property)?;
+    }
+    if table.properties.len() > ACTION_PROPERTIES_MAX {
+        return Err(format!("it declares more than {ACTION_PROPERTIES_MAX} properties"));
     }
     Ok(())
 }
@@ -125,12 +132,12 @@ pub(super) fn warn_of_time_zones(
     after: &State,
     changes: &[Delta],
 ) -> Vec<Arc<str>> {
-    let code = changes.iter().find_map(Delta::org);
-    let orgs = code.and_then(|code| before.orgs.get(code).zip(after.orgs.get(code)));
-    let Some((old, new)) = orgs.filter(|(_, new)| has_opening_hours(new)) else {
+    let org = Transition::of_changes(before, after, changes);
+    let Some(Transition { old, new, .. }) = org.filter(|org| has_opening_hours(org.new)) else {
         return Vec::new();
     };
 
+    // The first opening hours concern every store. Later, only new and edited stores matter.
     let (mut lacking, mut moved): (Vec<&str>, Vec<&str>) = if has_opening_hours(old) {
         let changed = changes.iter().filter_map(|change| match &change.after {
             Some(Stored::Store(store)) => Some(store.code.as_str()),
@@ -201,6 +208,7 @@ fn check_requirements(table: &Table, index: usize, row: &Row) -> Result<(), Stri
     if earlier.count() >= ACTION_ALTERNATIVES_MAX {
         return Err(format!("its action has more than {ACTION_ALTERNATIVES_MAX} rows"));
     }
+
     for (test, property) in row.require.iter().filter_map(|test| Some((test, test.property()?))) {
         let problem = match table.properties.get(property) {
             Some(declared) if test.accepts(*declared) => continue,
@@ -212,6 +220,7 @@ fn check_requirements(table: &Table, index: usize, row: &Row) -> Result<(), Stri
         };
         return Err(format!("invalid test `{test}`: {problem}"));
     }
+
     let clause = Clause { tests: row.require.clone(), ..Clause::default() };
     if clause.is_satisfiable() { Ok(()) } else { Err(format!("no request can meet `{clause}`")) }
 }

@@ -12,12 +12,14 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::command::Actor;
 use crate::model::credential::Principal;
+use crate::model::exclusion::Exclusion;
 use crate::model::group_sets::normalise;
-use crate::model::ids::{ObjectId, OrgCode};
+use crate::model::ids::{ExclusionId, ModuleId, ObjectId, OrgCode};
 use crate::model::name::abbreviate;
 use crate::model::not_found;
 use crate::model::object::Meta;
 use crate::model::outcome::{Code, NewerCode, Rejection, RejectionCode};
+use crate::model::permission::Actions;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
@@ -32,7 +34,45 @@ pub(super) fn edit(
     edit: &AttachmentEdit,
     meta: Meta,
 ) -> Result<ObjectId, Rejection> {
-    let (kind, target) = (edit.kind(), edit.target());
+    let kind = edit.kind();
+    let target = edit.target();
+    check_editable(state, actor, org, kind, target)?;
+
+    let id = kind.id(org, target);
+    match edit {
+        AttachmentEdit::Clear { .. } => state.remove(&id),
+        AttachmentEdit::Issuer { issuer, options, .. } => {
+            issuer_options::edit(state, org, issuer, options, meta)?
+        }
+        AttachmentEdit::Labels { edits, .. } => labels::edit(state, org, target, edits, meta),
+        AttachmentEdit::Exclusion { id: name, exclusion, .. } => {
+            let value = with_exclusion(org_of(state, org)?, name, exclusion.as_ref())?;
+            let set = AttachmentEdit::Set { target: target.clone(), value };
+            return self::edit(state, actor, org, &set, meta);
+        }
+        AttachmentEdit::Module { id: name, offered, .. } => {
+            let value = with_module(org_of(state, org)?, name, *offered)?;
+            let set = AttachmentEdit::Set { target: target.clone(), value };
+            return self::edit(state, actor, org, &set, meta);
+        }
+        AttachmentEdit::Set { value, .. } if is_empty(value) => state.remove(&id),
+        AttachmentEdit::Set { value, .. } => {
+            let value = stored_form(state, org, target, value.clone())?;
+            let attachment = Attachment { org: org.clone(), target: target.clone(), value, meta };
+            state.put(&attachment.into());
+        }
+    }
+    Ok(id)
+}
+
+/// Rejects an edit that is impossible, or whose outcome would reveal something to the actor.
+fn check_editable(
+    state: &State,
+    actor: &Actor,
+    org: &OrgCode,
+    kind: AttachmentKind,
+    target: &ObjectId,
+) -> Result<(), Rejection> {
     if !kind.applies_to(target) {
         let message = format!("`{target}` cannot have this attachment: {kind}");
         return Err(Rejection::new(RejectionCode::WrongKind, message));
@@ -41,9 +81,10 @@ pub(super) fn edit(
         let message = format!("the {kind} of `{target}` cannot be edited");
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     }
-    let id = kind.id(org, target);
+
+    // The org's own attachments hold many entries. Whether an edit of one changes anything would
+    // reveal that entry, so the actor must see them all.
     let viewer = Viewer::of_actor(state, actor);
-    // Whether an edit of one entry changes anything would reveal that entry.
     if matches!(target, ObjectId::Org(_))
         && !viewer.as_ref().is_some_and(|it| it.sees_all(state, org.as_str()))
     {
@@ -51,71 +92,70 @@ pub(super) fn edit(
             format!("changing the {kind} requires an owner: ask an owner to make the change");
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     }
+
     let is_visible = viewer.is_some_and(|viewer| visible(&viewer, state, target));
     if !is_visible || !exists_in(state, org, target) {
         return Err(not_found::attachment_target(target));
     }
-    match edit {
-        AttachmentEdit::Clear { .. } => state.remove(&id),
-        AttachmentEdit::Issuer { issuer, options, .. } => {
-            issuer_options::edit(state, org, issuer, options, meta)?
-        }
-        AttachmentEdit::Labels { edits, .. } => labels::edit(state, org, target, edits, meta),
-        AttachmentEdit::Exclusion { id: name, exclusion, .. } => {
-            let mut all = org_of(state, org)?.exclusions().clone();
-            match exclusion {
-                Some(exclusion) => _ = all.insert(name.clone(), exclusion.clone()),
-                None => {
-                    _ = all.remove(name).ok_or_else(|| {
-                        unknown(NewerCode::ExclusionInvalid, "exclusion", name.as_str())
-                    })?
-                }
-            }
-            let set = AttachmentEdit::Set {
-                target: target.clone(),
-                value: AttachmentValue::Exclusions(all),
-            };
-            return self::edit(state, actor, org, &set, meta);
-        }
-        AttachmentEdit::Module { id: name, offered, .. } => {
-            let mut all = org_of(state, org)?.custom_modules().clone();
-            if all.insert(name.clone(), *offered).is_none() && offered.is_empty() {
-                return Err(unknown(
-                    RejectionCode::PermissionUnavailable,
-                    "custom sub-module",
-                    name.as_str(),
-                ));
-            }
-            all.retain(|_, offered| !offered.is_empty());
-            let set = AttachmentEdit::Set {
-                target: target.clone(),
-                value: AttachmentValue::Modules(all),
-            };
-            return self::edit(state, actor, org, &set, meta);
-        }
-        AttachmentEdit::Set { value, .. } if is_empty(value) => state.remove(&id),
-        AttachmentEdit::Set { value, .. } => {
-            let mut value = value.clone();
-            match &mut value {
-                AttachmentValue::ActionTable(table) => {
-                    action_tables::normalise(org_of(state, org)?, table)
-                }
-                AttachmentValue::Directory(directory) => {
-                    directory.places.sort();
-                    directory.places.dedup();
-                }
-                AttachmentValue::Link(link) => directories::complete_link(state, org, target, link),
-                AttachmentValue::PermissionSets(sets) => normalise(sets),
-                _other => {}
-            }
-            let attachment = Attachment { org: org.clone(), target: target.clone(), value, meta };
-            state.put(&attachment.into());
-        }
-    }
-    Ok(id)
+    Ok(())
 }
 
-/// Whether a value is one of those that are stored only if they have entries, and has none.
+/// An org's exclusions, with one of them set, or removed if it is `None`.
+fn with_exclusion(
+    org: &OrgState,
+    id: &ExclusionId,
+    exclusion: Option<&Exclusion>,
+) -> Result<AttachmentValue, Rejection> {
+    let mut all = org.exclusions().clone();
+    if let Some(exclusion) = exclusion {
+        all.insert(id.clone(), exclusion.clone());
+    } else if all.remove(id).is_none() {
+        return Err(unknown(NewerCode::ExclusionInvalid, "exclusion", id.as_str()));
+    }
+    Ok(AttachmentValue::Exclusions(all))
+}
+
+/// An org's custom sub-modules, with one of them set, or removed if it offers no actions.
+fn with_module(
+    org: &OrgState,
+    id: &ModuleId,
+    offered: Actions,
+) -> Result<AttachmentValue, Rejection> {
+    let mut all = org.custom_modules().clone();
+    let previous = all.insert(id.clone(), offered);
+    if previous.is_none() && offered.is_empty() {
+        return Err(unknown(
+            RejectionCode::PermissionUnavailable,
+            "custom sub-module",
+            id.as_str(),
+        ));
+    }
+
+    all.retain(|_, offered| !offered.is_empty());
+    Ok(AttachmentValue::Modules(all))
+}
+
+/// Normalises a value that a client has sent, and fills in what it leaves to the state.
+fn stored_form(
+    state: &State,
+    org: &OrgCode,
+    target: &ObjectId,
+    mut value: AttachmentValue,
+) -> Result<AttachmentValue, Rejection> {
+    match &mut value {
+        AttachmentValue::ActionTable(table) => action_tables::normalise(org_of(state, org)?, table),
+        AttachmentValue::Directory(directory) => {
+            directory.places.sort();
+            directory.places.dedup();
+        }
+        AttachmentValue::Link(link) => directories::complete_link(state, org, target, link),
+        AttachmentValue::PermissionSets(sets) => normalise(sets),
+        _other => {}
+    }
+    Ok(value)
+}
+
+/// Whether a value is an empty collection of a kind that is removed instead of being stored.
 fn is_empty(value: &AttachmentValue) -> bool {
     match value {
         AttachmentValue::PermissionSets(sets) => sets.is_empty(),
@@ -139,15 +179,20 @@ pub(super) fn record_authors(draft: &mut Draft<'_>, actor: &Actor) {
     if !draft.state.credentials.contains_key(author) {
         return;
     }
+
     let kind = AttachmentKind::Author;
     let created = draft.changes().iter().filter(|change| change.before.is_none());
-    let keys = created.clone().filter_map(Delta::attachment_key);
-    let recorded: Vec<ObjectId> = keys.filter(|key| key.0 == kind).map(|key| key.1).collect();
+    let recorded: Vec<ObjectId> = created
+        .clone()
+        .filter_map(Delta::attachment_key)
+        .filter_map(|(other_kind, target)| (other_kind == kind).then_some(target))
+        .collect();
     let targets: Vec<(OrgCode, ObjectId)> = created
         .filter(|it| matches!(it.after, Some(Stored::Credential(_) | Stored::Record(_))))
         .filter_map(|change| Some((change.org()?.clone(), change.id()?)))
         .filter(|(_, target)| kind.applies_to(target) && !recorded.contains(target))
         .collect();
+
     for (org, target) in targets {
         draft.attach(&org, target, AttachmentValue::Author(author.clone()));
     }
@@ -158,14 +203,15 @@ pub(super) fn remove_with_targets(draft: &mut Draft<'_>) {
     let state = draft.state;
     let removed = draft.changes().iter().filter(|change| change.after.is_none());
     let of_removed = removed.filter_map(|change| {
-        Some(
-            state.orgs.get(change.org()?)?.attachments.by_target(&change.id()?).map(Attachment::id),
-        )
+        let org = state.orgs.get(change.org()?)?;
+        Some(org.attachments.by_target(&change.id()?).map(Attachment::id))
     });
     let mut orphans: BTreeSet<ObjectId> = of_removed.flatten().collect();
     if orphans.is_empty() {
         return;
     }
+
+    // An attachment that the draft already changes must not be changed twice.
     for id in draft.changes().iter().filter_map(Delta::id) {
         orphans.remove(&id);
     }
@@ -174,13 +220,20 @@ pub(super) fn remove_with_targets(draft: &mut Draft<'_>) {
 
 /// Warns of changed attachments that affect access, since the impact does not count them.
 pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
-    let removed: BTreeSet<ObjectId> = draft
-        .changes()
-        .iter()
-        .filter(|change| change.after.is_none())
-        .filter_map(Delta::id)
-        .collect();
-    let warning = |change: &Delta| match change.attachment_key()? {
+    let changes = draft.changes();
+    let removed: BTreeSet<ObjectId> =
+        changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id).collect();
+
+    let of_attachments = changes.iter().filter_map(|change| attachment_warning(change, &removed));
+    let of_stand_ins = changes.iter().filter_map(|change| stand_in_warning(draft.state, change));
+    let warnings: Vec<String> = of_attachments.chain(of_stand_ins).collect();
+    for warning in warnings {
+        draft.warn(warning);
+    }
+}
+
+fn attachment_warning(change: &Delta, removed: &BTreeSet<ObjectId>) -> Option<String> {
+    match change.attachment_key()? {
         (_, target) if removed.contains(&target) => None,
         (AttachmentKind::ExternalId, target) if change.before.is_some() => Some(format!(
             "requests that name `{target}` by its previous external ID will be denied"
@@ -208,13 +261,7 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
             | AttachmentKind::ProviderSessions,
             _,
         ) => None,
-    };
-    let warnings: Vec<String> = draft.changes().iter().filter_map(warning).collect();
-    warnings.into_iter().for_each(|warning| draft.warn(warning));
-
-    let of_stand_ins = draft.changes().iter().filter_map(|it| stand_in_warning(draft.state, it));
-    let warnings: Vec<String> = of_stand_ins.collect();
-    warnings.into_iter().for_each(|warning| draft.warn(warning));
+    }
 }
 
 /// An entity takes precedence over its stand-in, so creating or removing it switches the stand-in's
@@ -236,6 +283,7 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
     if !exists_in(org.after, &attachment.org, target) {
         return Err(not_found::attachment_target(target));
     }
+
     match &attachment.value {
         AttachmentValue::ExternalId(id) => check_unambiguous(org.new, target, id.as_str()),
         AttachmentValue::ServiceAccount
@@ -263,23 +311,19 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         AttachmentValue::Labels(all) => labels::validate(target, all),
         AttachmentValue::TemporaryPlaces(all) => temporary_places::validate(org, target, all),
         AttachmentValue::ActionTable(table) => action_tables::validate(org, target, table),
-        AttachmentValue::SearchRight => match org.after.get(target) {
-            Some(Stored::Credential(credential))
-                if matches!(
-                    org.after.principal(&credential),
-                    Principal::EnforcementPoint { .. }
-                ) =>
-            {
-                Ok(())
-            }
-            _other => Err(Rejection::new(
-                RejectionCode::WrongKind,
-                format!(
-                    "`{target}` is not an enforcement point, so it cannot get the search right"
-                ),
-            )),
-        },
+        AttachmentValue::SearchRight => check_search_right(org.after, target),
     }
+}
+
+fn check_search_right(state: &State, target: &ObjectId) -> Result<(), Rejection> {
+    if let Some(Stored::Credential(credential)) = state.get(target)
+        && matches!(state.principal(&credential), Principal::EnforcementPoint { .. })
+    {
+        return Ok(());
+    }
+    let message =
+        format!("`{target}` is not an enforcement point, so it cannot get the search right");
+    Err(Rejection::new(RejectionCode::WrongKind, message))
 }
 
 /// Rejects a user or an application whose ID or email address is another one's external ID.
@@ -287,6 +331,7 @@ pub(super) fn check_identifiers(org: &OrgState, object: &Stored) -> Result<(), R
     if org.attachments.is_empty() {
         return Ok(());
     }
+
     let (id, email) = match object {
         Stored::User(user) => (user.id.as_str(), user.more().email.as_deref()),
         Stored::Application(application) => (application.id.as_str(), None),
@@ -299,6 +344,7 @@ pub(super) fn check_identifiers(org: &OrgState, object: &Stored) -> Result<(), R
 /// A request names its subject by ID, external ID or email address, so these must not overlap.
 fn check_unambiguous(org: &OrgState, target: &ObjectId, text: &str) -> Result<(), Rejection> {
     check_not_external(org, target, text)?;
+
     let is_taken = match target {
         ObjectId::User(_, own) => {
             (org.users.contains_key(text) && own.as_str() != text)

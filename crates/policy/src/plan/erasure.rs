@@ -19,18 +19,18 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
         let message = format!("`user:{id}` is the pseudonym of a user who has been erased already");
         return Err(Rejection::new(NewerCode::UserErased, message));
     }
+
     // The state that a plan leaves is not redacted yet, so it still knows an erased user.
     let erasure = pseudonym(draft.state, org)
         .filter(|_| !org.retired.contains_key(&org.erased_id(id)))
         .and_then(|name| Erasure::new(org, id, name));
-    // The outcome is stored, so after an erasure it must not repeat the ID.
-    let erasure = erasure.ok_or_else(|| {
-        Rejection::new(
-            RejectionCode::UserUnknown,
-            "no current or removed user has this ID: check the ID, or the user may have been \
-             erased already",
-        )
-    })?;
+    let Some(erasure) = erasure else {
+        // The outcome is stored, so after an erasure it must not repeat the ID.
+        let message = "no current or removed user has this ID: check the ID, or the user may have \
+                       been erased already";
+        return Err(Rejection::new(RejectionCode::UserUnknown, message));
+    };
+
     match org.users.get(id) {
         Some(user) if user.active => {
             let message = format!("`user:{id}` is active: suspend or remove the user first");
@@ -39,6 +39,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
         Some(_) => removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)?,
         None => {}
     }
+
     if draft.state.retention().floor.is_some() {
         draft.warn(
             "the audit log has been pruned, so a name, address or external ID that the user had \
@@ -46,13 +47,17 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
              the audit log for such values",
         );
     }
+
     if draft.state.cluster_version < ClusterVersion::V3 {
         check_no_other_author(draft.state, code, id)?;
     } else {
-        // Applications still name the user as the owner of their records.
-        let (what, meta) = (org.erased_id(id), draft.new_meta());
+        // The ID must never be reused, because applications still name the user as the owner of
+        // their records.
+        let what = org.erased_id(id);
+        let meta = draft.new_meta();
         draft.put(Stored::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
     }
+
     draft.put(erasure.marker(draft.new_meta()));
     draft.erase(erasure);
     draft.warn(
@@ -62,8 +67,8 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     Ok(())
 }
 
-/// At cluster version 2, the redactor takes any author with the name on one of the user's
-/// invitations for that user.
+/// Rejects an erasure that would also redact somebody else. At cluster version 2, the redactor
+/// treats every author whose name is on one of the user's invitations as that user.
 fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<(), Rejection> {
     let holder = ObjectId::User(org.clone(), user.clone());
     let shared = state.shared_labels(org, user);
@@ -79,6 +84,7 @@ fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<
     if namesakes.is_empty() || !state.objects().any(|object| is_by_namesake(&object)) {
         return Ok(());
     }
+
     let message = "the user was invited under the name of an operator or of another user, so an \
                    erasure would also rewrite their changes: raise the cluster version to 3, or \
                    remove the user instead";
@@ -91,6 +97,7 @@ pub(super) fn redact(state: &State, plan: &mut Plan) -> Option<Redactor> {
     let erasure = plan.erasure.as_ref()?;
     let mut after = state.clone();
     let redactor = after.erase(erasure)?.redactor;
+
     redactor.changes(&mut plan.changes);
     plan.changes.iter().for_each(|change| after.apply(change));
     plan.warnings.iter_mut().for_each(|warning| redactor.text(warning));

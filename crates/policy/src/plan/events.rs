@@ -53,6 +53,7 @@ impl ClusterEvent {
         if state.requests.contains_key(&self.request_id) {
             return None;
         }
+
         let step = self.step(state);
         let revision = Revision(state.revision.0 + 1);
         let outcome = Outcome::Committed { revision, changed: true, warnings: Vec::new() };

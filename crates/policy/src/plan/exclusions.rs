@@ -1,11 +1,12 @@
-//! The rules for exclusions. They are checked on the resulting objects, so every route is covered.
+//! The rules for exclusions, which forbid holding certain bundles together. They are checked on the
+//! resulting objects, so no kind of change bypasses them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::objects::list_names;
+use super::objects::list_items;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
 use crate::model::access_rule::{AccessRule, RuleTerms};
@@ -115,7 +116,7 @@ pub(super) fn check(
     changes: &[Delta],
     now: Tick,
 ) -> Result<(), Rejection> {
-    for (old, new) in orgs(before, after, changes) {
+    for (old, new) in orgs_with_exclusions(before, after, changes) {
         let moved = moved_places(changes);
         let mut subjects = affected_subjects(new, changes);
         if !moved.is_empty() {
@@ -157,6 +158,7 @@ impl Growth {
     }
 }
 
+/// Finds a conflict that a change creates or extends for a subject.
 fn find_growth(
     old: &OrgState,
     new: &OrgState,
@@ -172,8 +174,9 @@ fn find_growth(
     let had =
         Extents::new(old, Holder::find(old, subject).unwrap_or_default(), new.exclusions(), now);
 
-    // A change that forbids a pair may also bring holders of it, as an export does. Pairs are
-    // compared, because renaming an exclusion forbids nothing new.
+    // Only pairs that were forbidden before count: a change that adds an exclusion may also bring
+    // holders who violate it, as applying an export does. The pairs are compared, not the
+    // exclusions, so that renaming an exclusion is no way around it.
     let forbidden = holder.conflicts(new, old.exclusions(), now);
     let conflict = has
         .grown_since(&had, moved)
@@ -189,16 +192,17 @@ pub(super) fn warn_of_violations(
     changes: &[Delta],
 ) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
-    for (old, new) in orgs(before, after, changes) {
+    for (old, new) in orgs_with_exclusions(before, after, changes) {
         for (id, exclusion) in new.exclusions() {
             if old.exclusions().get(id) == Some(exclusion) {
                 continue;
             }
+
             let only = Exclusions::from([(id.clone(), exclusion.clone())]);
             let violations = new.violations(&only, after.tick).into_iter();
             let subjects: BTreeSet<String> = violations.map(|(it, _)| it.to_string()).collect();
             if !subjects.is_empty() {
-                let names = list_names(&Vec::from_iter(subjects.iter().map(String::as_str)));
+                let names = list_items(&subjects);
                 let warning = format!(
                     "exclusion `{id}` is already violated by {names}: they keep their access until \
                      you take it away, and `lint` lists them"
@@ -210,7 +214,7 @@ pub(super) fn warn_of_violations(
     warnings
 }
 
-/// Names those to whom the changes give the rights of two members by other means.
+/// Names those who gain the rights of two members of an exclusion without holding both members.
 pub(super) fn warn_of_bypasses(
     before: &State,
     after: &State,
@@ -218,7 +222,7 @@ pub(super) fn warn_of_bypasses(
     actor: &Actor,
 ) -> Vec<Arc<str>> {
     let mut gained: BTreeMap<Bypass, Vec<ObjectId>> = BTreeMap::new();
-    for (old, new) in orgs(before, after, changes) {
+    for (old, new) in orgs_with_exclusions(before, after, changes) {
         let subjects = possible_bypassers(new, changes);
         if subjects.is_empty() {
             continue;
@@ -255,9 +259,9 @@ fn visible_names(state: &State, actor: &Actor, subjects: &[ObjectId]) -> String 
     let viewer = Viewer::of_actor(state, actor);
     let seen =
         subjects.iter().filter(|id| viewer.as_ref().is_some_and(|it| visible(it, state, id)));
-    let seen: Vec<String> = seen.map(ObjectId::to_string).collect();
+    let seen: Vec<&ObjectId> = seen.collect();
 
-    let names = list_names(&Vec::from_iter(seen.iter().map(String::as_str)));
+    let names = list_items(&seen);
     match seen.len() {
         0 => HIDDEN.to_owned(),
         count if count < subjects.len() => format!("{names}, and {HIDDEN}"),
@@ -266,7 +270,7 @@ fn visible_names(state: &State, actor: &Actor, subjects: &[ObjectId]) -> String 
 }
 
 /// The changed organisations that have exclusions, before and after.
-fn orgs<'a>(
+fn orgs_with_exclusions<'a>(
     before: &'a State,
     after: &'a State,
     changes: &[Delta],
@@ -279,7 +283,7 @@ fn orgs<'a>(
 
 /// Whether only the tests of a rule change, and no other rule has the new ones. Such an edit can
 /// neither violate nor bypass an exclusion, however many members the group has.
-fn is_new_limit(org: &OrgState, old: &AccessRule, new: &AccessRule) -> bool {
+fn changes_only_tests(org: &OrgState, old: &AccessRule, new: &AccessRule) -> bool {
     let RuleTerms { allow, tests, .. } = &new.terms;
     let keeps_the_rest = new.terms == RuleTerms { tests: tests.clone(), ..old.terms.clone() };
 
@@ -301,7 +305,8 @@ fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
             {
                 groups.insert(new.id.clone());
             }
-            (Some(Stored::Rule(old)), Some(Stored::Rule(new))) if is_new_limit(org, old, new) => {}
+            (Some(Stored::Rule(old)), Some(Stored::Rule(new)))
+                if changes_only_tests(org, old, new) => {}
             (_, Some(Stored::Rule(rule))) => _ = groups.insert(rule.terms.group.clone()),
             (_, Some(object)) | (Some(object), None) => {
                 groups.extend(group_of_sets(object));

@@ -17,7 +17,8 @@ pub(super) fn edit(
     meta: Meta,
 ) {
     let id = AttachmentKind::Labels.id(org, target);
-    match to_stored(org, target, edited(&stored_labels(state.get(&id).as_ref()), edits), meta) {
+    let labels = edited(&stored_labels(state.get(&id).as_ref()), edits);
+    match to_stored(org, target, labels, meta) {
         Some(object) => state.put(&object),
         None => state.remove(&id),
     }
@@ -42,21 +43,25 @@ pub(super) fn stored_labels(object: Option<&Stored>) -> Labels {
 }
 
 pub(super) fn validate(target: &ObjectId, labels: &Labels) -> Result<(), Rejection> {
-    let (count, bytes) = (labels.len(), size_in_bytes(labels));
-    let message = if count == 0 {
+    let count = labels.len();
+    if count == 0 {
         let message = format!("no labels specified for `{target}`");
         return Err(Rejection::new(RejectionCode::NothingNamed, message));
-    } else if count > LABELS_MAX {
-        format!(
+    }
+    if count > LABELS_MAX {
+        let message = format!(
             "`{target}` would have {count} labels, but the maximum is {LABELS_MAX}: remove some"
-        )
-    } else if bytes > LABELS_BYTES_MAX {
-        format!(
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+
+    let bytes = size_in_bytes(labels);
+    if bytes > LABELS_BYTES_MAX {
+        let message = format!(
             "the labels of `{target}` would have {bytes} bytes, but the maximum is \
              {LABELS_BYTES_MAX}: remove or shorten some"
-        )
-    } else {
-        return Ok(());
-    };
-    Err(Rejection::new(RejectionCode::TooMany, message))
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+    Ok(())
 }

@@ -10,7 +10,8 @@ use crate::model::permission::{ADMINISTRATION, Actions};
 
 /// Validates the custom sub-modules, if they have changed.
 pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {
-    let (old, new) = (org.old.custom_modules(), org.new.custom_modules());
+    let old = org.old.custom_modules();
+    let new = org.new.custom_modules();
     if old == new {
         return Ok(());
     }
@@ -19,12 +20,13 @@ pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {
             format!("an organisation can have at most {CUSTOM_MODULES_MAX} custom sub-modules");
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
+
     let all = org.new.modules(&org.after.platform);
     for (id, offered) in new.iter().filter(|(id, offered)| old.get(*id) != Some(*offered)) {
         let folded = fold(id.as_str());
-        let is_part = |part: &str| !part.is_empty() && part.trim() == part && !part.contains(':');
         let is_taken = org.after.platform.module(id.as_str()).is_some()
             || all.iter().any(|other| other.id != *id && fold(other.id.as_str()) == folded);
+
         let problem = match id.as_str().split_once('/') {
             _ if offered.is_empty() => "it must offer at least one action",
             _ if folded.starts_with(&fold(ADMINISTRATION)) => "this module is reserved",
@@ -36,7 +38,7 @@ pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
 
-    // A stored name may be older than these rules.
+    // Only new names are checked for their appearance: a stored one may be older than these rules.
     let ids = all.iter().map(|module| module.id.as_str());
     let known = KnownNames::new(ids.flat_map(|id| [id, module_of(id)]));
     for id in new.keys().filter(|id| !old.contains_key(*id)) {
@@ -45,7 +47,13 @@ pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {
             Rejection::new(RejectionCode::TextInvalid, message)
         })?;
     }
+
     check_unused(org)
+}
+
+/// Whether a text can stand on one side of the slash in `MODULE/SUB-MODULE`.
+fn is_part(text: &str) -> bool {
+    !text.is_empty() && text.trim() == text && !text.contains(':')
 }
 
 /// Checks that a reader cannot mistake a new sub-module, or its module, for another one.
@@ -76,6 +84,7 @@ fn check_unused(org: Transition<'_>) -> Result<(), Rejection> {
             .map(|it| it.offered(platform, module.as_str()).unwrap_or(Actions::empty()));
         (had - has).intersects(actions)
     };
+
     let code = || org.new.org.org.clone();
     let sets = org
         .new
@@ -88,6 +97,7 @@ fn check_unused(org: Transition<'_>) -> Result<(), Rejection> {
     });
     let sets = sets.map(|set| ObjectId::Set(code(), set.id.clone()));
     let endpoints = endpoints.map(|endpoint| ObjectId::Endpoint(code(), endpoint.id.clone()));
+
     let message =
         "this change withdraws actions that are in use: remove them from these objects first";
     Rejection::new(RejectionCode::PermissionUnavailable, message).if_any(sets.chain(endpoints))
