@@ -36,6 +36,7 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
     else {
         return Ok(());
     };
+
     let state = org_of(draft.state, org)?;
     if state.applications.contains_key(id) {
         return Err(Rejection::new(
@@ -43,30 +44,10 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
             format!("application `{id}` already exists: choose another ID"),
         ));
     }
-    let platform = &draft.state.platform;
+
     let (roles, inert_roles) = match roles {
         Some(roles) => (roles::assigned(draft, state, &[], Verb::Set, roles)?, Vec::new()),
-        None if state
-            .settings
-            .as_ref()
-            .is_some_and(|settings| settings.least_privilege_registration) =>
-        {
-            (Vec::new(), Vec::new())
-        }
-        None => {
-            let default = platform
-                .default_role
-                .iter()
-                .map(|role| RoleGrant { role: role.clone(), bounds: Bounds::ALWAYS });
-            if let Some(role) = &platform.default_role {
-                let message = format!(
-                    "no roles were specified, so application `{id}` has the default role \
-                     `{role}`, which grants most of the API: specify narrower roles, or no roles"
-                );
-                draft.warn(message);
-            }
-            (default.collect(), platform.inert_roles.clone())
-        }
+        None => default_roles(draft, state, id),
     };
     let group = match group {
         Some(reference) => Some(groups::allocatable(state, reference)?.id.clone()),
@@ -80,18 +61,41 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
         active: true,
         roles: Arc::new(roles),
         inert_roles: Arc::new(inert_roles),
-        scopes: Arc::new(in_order(state, scopes)),
+        scopes: Arc::new(canonical_scopes(state, scopes)),
         group,
         source: source.clone(),
         external: *external,
         meta: draft.new_meta(),
     };
-    warn(draft, state, &application);
+
+    warn_of_ineffective_group(draft, state, &application);
     if let Some(key) = key {
         put_key(draft, &application, key)?;
     }
     draft.put(Stored::Application(Arc::new(application)));
     Ok(())
+}
+
+/// The roles and the inert roles of an application that is registered without specifying any.
+fn default_roles(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    id: &ApplicationId,
+) -> (Vec<RoleGrant>, Vec<RoleId>) {
+    if org.settings.as_ref().is_some_and(|settings| settings.least_privilege_registration) {
+        return (Vec::new(), Vec::new());
+    }
+
+    let platform = &draft.state.platform;
+    let mut roles = Vec::new();
+    if let Some(role) = &platform.default_role {
+        roles.push(RoleGrant { role: role.clone(), bounds: Bounds::ALWAYS });
+        draft.warn(format!(
+            "no roles were specified, so application `{id}` has the default role `{role}`, which \
+             grants most of the API: specify narrower roles, or no roles"
+        ));
+    }
+    (roles, platform.inert_roles.clone())
 }
 
 /// Edits an application, except for its type and its roles.
@@ -102,11 +106,10 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
         return Ok(());
     };
     let state = org_of(draft.state, org)?;
-    let mut record = (**state
-        .applications
-        .get(application)
-        .ok_or_else(|| not_found::application(application))?)
-    .clone();
+    let current =
+        state.applications.get(application).ok_or_else(|| not_found::application(application))?;
+
+    let mut record = (**current).clone();
     record.name = name.as_ref().unwrap_or(&record.name).clone();
     match group {
         Field::Keep => {}
@@ -116,12 +119,13 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
         }
     }
     if let Some(scopes) = scopes {
-        record.scopes = Arc::new(in_order(state, scopes));
+        record.scopes = Arc::new(canonical_scopes(state, scopes));
     }
     source.clone().apply(&mut record.source);
     record.external = external.unwrap_or(record.external);
+
     if !group.is_keep() {
-        warn(draft, state, &record);
+        warn_of_ineffective_group(draft, state, &record);
     }
     draft.put(Stored::Application(Arc::new(record)));
     Ok(())
@@ -140,63 +144,74 @@ pub(super) fn assign(
     let record =
         state.applications.get(application).ok_or_else(|| not_found::application(application))?;
     let granted = roles::assigned(draft, state, &record.roles, verb, roles)?;
-    let gone: Vec<&RoleId> = record
+
+    let removed: Vec<&str> = record
         .roles
         .iter()
-        .map(|grant| &grant.role)
-        .filter(|role| !granted.iter().any(|grant| grant.role == **role))
+        .filter(|old| !granted.iter().any(|grant| grant.role == old.role))
+        .map(|old| old.role.as_str())
         .collect();
-    if verb == Verb::Set && !gone.is_empty() {
-        let names: Vec<&str> = gone.iter().map(|role| role.as_str()).collect();
-        draft.warn(format!("replacing the roles removes: {}", names.join(", ")));
+    if verb == Verb::Set && !removed.is_empty() {
+        draft.warn(format!("replacing the roles removes: {}", removed.join(", ")));
     }
+
     let changed =
         Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
-    warn(draft, state, &changed);
+    warn_of_ineffective_group(draft, state, &changed);
     draft.put(Stored::Application(Arc::new(changed)));
     Ok(())
 }
 
-/// Warns about an access group that doesn't narrow what the default role grants.
-fn warn(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
-    let default = draft.state.platform.default_role.as_ref();
-    if let Some(group) = &application.group {
-        draft.read(ObjectId::Group(org.org.org.clone(), group.clone()));
-        if let Some(role) =
-            application.roles.iter().map(|grant| &grant.role).find(|role| Some(*role) == default)
-        {
-            draft.warn(format!(
-                "access group `{group}` does not restrict what role `{role}` grants: remove the \
-                 role to restrict the application"
-            ));
-        }
+/// Warns of an access group that doesn't narrow what the default role grants. Also makes the plan
+/// depend on that group.
+fn warn_of_ineffective_group(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
+    let Some(group) = &application.group else { return };
+    draft.read(ObjectId::Group(org.org.org.clone(), group.clone()));
+
+    if let Some(role) = &draft.state.platform.default_role
+        && application.roles.iter().any(|grant| grant.role == *role)
+    {
+        draft.warn(format!(
+            "access group `{group}` does not restrict what role `{role}` grants: remove the role \
+             to restrict the application"
+        ));
     }
 }
 
 /// Warns of the applications that the changes create without any access, or leave without it.
 pub(super) fn warn_of_no_access(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
-    let has_none =
-        |it: &Application| it.roles.is_empty() && it.scopes.is_empty() && it.group.is_none();
-    let warning = |change: &Delta| {
-        let Some(Stored::Application(new)) = &change.after else { return None };
-        let had_none = matches!(&change.before, Some(Stored::Application(old)) if has_none(old));
-        let is_directory =
-            after.orgs.get(&new.org)?.attachments.directory(&new.org, &new.id).is_some();
-        let id = &new.id;
-        (has_none(new) && !had_none && !is_directory).then(|| {
-        format!("application `{id}` has no roles, scopes or access group, so all its calls are denied").into()
-    })
-    };
-    changes.iter().filter_map(warning).collect()
+    let mut warnings = Vec::new();
+    for change in changes {
+        let Some(Stored::Application(new)) = &change.after else { continue };
+        let Some(org) = after.orgs.get(&new.org) else { continue };
+
+        let had_none =
+            matches!(&change.before, Some(Stored::Application(old)) if has_no_access(old));
+        let is_directory = org.attachments.directory(&new.org, &new.id).is_some();
+        if has_no_access(new) && !had_none && !is_directory {
+            let warning = format!(
+                "application `{}` has no roles, scopes or access group, so all its calls are \
+                 denied",
+                new.id
+            );
+            warnings.push(warning.into());
+        }
+    }
+    warnings
 }
 
-/// Scopes under their proper names, sorted, each once.
-fn in_order(org: &OrgState, given: &[ScopeId]) -> Vec<ScopeId> {
+/// Whether an application has no roles, scopes or access group.
+pub(super) fn has_no_access(application: &Application) -> bool {
+    application.roles.is_empty() && application.scopes.is_empty() && application.group.is_none()
+}
+
+/// The canonical names of the scopes, sorted and without duplicates.
+fn canonical_scopes(org: &OrgState, given: &[ScopeId]) -> Vec<ScopeId> {
     let all: BTreeSet<ScopeId> = given.iter().map(|scope| scopes::canonical(org, scope)).collect();
     all.into_iter().collect()
 }
 
-/// A new key: the client made the secret, and only its hash is kept (APP-12).
+/// Creates a key. The client has generated the secret, and only its hash is stored (APP-12).
 fn put_key(
     draft: &mut Draft<'_>,
     application: &Application,
@@ -213,6 +228,7 @@ fn put_key(
             return Err(Rejection::new(RejectionCode::KeyLifetime, message));
         }
     };
+
     draft.put(Stored::Credential(Arc::new(Credential {
         id: key.id.clone(),
         label: application.name.clone(),
@@ -228,8 +244,8 @@ fn put_key(
     Ok(())
 }
 
-/// A new key; the older ones are revoked at once, or end when the overlap does if they don't end
-/// before (APP-19).
+/// Replaces an application's keys with a new one. Without an overlap the old keys are revoked at
+/// once. With one, they expire at its end, or earlier if they would anyway (APP-19).
 pub(super) fn rotate_key(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -247,11 +263,26 @@ pub(super) fn rotate_key(
             format!("invalid overlap of {overlap} ms: the maximum is one year"),
         ));
     }
-    // Only the newest key still has the term that it was made with: an overlap shortens it.
-    let newest = draft.state.keys_of(record).max_by_key(|old| old.meta.created_at);
-    let term =
+
+    warn_of_lost_expiry(draft, record, key);
+    for old in draft.state.keys_of(record).filter(|key| !key.revoked) {
+        if overlap == 0 {
+            credentials::put_revoked(draft, old);
+        } else {
+            expire_key_by(draft, old, draft.later(overlap));
+        }
+    }
+    put_key(draft, record, key)
+}
+
+/// Warns if a key that never expires replaces one that does.
+fn warn_of_lost_expiry(draft: &mut Draft<'_>, application: &Application, key: &NewKey) {
+    // Only the newest key still has its original lifetime: an overlap has shortened the others.
+    let newest = draft.state.keys_of(application).max_by_key(|old| old.meta.created_at);
+    let old_lifetime =
         newest.and_then(|old| Some(old.bounds.not_after?.0.saturating_sub(old.meta.created_at.0)));
-    if let (None, Some(ms)) = (key.lasts_ms, term) {
+
+    if let (None, Some(ms)) = (key.lasts_ms, old_lifetime) {
         let days = ms.div_ceil(24 * 60 * 60 * 1_000);
         draft.warn(format!(
             "key `{}` never expires, but the previous key had a lifetime of {days} days: rotate \
@@ -259,25 +290,18 @@ pub(super) fn rotate_key(
             key.id
         ));
     }
-    let until = draft.later(overlap);
-    for old in draft.state.keys_of(record).filter(|key| !key.revoked) {
-        if overlap > 0 && old.bounds.hold(draft.state.clock) {
-            let end = old.bounds.not_after.map_or(until, |end| end.min(until));
-            draft.warn(format!(
-                "key `{}` remains valid for {} min",
-                old.id,
-                end.0.saturating_sub(draft.now().0).div_ceil(60_000)
-            ));
-        }
-        let ended = if overlap == 0 {
-            Credential { revoked: true, ..(**old).clone() }
-        } else {
-            let not_after = Some(old.bounds.not_after.map_or(until, |end| end.min(until)));
-            Credential { bounds: Bounds { not_after, ..old.bounds }, ..(**old).clone() }
-        };
-        draft.put(Stored::Credential(Arc::new(ended)));
+}
+
+/// Makes a key expire no later than the deadline.
+fn expire_key_by(draft: &mut Draft<'_>, key: &Credential, deadline: Tick) {
+    let end = key.bounds.not_after.map_or(deadline, |end| end.min(deadline));
+    if key.bounds.hold(draft.state.clock) {
+        let minutes = end.0.saturating_sub(draft.now().0).div_ceil(60_000);
+        draft.warn(format!("key `{}` remains valid for {minutes} min", key.id));
     }
-    put_key(draft, record, key)
+
+    let bounds = Bounds { not_after: Some(end), ..key.bounds };
+    draft.put(Stored::Credential(Arc::new(Credential { bounds, ..key.clone() })));
 }
 
 /// Removes an application. Its keys are revoked, and its id is never used again.
@@ -289,7 +313,7 @@ pub(super) fn remove(
     let state = org_of(draft.state, org)?;
     let record = state.applications.get(id).ok_or_else(|| not_found::application(id))?;
     for key in draft.state.keys_of(record).filter(|key| !key.revoked) {
-        draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**key).clone() })));
+        credentials::put_revoked(draft, key);
     }
     Ok(())
 }
@@ -297,33 +321,26 @@ pub(super) fn remove(
 /// Checks that an application holds existing scopes (AC-6, AC-11) and roles for applications, and
 /// that its type hasn't changed.
 pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result<(), Rejection> {
-    let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
+    let id = &application.id;
     let platform = &org.after.platform;
-    let old = org.old.applications.get(&application.id).map(|old| &**old);
+    let old = org.old.applications.get(id).map(|old| &**old);
     if old.is_some_and(|old| old.kind != application.kind) {
-        return no(
-            RejectionCode::WrongKind,
-            format!("the type of application `{}` cannot be changed", application.id),
-        );
+        let message = format!("the type of application `{id}` cannot be changed");
+        return Err(Rejection::new(RejectionCode::WrongKind, message));
     }
+
     check_count("roles", application.roles.len())?;
-    for grant in
-        application.roles.iter().filter(|grant| !old.is_some_and(|old| old.roles.contains(grant)))
-    {
-        if platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
-            let message = format!(
-                "role `{}` is for users and grants an application nothing: assign an application \
-                 role",
-                grant.role
-            );
-            return no(RejectionCode::InternalOnlyRole, message);
+    for grant in application.roles.iter() {
+        if old.is_none_or(|old| !old.roles.contains(grant)) {
+            validate_new_grant(org, grant)?;
         }
-        roles::find(platform, org.new, &grant.role.as_str().into())?;
-        super::users::validate_bounds(grant.bounds)?;
     }
+
     check_count("scopes", application.scopes.len())?;
-    let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
-    let scopes = super::scopes::known(org.after, org.new, &application.scopes, had)?;
+    let old_scopes: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
+    let scopes = super::scopes::known(org.after, org.new, &application.scopes, old_scopes)?;
+
+    // An undo or a policy file must bring the lists in the form in which a command stores them.
     let inert: Vec<RoleId> = platform
         .inert_roles
         .iter()
@@ -335,15 +352,26 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
         || !application.roles.is_sorted()
         || (inert_is_new && inert != *application.inert_roles)
     {
-        return no(
-            RejectionCode::NotUndoable,
-            format!(
-                "the roles and scopes of application `{}` must be sorted and unique",
-                application.id
-            ),
-        );
+        let message =
+            format!("the roles and scopes of application `{id}` must be sorted and unique");
+        return Err(Rejection::new(RejectionCode::NotUndoable, message));
     }
+
     groups::is_allocatable(org.new, application.group.as_ref())
+}
+
+fn validate_new_grant(org: Transition<'_>, grant: &RoleGrant) -> Result<(), Rejection> {
+    let platform = &org.after.platform;
+    if platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
+        let message = format!(
+            "role `{}` is for users and grants an application nothing: assign an application role",
+            grant.role
+        );
+        return Err(Rejection::new(RejectionCode::InternalOnlyRole, message));
+    }
+
+    roles::find(platform, org.new, &grant.role.as_str().into())?;
+    super::users::validate_bounds(grant.bounds)
 }
 
 /// Checks that a removed application has no valid keys.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::users;
+use super::{applications, users};
 use crate::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::{ObjectId, OrgCode};
@@ -17,8 +17,8 @@ use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
-/// Fills in what an owner's request to link an object leaves to the state. Linking again to the
-/// same directory keeps the attributes that the request omits.
+/// Completes a requested link from the state. Linking again to the same directory keeps the
+/// attributes that the request omits.
 pub(super) fn complete_link(state: &State, org: &OrgCode, target: &ObjectId, link: &mut Link) {
     let current = state.orgs.get(org).and_then(|org| org.attachments.link(target));
     if let Some(current) = current.filter(|current| current.directory == link.directory) {
@@ -40,35 +40,39 @@ pub(super) fn complete_link(state: &State, org: &OrgCode, target: &ObjectId, lin
 /// Records local suspensions of linked users in their links, so that the directory cannot lift
 /// them. This follows the draft's changes, so it also covers undo, imports and policy files.
 pub(super) fn track_suspensions(draft: &mut Draft<'_>, requested: Vec<ObjectId>) {
-    let flipped = |change: &Delta| match (&change.before, &change.after) {
-        (Some(Stored::User(before)), Some(after @ Stored::User(user)))
-            if before.active != user.active =>
-        {
-            Some((after.id(), !user.active))
-        }
-        _other => None,
-    };
-    // Suspending a deactivated user changes only the link.
+    // Suspending a deactivated user changes only the link, so the changes do not show it.
     let requested = requested.into_iter().map(|target| (target, true));
-    let flips: Vec<(ObjectId, bool)> =
-        draft.changes().iter().filter_map(flipped).chain(requested).collect();
-    if flips.is_empty() {
+    let suspensions: Vec<(ObjectId, bool)> =
+        draft.changes().iter().filter_map(changed_suspension).chain(requested).collect();
+    if suspensions.is_empty() {
         return;
     }
+
+    // A link that the draft already changes is left as it is.
     let state = draft.state;
-    let mut done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
-    for (target, suspended) in flips {
+    let mut changed: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
+    for (target, suspended) in suspensions {
         let Some(org) = target.org().and_then(|org| state.orgs.get(org)) else { continue };
         let Some(link) = org.attachments.link(&target) else { continue };
-        if done.insert(AttachmentKind::Link.id(&org.org.org, &target)) {
+        if changed.insert(AttachmentKind::Link.id(&org.org.org, &target)) {
             put_link(draft, &org.org.org, target, Link { suspended, ..link.clone() });
         }
     }
 }
 
+/// The user whom a change suspends or resumes, and whether they are suspended after it.
+fn changed_suspension(change: &Delta) -> Option<(ObjectId, bool)> {
+    match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(object @ Stored::User(new))) if old.active != new.active => {
+            Some((object.id(), !new.active))
+        }
+        _other => None,
+    }
+}
+
 pub(super) fn put_link(draft: &mut Draft<'_>, org: &OrgCode, target: ObjectId, link: Link) {
-    let (org, value, meta) = (org.clone(), AttachmentValue::Link(link), draft.new_meta());
-    draft.put(Attachment { org, target, value, meta }.into());
+    let value = AttachmentValue::Link(link);
+    draft.put(Attachment { org: org.clone(), target, value, meta: draft.new_meta() }.into());
 }
 
 /// Validates new or changed settings of a directory.
@@ -85,6 +89,7 @@ pub(super) fn validate(
              directory"
         )));
     }
+
     if directory.places.is_empty() {
         let message = format!("directory `{id}` requires a place for the users that it creates");
         return Err(Rejection::new(RejectionCode::PlaceRequired, message));
@@ -106,6 +111,7 @@ pub(super) fn validate_link(
     if org.new.attachments.directory(&org.new.org.org, &link.directory).is_none() {
         return Err(not_found::directory(&link.directory));
     }
+
     let audience = match org.after.get(target) {
         Some(Stored::User(user)) => {
             validate_user_link(org.new, &user, link)?;
@@ -145,6 +151,7 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
         );
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
+
     let linked = org.attachments.linked(&link.directory);
     if linked.is_some_and(|linked| linked.users_named(user_name).any(|other| *other != user.id)) {
         let message = format!(
@@ -154,10 +161,11 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
         );
         return Err(Rejection::new(NewerCode::UserNameTaken, message));
     }
+
     check_active(user, link)
 }
 
-/// Checks what the changes leave of directories and linked users.
+/// Checks that the changes leave every directory and linked user valid.
 pub(super) fn check(
     org: Transition<'_>,
     changes: &[Delta],
@@ -173,6 +181,7 @@ pub(super) fn check(
             None => check_removal(org.new, change)?,
         }
     }
+
     let is_application = |change: &Delta| matches!(change.after, Some(Stored::Application(_)));
     if removed_places.is_empty() && !changes.iter().any(is_application) {
         return Ok(());
@@ -184,10 +193,7 @@ pub(super) fn check(
                 "directory `{id}` creates its users at `{place}`: change its places first"
             )));
         }
-        if !application.roles.is_empty()
-            || !application.scopes.is_empty()
-            || application.group.is_some()
-        {
+        if !applications::has_no_access(application) {
             return Err(invalid(format!(
                 "`{id}` is a directory, which cannot have roles, scopes or an access group: \
                  register a separate application"
@@ -197,6 +203,7 @@ pub(super) fn check(
     Ok(())
 }
 
+/// A directory can be removed only with its application, and after everything is unlinked.
 fn check_removal(org: &OrgState, change: &Delta) -> Result<(), Rejection> {
     let Some((AttachmentKind::Directory, ObjectId::Application(_, id))) = change.attachment_key()
     else {
@@ -207,6 +214,7 @@ fn check_removal(org: &OrgState, change: &Delta) -> Result<(), Rejection> {
             "directory `{id}` cannot become an ordinary application: remove it instead"
         )));
     }
+
     let Some(linked) = org.attachments.linked(&id) else { return Ok(()) };
     let users = linked.users.iter().map(|user| format!("user:{user}"));
     let groups = linked.groups.iter().map(|group| format!("user-group:{group}"));
@@ -214,6 +222,7 @@ fn check_removal(org: &OrgState, change: &Delta) -> Result<(), Rejection> {
     Rejection::new(NewerCode::DirectoryInUse, message).if_any(users.chain(groups))
 }
 
+/// Checks that a user is active exactly if the link says so.
 fn check_active(user: &User, link: &Link) -> Result<(), Rejection> {
     if user.active == link.is_active() {
         return Ok(());

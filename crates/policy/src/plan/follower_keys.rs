@@ -1,9 +1,10 @@
-//! The rules for rotating a follower's key. A key belongs to one follower from its creation, and its
-//! only later changes are retirement and revocation.
+//! The rules for rotating a follower's key. A key belongs to one follower from its creation, and
+//! its only later changes are retirement and revocation.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::credentials::put_revoked;
 use super::draft::Draft;
 use super::followers::invalid;
 use super::invariants::Transition;
@@ -14,7 +15,8 @@ use crate::model::object::Credential;
 use crate::model::outcome::Rejection;
 use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
-/// `new_keys` are the credentials that the same change creates.
+/// Checks that keys are only added to their follower, or retired. `new_keys` are the credentials
+/// that the same change creates.
 pub(super) fn check(
     org: Transition<'_>,
     changes: &[Delta],
@@ -37,6 +39,7 @@ pub(super) fn check(
         let key = key_in(change.after.as_ref()).ok_or_else(refusal)?;
         let is_allowed = match key_in(change.before.as_ref()) {
             Some(old) => key.retired && key.follower == old.follower,
+            // The follower's own credential is its first key, and has no record until it retires.
             None if followers.contains_key(&id) => key.retired && key.follower == id,
             None => new_keys.contains(&id),
         };
@@ -69,7 +72,7 @@ pub(super) fn complete_revocation(draft: &mut Draft<'_>, revoked: &Credential) {
         draft.warn(format!("this revokes follower `{id}` with all its keys"));
     }
     for key in added.into_iter().filter_map(|key| state.credential_in_force(key)) {
-        draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**key).clone() })));
+        put_revoked(draft, key);
     }
 }
 

@@ -49,17 +49,18 @@ pub(super) fn edit(
 /// changes the options itself is validated instead.
 pub(super) fn follow_issuers(draft: &mut Draft<'_>) {
     let state = draft.state;
-    let Some(settings) = draft.changes().iter().find_map(|change| match &change.after {
+    let settings = draft.changes().iter().find_map(|change| match &change.after {
         Some(Stored::Settings(settings)) => Some(settings.clone()),
         _other => None,
-    }) else {
-        return;
-    };
+    });
+    let Some(settings) = settings else { return };
     let Some(org) = state.orgs.get(&settings.org) else { return };
-    let own = Some(id(&settings.org));
-    if draft.changes().iter().any(|change| change.id() == own) {
+
+    let options_id = Some(id(&settings.org));
+    if draft.changes().iter().any(|change| change.id() == options_id) {
         return;
     }
+
     let kept = settings.issuers.iter().map(|issuer| {
         (issuer.id.clone(), org.issuer_options(&issuer.id).clone().applicable_to(issuer))
     });
@@ -89,14 +90,16 @@ pub(super) fn warnings(before: &State, after: &State, changes: &[Delta]) -> Vec<
     };
     let orgs: BTreeSet<&OrgCode> =
         changes.iter().filter(is_about_issuers).filter_map(Delta::org).collect();
+
     let mut warnings = Vec::new();
     for org in orgs {
         let (Some(old), Some(new)) = (before.orgs.get(org), after.orgs.get(org)) else { continue };
         for issuer in new.issuers() {
-            let (was, is) = (old.issuer_options(&issuer.id), new.issuer_options(&issuer.id));
-            if old.issuer(&issuer.id) != Some(issuer) || was != is {
-                warnings.extend(email_warning(issuer, is, after.cluster_version));
-                warnings.extend(sign_in_warnings(issuer, was, is));
+            let old_options = old.issuer_options(&issuer.id);
+            let new_options = new.issuer_options(&issuer.id);
+            if old.issuer(&issuer.id) != Some(issuer) || old_options != new_options {
+                warnings.extend(email_warning(issuer, new_options, after.cluster_version));
+                warnings.extend(sign_in_warnings(issuer, old_options, new_options));
             }
         }
     }
@@ -127,12 +130,13 @@ fn email_warning(
     })
 }
 
-fn sign_in_warnings(issuer: &Issuer, was: &IssuerOptions, is: &IssuerOptions) -> Vec<String> {
+fn sign_in_warnings(issuer: &Issuer, old: &IssuerOptions, new: &IssuerOptions) -> Vec<String> {
     let id = &issuer.id;
-    let Some(SignIn { client_id, .. }) = &is.sign_in else {
+    let Some(SignIn { client_id, .. }) = &new.sign_in else {
         let ended = format!("users can no longer sign in through issuer `{id}`");
-        return Vec::from_iter(was.sign_in.is_some().then_some(ended));
+        return Vec::from_iter(old.sign_in.is_some().then_some(ended));
     };
+
     let mut warnings = vec![format!(
         "anyone holding an ID token from issuer `{id}` for client `{client_id}` can sign in to \
          Bailiwick as its user, with that user's administrative rights"
@@ -181,6 +185,7 @@ fn fault(issuer: &Issuer, options: &IssuerOptions) -> Option<String> {
                 .to_owned(),
         );
     }
+
     let of_sign_in = options
         .sign_in
         .iter()
@@ -191,6 +196,7 @@ fn fault(issuer: &Issuer, options: &IssuerOptions) -> Option<String> {
              {TEXT_CHARS_MAX} characters and no whitespace"
         ));
     }
+
     let scopes = options.sign_in.as_ref()?.scopes.len();
     (scopes > ISSUER_LIST_MAX)
         .then(|| format!("too many sign-in scopes ({scopes}): the maximum is {ISSUER_LIST_MAX}"))

@@ -13,6 +13,7 @@ use crate::model::issuer::*;
 use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::state::State;
 use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
 
@@ -20,11 +21,12 @@ use crate::model::version::ClusterVersion;
 pub(super) fn put(draft: &mut Draft<'_>, org: &OrgCode, issuer: &Issuer) -> Result<(), Rejection> {
     let mut settings = settings_of(draft, org)?;
     let stored = issuer.clone().in_order();
-    match settings.issuers.binary_search_by(|there| there.id.cmp(&issuer.id)) {
-        Ok(at) => settings.issuers.splice(at..=at, [stored]).for_each(drop),
-        Err(at) => settings.issuers.insert(at, stored),
+    match settings.issuers.binary_search_by(|other| other.id.cmp(&issuer.id)) {
+        Ok(index) => settings.issuers.splice(index..=index, [stored]).for_each(drop),
+        Err(index) => settings.issuers.insert(index, stored),
     }
     draft.put(Stored::Settings(Arc::new(settings)));
+
     let state = draft.state;
     issuer_options::initialise(draft, org_of(state, org)?, issuer);
     Ok(())
@@ -36,74 +38,88 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &IssuerId) -> Res
     if org_of(draft.state, org)?.issuer(id).is_none() {
         return Err(not_found::issuer(id));
     }
-    settings.issuers.retain(|there| there.id != *id);
+    settings.issuers.retain(|other| other.id != *id);
     draft.put(Stored::Settings(Arc::new(settings)));
     Ok(())
 }
 
 /// Checks that each new or changed issuer is usable, and that no token could belong to two issuers.
 pub(super) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), Rejection> {
-    let invalid = |id: &IssuerId, why: &str| {
-        Rejection::new(RejectionCode::IssuerInvalid, format!("issuer `{id}`: {why}"))
-    };
-    let no = |id: &IssuerId, why: &str| Err(invalid(id, why));
     let issuers = &settings.issuers;
     if issuers.len() > ISSUERS_MAX {
-        return Err(Rejection::new(
-            RejectionCode::TooMany,
-            format!(
-                "too many issuers ({}): an organisation can have at most {ISSUERS_MAX}",
-                issuers.len()
-            ),
-        ));
+        let message = format!(
+            "too many issuers ({}): an organisation can have at most {ISSUERS_MAX}",
+            issuers.len()
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    for (before, issuer) in std::iter::once(None).chain(issuers.iter().map(Some)).zip(issuers) {
-        if before.is_some_and(|before| before.id >= issuer.id)
-            || issuer.clone().in_order() != *issuer
-        {
-            return no(&issuer.id, "issuers, audiences and algorithms must be sorted and unique");
-        }
-    }
+    check_sorted(issuers)?;
+
     for issuer in issuers.iter().filter(|issuer| org.old.issuer(&issuer.id) != Some(issuer)) {
         if let Some(why) = fault(issuer) {
-            return no(&issuer.id, &why);
+            return Err(invalid(issuer, &why));
         }
-        if let KeySource::Url(url) = &issuer.keys {
-            let host =
-                host_of(url).map_err(|why| invalid(&issuer.id, &format!("`{url}`: {why}")))?;
-            if url.contains('@') && org.after.cluster_version < ClusterVersion::V2 {
-                return no(
-                    &issuer.id,
-                    &format!("`{url}`: a URL with `@` requires cluster version 2"),
-                );
-            }
-            if !org.after.platform.allows_host(host) {
-                let message = format!(
-                    "issuer `{}`: nodes are not allowed to fetch keys from `{host}`: have the \
-                     host allowed, or provide the keys directly",
-                    issuer.id
-                );
-                return Err(Rejection::new(RejectionCode::HostNotAllowed, message));
-            }
-        }
-        let is_same = |other: &&Issuer| {
-            other.id != issuer.id
-                && other.issuer == issuer.issuer
-                && other.audiences.iter().any(|one| issuer.audiences.contains(one))
-        };
-        if let Some(other) = issuers.iter().find(is_same) {
-            return no(
-                &issuer.id,
-                &format!(
-                    "issuer `{}` has the same `iss` value and shares an audience, so a token \
-                     could identify two callers: give each issuer its own audience",
-                    other.id
-                ),
-            );
-        }
+        check_key_url(org.after, issuer)?;
+        check_unambiguous(issuer, issuers)?;
     }
+
     let options = org.new.attachments.issuer_options(&settings.org);
     options.map_or(Ok(()), |all| issuer_options::validate(org.new, all))
+}
+
+fn check_sorted(issuers: &[Issuer]) -> Result<(), Rejection> {
+    let mut previous: Option<&Issuer> = None;
+    for issuer in issuers {
+        if previous.is_some_and(|previous| previous.id >= issuer.id)
+            || issuer.clone().in_order() != *issuer
+        {
+            let why = "issuers, audiences and algorithms must be sorted and unique";
+            return Err(invalid(issuer, why));
+        }
+        previous = Some(issuer);
+    }
+    Ok(())
+}
+
+/// Nodes fetch the keys themselves, so the platform must allow the host.
+fn check_key_url(state: &State, issuer: &Issuer) -> Result<(), Rejection> {
+    let KeySource::Url(url) = &issuer.keys else { return Ok(()) };
+    let host = host_of(url).map_err(|why| invalid(issuer, &format!("`{url}`: {why}")))?;
+    if url.contains('@') && state.cluster_version < ClusterVersion::V2 {
+        let why = format!("`{url}`: a URL with `@` requires cluster version 2");
+        return Err(invalid(issuer, &why));
+    }
+
+    if !state.platform.allows_host(host) {
+        let message = format!(
+            "issuer `{}`: nodes are not allowed to fetch keys from `{host}`: have the host \
+             allowed, or provide the keys directly",
+            issuer.id
+        );
+        return Err(Rejection::new(RejectionCode::HostNotAllowed, message));
+    }
+    Ok(())
+}
+
+/// Checks that no token of an issuer could also belong to another.
+fn check_unambiguous(issuer: &Issuer, all: &[Issuer]) -> Result<(), Rejection> {
+    let overlapping = all.iter().find(|other| {
+        other.id != issuer.id
+            && other.issuer == issuer.issuer
+            && other.audiences.iter().any(|audience| issuer.audiences.contains(audience))
+    });
+    let Some(other) = overlapping else { return Ok(()) };
+
+    let why = format!(
+        "issuer `{}` has the same `iss` value and shares an audience, so a token could identify \
+         two callers: give each issuer its own audience",
+        other.id
+    );
+    Err(invalid(issuer, &why))
+}
+
+fn invalid(issuer: &Issuer, why: &str) -> Rejection {
+    Rejection::new(RejectionCode::IssuerInvalid, format!("issuer `{}`: {why}", issuer.id))
 }
 
 /// Whether a text can be an `iss` value, an audience, the name of a claim, a client or a scope.
@@ -113,6 +129,7 @@ pub(super) fn is_text(text: &str) -> bool {
         && !text.chars().any(|c| c.is_control() || c.is_whitespace())
 }
 
+/// Describes the first thing that makes an issuer unusable or unsafe.
 fn fault(issuer: &Issuer) -> Option<String> {
     if !is_text(&issuer.issuer)
         || !issuer.audiences.iter().all(|audience| is_text(audience))
@@ -129,6 +146,7 @@ fn fault(issuer: &Issuer) -> Option<String> {
              claim that the issuer verifies, such as `sub` or `email`"
         ));
     }
+
     if issuer.audiences.is_empty() || issuer.algorithms.is_empty() {
         return Some(
             "an audience and an algorithm are required, so that tokens for other services are \
@@ -149,6 +167,12 @@ fn fault(issuer: &Issuer) -> Option<String> {
             issuer.leeway_s
         ));
     }
+
+    fixed_keys_fault(issuer)
+}
+
+/// Like [`fault`], for the keys that an issuer provides directly.
+fn fixed_keys_fault(issuer: &Issuer) -> Option<String> {
     let KeySource::Fixed(keys) = &issuer.keys else { return None };
     if keys.is_empty() || keys.len() > ISSUER_LIST_MAX {
         return Some(format!(
@@ -156,50 +180,61 @@ fn fault(issuer: &Issuer) -> Option<String> {
             keys.len()
         ));
     }
-    if let Some((at, why)) =
-        keys.iter().enumerate().find_map(|(at, key)| Some((at + 1, key.fault()?)))
-    {
-        return Some(format!("key {at}: {why}"));
+
+    for (number, key) in (1..).zip(keys.iter()) {
+        if let Some(why) = key.fault() {
+            return Some(format!("key {number}: {why}"));
+        }
     }
-    let is_used = |algorithm: &Algorithm| {
+
+    let has_key = |algorithm: &Algorithm| {
         keys.iter().any(|key| {
             algorithm.fits(&key.numbers) && key.algorithm.is_none_or(|only| only == *algorithm)
         })
     };
-    let idle = issuer.algorithms.iter().find(|algorithm| !is_used(algorithm))?;
-    Some(format!("no key supports {idle}: remove the algorithm, or add a key for it"))
+    let unsupported = issuer.algorithms.iter().find(|algorithm| !has_key(algorithm))?;
+    Some(format!("no key supports {unsupported}: remove the algorithm, or add a key for it"))
 }
 
 /// Returns warnings for a preview. A changed issuer doesn't change the decisions about a caller,
 /// but it changes who counts as that caller.
-pub(super) fn warnings(changes: &[Delta]) -> impl Iterator<Item = Arc<str>> + '_ {
-    let issuers = |object: &Option<Stored>| match object {
-        Some(Stored::Settings(settings)) => settings.issuers.clone(),
-        Some(_) | None => Vec::new(),
+pub(super) fn warnings(changes: &[Delta]) -> Vec<Arc<str>> {
+    let mut warnings = Vec::new();
+    for change in changes {
+        let before = issuers_in(change.before.as_ref());
+        let after = issuers_in(change.after.as_ref());
+
+        for old in before.iter().filter(|old| !after.iter().any(|new| new.id == old.id)) {
+            warnings.push(format!(
+                "tokens from issuer `{}` (`{}`) are no longer accepted",
+                old.id, old.issuer
+            ));
+        }
+        warnings.extend(after.iter().filter(|new| !before.contains(new)).map(describe_trust));
+    }
+    warnings.into_iter().map(Arc::from).collect()
+}
+
+fn issuers_in(object: Option<&Stored>) -> &[Issuer] {
+    match object {
+        Some(Stored::Settings(settings)) => &settings.issuers,
+        Some(_) | None => &[],
+    }
+}
+
+/// Describes whom the tokens of a new or changed issuer authenticate.
+fn describe_trust(issuer: &Issuer) -> String {
+    if issuer.gateway_audiences().next().is_none() {
+        return format!("gateways accept no tokens from issuer `{}`", issuer.id);
+    }
+
+    let risk = if issuer.subject.is_chosen() {
+        "; if users can change that name at the issuer, anyone can impersonate anyone"
+    } else {
+        ""
     };
-    changes.iter().flat_map(move |change| {
-        let (before, after) = (issuers(&change.before), issuers(&change.after));
-        let gone = before.iter().filter(|old| !after.iter().any(|new| new.id == old.id));
-        let gone = gone.map(|old| {
-            format!("tokens from issuer `{}` (`{}`) are no longer accepted", old.id, old.issuer)
-                .into()
-        });
-        let come = after.iter().filter(|new| !before.contains(new));
-        let come = come.map(|new| {
-            if new.gateway_audiences().next().is_none() {
-                return format!("gateways accept no tokens from issuer `{}`", new.id).into();
-            }
-            let risk = if new.subject.is_chosen() {
-                "; if users can change that name at the issuer, anyone can impersonate anyone"
-            } else {
-                ""
-            };
-            format!(
-                "anyone holding a token from issuer `{}` (`{}`) authenticates as {}{risk}",
-                new.id, new.issuer, new.subject
-            )
-            .into()
-        });
-        gone.chain(come).collect::<Vec<Arc<str>>>()
-    })
+    format!(
+        "anyone holding a token from issuer `{}` (`{}`) authenticates as {}{risk}",
+        issuer.id, issuer.issuer, issuer.subject
+    )
 }

@@ -1,8 +1,9 @@
 //! The cluster's first entry, orgs, their default group, and suspending and resuming objects.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::credentials::is_open_invitation;
+use super::credentials::{is_open_invitation, put_revoked};
 use super::draft::Draft;
 use super::org as org_of;
 use crate::catalogue;
@@ -13,6 +14,7 @@ use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
+use crate::model::state::State;
 use crate::model::stored::Stored;
 
 /// The id of the first operator's credential.
@@ -29,6 +31,7 @@ pub(super) fn init_cluster(
             "the cluster is already initialised",
         ));
     }
+
     let meta = draft.new_meta();
     draft.put(Stored::Cluster(Arc::new(Cluster {
         id: cluster.clone(),
@@ -60,37 +63,33 @@ fn put_operator(draft: &mut Draft<'_>, id: &str, label: &str, secret: &Secret) {
     }
 }
 
-/// Restores the cluster with a new incarnation, so that earlier receipts are refused. An operator
-/// who is known already gets no second credential. Invitations end: some may have been used since
-/// the backup was made.
+/// Restores the cluster with a new incarnation, so that earlier receipts are refused. An operator's
+/// secret that is already valid gets no second credential.
 pub(super) fn restore_cluster(
     draft: &mut Draft<'_>,
     incarnation: u64,
     retired_nodes: &[u64],
     operator: Option<&Secret>,
 ) -> Result<(), Rejection> {
-    let Some(cluster) = &draft.state.cluster else {
-        return Err(Rejection::new(
-            RejectionCode::ClusterUninitialised,
-            "the cluster is not initialised yet",
-        ));
-    };
+    let cluster = cluster_of(draft.state)?;
+
     // The incarnation is made from a clock, which may be behind.
     let incarnation = incarnation.max(cluster.incarnation.saturating_add(1));
-    let retired: std::collections::BTreeSet<u64> = retired_nodes.iter().copied().collect();
+    let retired: BTreeSet<u64> = retired_nodes.iter().copied().collect();
     draft.put(Stored::Cluster(Arc::new(Cluster {
         incarnation,
         retired_nodes: retired.into_iter().collect(),
-        ..(**cluster).clone()
+        ..cluster.clone()
     })));
+
     // An old backup may have been restored in order to read entries that have expired since.
     super::audit_retention::set(draft, None)?;
-    for invitation in draft.state.credentials.values().filter(|one| is_open_invitation(one)) {
-        draft.put(Stored::Credential(Arc::new(Credential {
-            revoked: true,
-            ..(**invitation).clone()
-        })));
+
+    // Some invitations may have been redeemed since the backup was made.
+    for invitation in draft.state.credentials.values().filter(|it| is_open_invitation(it)) {
+        put_revoked(draft, invitation);
     }
+
     if let Some(secret) = operator
         && draft.state.credential_with(secret).is_none_or(|known| known.revoked)
     {
@@ -102,6 +101,12 @@ pub(super) fn restore_cluster(
         );
     }
     Ok(())
+}
+
+fn cluster_of(state: &State) -> Result<&Cluster, Rejection> {
+    state.cluster.as_deref().ok_or_else(|| {
+        Rejection::new(RejectionCode::ClusterUninitialised, "the cluster is not initialised yet")
+    })
 }
 
 /// An org has an owner (UM-6) and the built-in groups (AG-10) from its first moment.
@@ -119,6 +124,7 @@ pub(super) fn create(
             format!("organisation `{org}` already exists"),
         ));
     }
+
     let meta = draft.new_meta();
     draft.put(Stored::Org(Arc::new(Org {
         org: org.clone(),
@@ -128,13 +134,12 @@ pub(super) fn create(
         meta: meta.clone(),
         default_observe: false,
     })));
-    for group in catalogue::groups_of(
-        &draft.state.platform,
-        org,
-        &draft.new_meta_by(catalogue::VENDOR.into()),
-    ) {
+
+    let vendor_meta = draft.new_meta_by(catalogue::VENDOR.into());
+    for group in catalogue::groups_of(&draft.state.platform, org, &vendor_meta) {
         draft.put(Stored::Group(Arc::new(group)));
     }
+
     draft.put(Stored::User(Arc::new(User {
         org: org.clone(),
         id: owner.clone(),
@@ -182,8 +187,8 @@ pub(super) fn set_default(
     Ok(())
 }
 
-/// Suspends or resumes an object by its only flag (AG-38). Suspending a zone or a concept closes
-/// all stores below it, and leaves the stores' own flags as they are (AG-37).
+/// Suspends or resumes an object, which has one flag for that (AG-38). Suspending a zone or a
+/// concept closes all stores below it, and leaves the stores' own flags as they are (AG-37).
 pub(super) fn set_active(
     draft: &mut Draft<'_>,
     target: &ObjectId,
@@ -192,6 +197,7 @@ pub(super) fn set_active(
     if let Some(org) = target.org() {
         org_of(draft.state, org)?;
     }
+
     let object = match (target, draft.state.get(target)) {
         (ObjectId::Org(org), None) => return Err(not_found::org(org)),
         (ObjectId::Org(_), Some(Stored::Org(o))) => {
@@ -241,13 +247,7 @@ pub(super) fn set_active(
 
 /// Retires a node's id, so that it is never used again. This is part of removing the node.
 pub(super) fn retire_node(draft: &mut Draft<'_>, node: u64) -> Result<(), Rejection> {
-    let Some(cluster) = &draft.state.cluster else {
-        return Err(Rejection::new(
-            RejectionCode::ClusterUninitialised,
-            "the cluster is not initialised yet",
-        ));
-    };
-    let mut record = (**cluster).clone();
+    let mut record = cluster_of(draft.state)?.clone();
     if let Err(at) = record.retired_nodes.binary_search(&node) {
         record.retired_nodes.insert(at, node);
     }
@@ -264,12 +264,9 @@ pub(super) fn set_stores_active(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     super::groups::named(state, stores)?;
-    for store in stores
-        .iter()
-        .collect::<std::collections::BTreeSet<_>>()
-        .into_iter()
-        .filter_map(|s| state.stores.get(s))
-    {
+
+    let codes: BTreeSet<&StoreCode> = stores.iter().collect();
+    for store in codes.into_iter().filter_map(|code| state.stores.get(code)) {
         draft.put(Stored::Store(Arc::new(Store { active, ..(**store).clone() })));
     }
     Ok(())
