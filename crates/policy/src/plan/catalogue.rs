@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::objects::list_names;
+use super::objects::list_items;
 use super::{org as org_of, routes, rows};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::access::{Class, Level};
@@ -13,6 +13,7 @@ use crate::model::ids::*;
 use crate::model::name::check_text;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::path::Template;
 use crate::model::state::OrgState;
 use crate::model::stored::{Delta, Stored};
 
@@ -41,18 +42,19 @@ pub(super) fn create_resource(
     check_text(description).map_err(|why| {
         Rejection::new(RejectionCode::TextInvalid, format!("invalid description: {why}"))
     })?;
-    let resource = Resource {
-        org: org.clone(),
-        id: id.clone(),
-        description: description.clone(),
-        meta: draft.new_meta(),
-    };
-    draft.put(Stored::Resource(Arc::new(resource)));
+
+    put_resource(draft, org, id, description.clone());
     Ok(())
 }
 
-/// Tells which custom access groups have cells on a resource that is created. Cells stay when a
-/// resource is removed, and open the next one of its name.
+fn put_resource(draft: &mut Draft<'_>, org: &OrgCode, id: &ResourceId, description: Arc<str>) {
+    let meta = draft.new_meta();
+    let resource = Resource { org: org.clone(), id: id.clone(), description, meta };
+    draft.put(Stored::Resource(Arc::new(resource)));
+}
+
+/// Warns of the custom access groups that already have cells for a new resource. Cells stay when a
+/// resource is removed, and grant access to the next one with its ID.
 pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
     let state = draft.state;
     let created = |change: &Delta| match (&change.before, &change.after) {
@@ -63,23 +65,25 @@ pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
     let Some(org) = created.first().and_then(|resource| state.orgs.get(&resource.org)) else {
         return;
     };
+
     let ids: BTreeSet<&ResourceId> = created.iter().map(|resource| &resource.id).collect();
-    let mut named: BTreeMap<&ResourceId, BTreeSet<&str>> = BTreeMap::new();
+    let mut groups_by_resource: BTreeMap<&ResourceId, BTreeSet<&str>> = BTreeMap::new();
     for group in org.groups.values().filter(|group| group.kind == GroupKind::Custom) {
         for cell in group.grants.iter().filter(|cell| ids.contains(&cell.resource)) {
-            named.entry(&cell.resource).or_default().insert(group.name.as_str());
+            groups_by_resource.entry(&cell.resource).or_default().insert(group.name.as_str());
         }
     }
-    for (resource, groups) in named.into_iter().take(EXAMPLES_MAX) {
-        let groups: Vec<&str> = groups.into_iter().collect();
+
+    for (resource, groups) in groups_by_resource.into_iter().take(EXAMPLES_MAX) {
         draft.warn(format!(
             "these access groups already have cells for resource `{resource}`, and will grant \
              access to its endpoints: {}",
-            list_names(&groups)
+            list_items(groups)
         ));
     }
 }
 
+/// Creates or updates endpoints, and creates the resources and scopes that they name.
 pub(super) fn put_endpoints(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -92,80 +96,39 @@ pub(super) fn put_endpoints(
         draft.state,
         &Command::PutEndpoints { org: org.clone(), mode, rows: rows.to_vec() },
     ))?;
-    let (mut done, mut made, mut defined) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+
+    let mut seen_endpoints = BTreeSet::new();
+    let mut new_resources = BTreeSet::new();
+    let mut new_scopes = BTreeSet::new();
     for row in rows {
         let Ok((id, template)) = rows::endpoint_id_in(Some(state), &row.method, &row.path) else {
             continue;
         };
-        if !done.insert(id.clone()) {
+        if !seen_endpoints.insert(id.clone()) {
             continue;
         }
+
         if let Some(resource) = row.resource.value()
             && !state.resources.contains_key(resource)
-            && made.insert(resource.clone())
+            && new_resources.insert(resource.clone())
         {
-            let resource = Resource {
-                org: org.clone(),
-                id: resource.clone(),
-                description: "".into(),
-                meta: draft.new_meta(),
-            };
-            draft.put(Stored::Resource(Arc::new(resource)));
+            put_resource(draft, org, resource, "".into());
         }
-        let unknown: Vec<ScopeId> = routes::unknown_scopes(draft.state, state, row)
+        let unknown_scopes: Vec<ScopeId> = routes::unknown_scopes(draft.state, state, row)
             .filter(|scope| !was_named(state, &id, scope))
             .collect();
-        for scope in unknown.into_iter().filter(|scope| defined.insert(scope.clone())) {
-            // `warranty_read_own` and `warranty_readOwn` are for one's own instances, as the
-            // platform's scopes of such names are.
-            let own = ["_own", "Own"].iter().any(|end| scope.as_str().ends_with(end));
-            let scope = Scope {
-                org: org.clone(),
-                id: scope,
-                description: "".into(),
-                own,
-                meta: draft.new_meta(),
-            };
-            draft.put(Stored::Scope(Arc::new(scope)));
+        for scope in unknown_scopes.into_iter().filter(|scope| new_scopes.insert(scope.clone())) {
+            put_implied_scope(draft, org, scope);
         }
+
         // An import reports these notes itself, for the whole file.
         if mode != PutMode::Import {
-            template
-                .notes
-                .iter()
-                .for_each(|note| draft.warn(format!("{}: {}", template.shown, note.text())));
+            for note in template.notes.iter() {
+                draft.warn(format!("{}: {}", template.shown, note.text()));
+            }
         }
-        let mut endpoint = match state.endpoints.get(&id) {
-            // The endpoint was created when templates were read differently. It takes the template
-            // by which it is matched now.
-            Some(endpoint)
-                if rows::endpoint_id(&endpoint.method, &endpoint.template)
-                    .is_ok_and(|(today, _)| today != id) =>
-            {
-                Endpoint {
-                    template: template.shown.into(),
-                    matchable: template.matchable,
-                    ..(**endpoint).clone()
-                }
-            }
-            Some(endpoint) => (**endpoint).clone(),
-            None => {
-                let method: Arc<str> = id.as_str().split(' ').next().unwrap_or_default().into();
-                Endpoint {
-                    org: org.clone(),
-                    level: Level::of_method(&method),
-                    method,
-                    template: template.shown.into(),
-                    matchable: template.matchable,
-                    name: None,
-                    resource: None,
-                    class: Class::Data,
-                    meta: draft.new_meta(),
-                    routes: None,
-                    id,
-                }
-            }
-        };
+
+        let mut endpoint = current_or_new_endpoint(draft, state, id, template);
         row.resource.clone().apply(&mut endpoint.resource);
         row.name.clone().apply(&mut endpoint.name);
         endpoint.class = row.class.unwrap_or(endpoint.class);
@@ -174,6 +137,49 @@ pub(super) fn put_endpoints(
         draft.put(Stored::Endpoint(Arc::new(endpoint)));
     }
     Ok(())
+}
+
+/// Creates a scope that an endpoint names.
+fn put_implied_scope(draft: &mut Draft<'_>, org: &OrgCode, id: ScopeId) {
+    // `warranty_read_own` and `warranty_readOwn` apply only to the subject's own instances, like
+    // the platform's scopes with such names.
+    let own = ["_own", "Own"].iter().any(|suffix| id.as_str().ends_with(suffix));
+    let scope = Scope { org: org.clone(), id, description: "".into(), own, meta: draft.new_meta() };
+    draft.put(Stored::Scope(Arc::new(scope)));
+}
+
+/// The endpoint to which a row's fields are applied.
+fn current_or_new_endpoint(
+    draft: &Draft<'_>,
+    org: &OrgState,
+    id: EndpointId,
+    template: Template,
+) -> Endpoint {
+    let Some(current) = org.endpoints.get(&id) else {
+        let method: Arc<str> = id.as_str().split(' ').next().unwrap_or_default().into();
+        return Endpoint {
+            org: org.org.org.clone(),
+            level: Level::of_method(&method),
+            method,
+            template: template.shown.into(),
+            matchable: template.matchable,
+            name: None,
+            resource: None,
+            class: Class::Data,
+            meta: draft.new_meta(),
+            routes: None,
+            id,
+        };
+    };
+
+    // If its stored template yields another ID, the endpoint was created when templates were parsed
+    // differently. It takes the template by which it is matched now.
+    let mut endpoint = (**current).clone();
+    if rows::endpoint_id(&current.method, &current.template).is_ok_and(|(parsed, _)| parsed != id) {
+        endpoint.template = template.shown.into();
+        endpoint.matchable = template.matchable;
+    }
+    endpoint
 }
 
 /// Returns whether an endpoint already lists a scope. Such a scope may have been removed since.

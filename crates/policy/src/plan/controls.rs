@@ -39,7 +39,7 @@ pub(super) fn audience_of(state: &State, org: &OrgState, id: &ControlId) -> Opti
 }
 
 /// Returns a control of the org. Refuses predefined ones, which can't be changed (AC-3).
-fn own<'a>(
+fn find_custom<'a>(
     state: &State,
     org: &'a OrgState,
     id: &ControlId,
@@ -100,36 +100,43 @@ pub(super) fn edit(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let id = find(draft.state, state, reference)?;
-    let mut control = (**own(draft.state, state, &id)?).clone();
+    let mut control = (**find_custom(draft.state, state, &id)?).clone();
+
     control.audience = edit.audience.or(control.audience);
     control.name = edit.name.unwrap_or(&control.name).clone();
     control.description = edit.description.unwrap_or(&control.description).clone();
     if edit.verb == Verb::Set || !edit.scopes.is_empty() {
-        // A scope that no longer exists can still be named, to remove it or to keep it.
-        let mut named = scopes::known(draft.state, state, edit.scopes, &control.scopes)?;
-        let present = control.scopes.iter();
-        match edit.verb {
-            Verb::Set => {}
-            Verb::Add => named.extend(present.cloned()),
-            Verb::Remove => named = present.filter(|id| !named.contains(id)).cloned().collect(),
-        }
-        let (kept, gone): (Vec<ScopeId>, Vec<ScopeId>) = named
-            .into_iter()
-            .partition(|id| find_scope(&draft.state.platform, state, id).is_some());
-        if !gone.is_empty() {
-            let gone = gone.iter().map(ScopeId::as_str).collect::<Vec<_>>().join("`, `");
-            draft.warn(format!("removed scopes that no longer exist and had no effect: `{gone}`"));
-        }
-        control.scopes = Arc::new(sorted(kept));
+        control.scopes = Arc::new(edited_scopes(draft, state, &control.scopes, edit)?);
     }
     draft.put(Stored::Control(Arc::new(control)));
     Ok(())
 }
 
-fn sorted(mut scopes: Vec<ScopeId>) -> Vec<ScopeId> {
-    scopes.sort();
-    scopes.dedup();
-    scopes
+/// Applies an edit to the scopes of a control, and drops those that no longer exist.
+fn edited_scopes(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    current: &[ScopeId],
+    edit: &Edit<'_>,
+) -> Result<Vec<ScopeId>, Rejection> {
+    // A scope that no longer exists can still be named, to remove it or to keep it.
+    let named = scopes::known(draft.state, org, edit.scopes, current)?;
+    let wanted: Vec<ScopeId> = match edit.verb {
+        Verb::Set => named,
+        Verb::Add => [named.as_slice(), current].concat(),
+        Verb::Remove => current.iter().filter(|id| !named.contains(id)).cloned().collect(),
+    };
+
+    let (mut kept, dropped): (Vec<ScopeId>, Vec<ScopeId>) =
+        wanted.into_iter().partition(|id| find_scope(&draft.state.platform, org, id).is_some());
+    if !dropped.is_empty() {
+        let names = dropped.iter().map(ScopeId::as_str).collect::<Vec<_>>().join("`, `");
+        draft.warn(format!("removed scopes that no longer exist and had no effect: `{names}`"));
+    }
+
+    kept.sort();
+    kept.dedup();
+    Ok(kept)
 }
 
 /// Removes a custom control. An assigned control needs `force`, which also removes it from all
@@ -141,15 +148,12 @@ pub(super) fn remove(
     force: bool,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    own(draft.state, state, id)?;
-    for group in state
-        .control_groups
-        .get(id)
-        .into_iter()
-        .flatten()
-        .filter(|_| force)
-        .filter_map(|group| state.user_groups.get(group))
-    {
+    find_custom(draft.state, state, id)?;
+    if !force {
+        return Ok(());
+    }
+
+    for group in groups_with(state, id) {
         let controls =
             group.controls.iter().filter(|grant| grant.control != *id).cloned().collect();
         draft.put(Stored::UserGroup(Arc::new(UserGroup {
@@ -160,7 +164,13 @@ pub(super) fn remove(
     Ok(())
 }
 
-/// No user group has a control.
+/// The user groups that have a control.
+fn groups_with<'a>(org: &'a OrgState, id: &ControlId) -> impl Iterator<Item = &'a Arc<UserGroup>> {
+    let ids = org.control_groups.get(id).into_iter().flatten();
+    ids.filter_map(|group| org.user_groups.get(group))
+}
+
+/// Checks that no user group has a control.
 pub(super) fn unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection> {
     let groups = org.control_groups.get(id).into_iter().flatten();
     let message = format!(
@@ -173,63 +183,48 @@ pub(super) fn unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection
 /// Checks that a custom control holds at least one scope, and only existing ones by their canonical
 /// names without duplicates (AC-1, AC-11), and that its audience hasn't changed (AC-5).
 pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rejection> {
-    let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
-    let old = org.old.controls.get(&control.id);
+    let Control { id, name, .. } = control;
+    let old = org.old.controls.get(id);
     if old.is_some_and(|old| old.audience != control.audience) {
-        return no(
-            RejectionCode::AudienceImmutable,
-            format!(
-                "the audience of access control `{}` cannot be changed: create a new access \
-                 control",
-                control.name
-            ),
+        let message = format!(
+            "the audience of access control `{name}` cannot be changed: create a new access control"
         );
+        return Err(Rejection::new(RejectionCode::AudienceImmutable, message));
     }
-    if org.after.platform.control(control.id.as_str()).is_some() {
-        return no(
-            RejectionCode::BuiltinImmutable,
-            format!("access control `{}` is predefined and cannot be changed", control.id),
-        );
+    if org.after.platform.control(id.as_str()).is_some() {
+        let message = format!("access control `{id}` is predefined and cannot be changed");
+        return Err(Rejection::new(RejectionCode::BuiltinImmutable, message));
     }
-    match control.scopes.len() {
-        0 => {
-            return no(
-                RejectionCode::ControlEmpty,
-                format!(
-                    "access control `{}` must have at least one scope: add one, or remove the \
-                     access control",
-                    control.name
-                ),
-            );
-        }
-        n if n > CONTROL_SCOPES_MAX => {
-            return no(
-                RejectionCode::TooMany,
-                format!(
-                    "too many scopes ({n}): an access control can have at most \
-                     {CONTROL_SCOPES_MAX}; split it into several"
-                ),
-            );
-        }
-        _fits => {}
-    }
-    for group in org
-        .new
-        .control_groups
-        .get(&control.id)
-        .into_iter()
-        .flatten()
-        .filter_map(|group| org.new.user_groups.get(group))
-    {
+
+    check_scope_count(control)?;
+    for group in groups_with(org.new, id) {
         super::user_groups::check_scope_count(org, group)?;
     }
-    let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
-    if scopes::known(org.after, org.new, &control.scopes, had)? == *control.scopes {
-        Ok(())
-    } else {
-        no(
-            RejectionCode::ControlEmpty,
-            format!("the scopes of access control `{}` must be sorted and unique", control.name),
-        )
+
+    let old_scopes: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
+    if scopes::known(org.after, org.new, &control.scopes, old_scopes)? != *control.scopes {
+        let message = format!("the scopes of access control `{name}` must be sorted and unique");
+        return Err(Rejection::new(RejectionCode::ControlEmpty, message));
     }
+    Ok(())
+}
+
+fn check_scope_count(control: &Control) -> Result<(), Rejection> {
+    let count = control.scopes.len();
+    if count == 0 {
+        let message = format!(
+            "access control `{}` must have at least one scope: add one, or remove the access \
+             control",
+            control.name
+        );
+        return Err(Rejection::new(RejectionCode::ControlEmpty, message));
+    }
+    if count > CONTROL_SCOPES_MAX {
+        let message = format!(
+            "too many scopes ({count}): an access control can have at most {CONTROL_SCOPES_MAX}; \
+             split it into several"
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+    Ok(())
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::objects::list_names;
+use super::objects::list_items;
 use super::{org as org_of, sets, user_groups, users};
 use crate::authority::rights::reserved;
 use crate::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
@@ -104,7 +104,7 @@ pub(super) fn warn_of_inherited(draft: &mut Draft<'_>, org: &OrgState, user: &Us
             "`user:{}` still has permission set `{set}` through user group {}: end the \
              membership to take it away",
             user.id,
-            list_names(&Vec::from_iter(groups))
+            list_items(groups)
         ));
     }
 }
@@ -121,6 +121,7 @@ pub(super) fn validate(
             format!("user group `{id}` is for customers: only employees can have permission sets");
         return Err(Rejection::new(RejectionCode::AudienceMismatch, message));
     }
+
     let had = org.old.attachments.group_sets(id);
     if sets.len() > GROUP_SETS_MAX.max(had.len()) {
         let message = format!(
@@ -131,17 +132,21 @@ pub(super) fn validate(
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     users::check_place_count(&target.to_string(), places_of(had).count(), places_of(sets).count())?;
-    let mut normal = sets.to_vec();
-    normalise(&mut normal);
-    if sets.is_empty() || normal != sets {
+
+    let mut normalised = sets.to_vec();
+    normalise(&mut normalised);
+    if sets.is_empty() || normalised != sets {
         let message = format!(
             "the permission sets of user group `{id}` must be sorted, unique and not empty"
         );
         return Err(Rejection::new(RejectionCode::KeyRepeated, message));
     }
+
     for grant in sets.iter().filter(|grant| !had.contains(grant)) {
         validate_grant(org, id, had, grant)?;
     }
+
+    // The new places must suit the designation of every member.
     let old_places: BTreeSet<&Place> = places_of(had).collect();
     let new_places = one_per_level(places_of(sets).filter(|place| !old_places.contains(place)));
     org.new
@@ -163,11 +168,13 @@ fn validate_grant(
     if !exists && earlier().next().is_none() {
         return Err(not_found::set(&grant.set));
     }
+
     if grant.places.is_empty() {
         return Err(sets::place_required(&grant.set));
     }
     users::new_places_known(org.new, earlier().flat_map(|had| &had.places), &grant.places)?;
     users::validate_bounds(grant.bounds)?;
+
     // The platform may have added to a set since it was assigned. Its places can still be reduced.
     let is_reduced = earlier().any(|had| {
         had.bounds == grant.bounds && grant.places.iter().all(|place| had.places.contains(place))
@@ -196,6 +203,7 @@ pub(super) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
     if org.new.attachments.all_group_sets().next().is_none() {
         return Ok(());
     }
+
     let mut may_grow = false;
     for object in changes.iter().filter_map(|change| change.after.as_ref()) {
         may_grow |= match object {
@@ -212,7 +220,8 @@ pub(super) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
     if may_grow { check_totals(org) } else { Ok(()) }
 }
 
-/// Returns whether the user joins a group that has sets.
+/// Checks a user's designation against the sets of their groups. Returns whether the user joins a
+/// group that has sets.
 fn check_member(org: Transition<'_>, user: &User) -> Result<bool, Rejection> {
     let old = org.old.users.get(&user.id);
     let is_redesignated = old.is_none_or(|old| old.more().designation != user.more().designation);
@@ -262,6 +271,7 @@ fn check_totals(org: Transition<'_>) -> Result<(), Rejection> {
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
+
     let inherited = inherited_total(org.after, org.new);
     if inherited > MEMBER_PERMISSIONS_MAX && inherited > inherited_total(org.after, org.old) {
         let message = format!(

@@ -50,7 +50,7 @@ pub(super) fn create(
     grants: &[Grant],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let grants = merged(state, &[], grants)?;
+    let grants = merge_cells(state, &[], grants)?;
     let group = Group {
         org: org.clone(),
         id: Bundles::new(draft.state, state, GROUP).id_for(name)?,
@@ -87,6 +87,7 @@ pub(super) fn edit(
         }
         GroupKind::Custom => {}
     }
+
     if let Some(name) = name {
         group.name = name.clone();
     }
@@ -94,20 +95,15 @@ pub(super) fn edit(
         group.description = description.clone();
     }
     if !cells.is_empty() || !widen.is_empty() {
-        let wide: Vec<Grant> = group
-            .grants
-            .iter()
-            .cloned()
-            .map(|cell| {
-                if widen.contains(&(cell.resource.clone(), cell.class)) {
-                    Grant { narrow: None, ..cell }
-                } else {
-                    cell
-                }
-            })
-            .collect();
-        group.grants = Arc::new(merged(state, &wide, cells)?);
+        let mut current = group.grants.to_vec();
+        for cell in &mut current {
+            if widen.contains(&(cell.resource.clone(), cell.class)) {
+                cell.narrow = None;
+            }
+        }
+        group.grants = Arc::new(merge_cells(state, &current, cells)?);
     }
+
     draft.put(Stored::Group(Arc::new(group)));
     Ok(())
 }
@@ -151,16 +147,19 @@ pub(super) fn removable(org: &OrgState, group: &Group) -> Result<(), Rejection> 
     unallocated(org, group)
 }
 
-/// No store has the group, and it is not the default, which stores inherit (AG-27).
+/// Checks that a group is not the default, and that no store or application has it (AG-27).
 pub(crate) fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection> {
     if org.org.default_group.as_ref() == Some(&group.id) {
         let inheriting = org.stores_inherited(&group.id);
         let message = format!(
-            "access group `{}` is the default, which {inheriting} stores inherit: set another default first",
+            "access group `{}` is the default, which {inheriting} stores inherit: set another \
+             default first",
             group.name
         );
         return Err(Rejection::new(RejectionCode::GroupIsDefault, message));
     }
+
+    // A store under break-glass will return to its earlier group.
     let awaiting =
         org.groups_awaited().filter(|(awaited, _)| **awaited == group.id).map(|(_, store)| store);
     let stores = org.allocated.get(&group.id).into_iter().flatten().chain(awaiting);
@@ -207,15 +206,9 @@ pub(super) fn validate(org: Transition<'_>, group: &Group) -> Result<(), Rejecti
             format!("access group `{}` is built-in and cannot be changed", group.name),
         ));
     }
-    let is_filled = |cell: &Grant| {
-        !cell.levels.is_empty()
-            && cell
-                .narrow
-                .as_ref()
-                .is_none_or(|n| !n.endpoints().is_empty() && n.clone().in_order() == *n)
-    };
+
     if !group.grants.is_sorted_by(|a, b| (&a.resource, a.class) < (&b.resource, b.class))
-        || !group.grants.iter().all(is_filled)
+        || !group.grants.iter().all(is_well_formed)
     {
         return Err(Rejection::new(
             RejectionCode::NarrowInvalid,
@@ -225,7 +218,16 @@ pub(super) fn validate(org: Transition<'_>, group: &Group) -> Result<(), Rejecti
             ),
         ));
     }
+
     if group.active { Ok(()) } else { unallocated(org.new, group) }
+}
+
+/// Whether a cell has a level, and its narrowing, if any, lists endpoints in their stored order.
+fn is_well_formed(cell: &Grant) -> bool {
+    !cell.levels.is_empty()
+        && cell.narrow.as_ref().is_none_or(|narrow| {
+            !narrow.endpoints().is_empty() && narrow.clone().in_order() == *narrow
+        })
 }
 
 /// Allocates a group to stores, instead of the one that they have. `None` makes them inherit the
@@ -243,9 +245,10 @@ pub(super) fn allocate(
         let message = "a till uses its store's access group and cannot have its own: allocate the \
                        group to the store";
         return Err(Rejection::new(RejectionCode::TillOverrideForbidden, message)
-            .with_examples(tills.iter().map(|(s, t)| format!("{s}/{t}"))));
+            .with_examples(tills.iter().map(|(store, till)| format!("{store}/{till}"))));
     }
     named(state, stores)?;
+
     let group = match group {
         Some(reference) => Some(allocatable(state, reference)?.id.clone()),
         None => None,
@@ -258,11 +261,11 @@ pub(super) fn allocate(
              denied all access",
         );
     }
-    let mut done = BTreeSet::new();
-    for store in
-        stores.iter().filter(|s| done.insert((*s).clone())).filter_map(|s| state.stores.get(s))
-    {
-        let observe = observe && group.is_some();
+
+    let observe = observe && group.is_some();
+    let mut seen = BTreeSet::new();
+    for code in stores.iter().filter(|code| seen.insert(*code)) {
+        let Some(store) = state.stores.get(code) else { continue };
         draft.put(Stored::Store(Arc::new(Store {
             group: group.clone(),
             observe,
@@ -285,19 +288,22 @@ pub(super) fn put_allocations(
         draft.state,
         &Command::PutAllocations { org: org.clone(), rows: rows.to_vec() },
     ))?;
-    let mut done = BTreeSet::new();
-    for row in rows.iter().filter(|row| done.insert(row.store.clone())) {
+
+    let mut seen = BTreeSet::new();
+    for row in rows.iter().filter(|row| seen.insert(row.store.clone())) {
         let Some(store) = state.stores.get(&row.store) else { continue };
         let group = match &row.group {
             Some(reference) => Some(allocatable(state, reference)?.id.clone()),
             None => None,
         };
-        // A row with the group that a store has already changes nothing: the group may go on
-        // observing, and break-glass goes on. So importing a list that was exported during an
-        // emergency, or before it, doesn't end break-glass.
+
+        // A row with the store's current group, or with the one that it returns to, changes
+        // nothing: observation and break-glass continue. So importing a list that was exported
+        // before or during an emergency does not end break-glass.
         if group == store.group || group == state.group_after_break_glass(store).0 {
             continue;
         }
+
         if let Some(id) = &group {
             draft.read(ObjectId::Group(org.clone(), id.clone()));
         }
@@ -320,28 +326,34 @@ pub(super) fn named(org: &OrgState, stores: &[StoreCode]) -> Result<(), Rejectio
         }
         _fits => {}
     }
+
     let unknown: Vec<&StoreCode> = stores.iter().filter(|s| !org.stores.contains_key(*s)).collect();
     if unknown.is_empty() { Ok(()) } else { Err(not_found::stores(&unknown)) }
 }
 
 /// Merges cells into the present ones. A cell without levels is removed. Resources must exist
 /// (AG-9), except for cells that are removed.
-fn merged(org: &OrgState, present: &[Grant], cells: &[Grant]) -> Result<Vec<Grant>, Rejection> {
+fn merge_cells(
+    org: &OrgState,
+    present: &[Grant],
+    cells: &[Grant],
+) -> Result<Vec<Grant>, Rejection> {
     let unknown: BTreeSet<&ResourceId> = cells
         .iter()
-        .filter(|c| !c.levels.is_empty())
-        .map(|c| &c.resource)
-        .filter(|r| !org.resources.contains_key(*r))
+        .filter(|cell| !cell.levels.is_empty())
+        .map(|cell| &cell.resource)
+        .filter(|resource| !org.resources.contains_key(*resource))
         .collect();
     if !unknown.is_empty() {
         return Err(resource_unknown(unknown.into_iter()));
     }
+
     let mut all: BTreeMap<(ResourceId, Class), Grant> =
-        present.iter().map(|g| ((g.resource.clone(), g.class), g.clone())).collect();
+        present.iter().map(|cell| ((cell.resource.clone(), cell.class), cell.clone())).collect();
     for cell in cells {
         let key = (cell.resource.clone(), cell.class);
         let narrow = match &cell.narrow {
-            Some(narrow) => Some(own_endpoints(org, cell, narrow, all.get(&key))?),
+            Some(narrow) => Some(validate_narrowing(org, cell, narrow, all.get(&key))?),
             None => all.get(&key).and_then(|present| present.narrow.clone()),
         };
         all.insert(key, Grant { narrow, ..cell.clone() });
@@ -349,47 +361,44 @@ fn merged(org: &OrgState, present: &[Grant], cells: &[Grant]) -> Result<Vec<Gran
     Ok(all.into_values().filter(|cell| !cell.levels.is_empty()).collect())
 }
 
-/// Warnings about cells of changed groups that no command would make: their resource is unknown
-/// (AG-9), or they are narrowed by endpoints of others. In a policy file that is a typing error, or
-/// what an org has had since these were removed.
+/// Warns of cells that no command would create: their resource is unknown (AG-9), or they are
+/// narrowed by endpoints of another resource or class. A policy file may have them, because they
+/// may be left over from removed objects, but they may also be typing errors.
 pub(super) fn invalid_cell_warnings(
     old: &OrgState,
     new: &OrgState,
     changes: &[Delta],
 ) -> Vec<Arc<str>> {
-    let changed = changes.iter().filter_map(|change| {
-        if let Some(Stored::Group(group)) = &change.after { Some(group) } else { None }
+    let groups = changes.iter().filter_map(|change| match &change.after {
+        Some(Stored::Group(group)) => Some(group),
+        _other => None,
     });
-    let strange = changed.flat_map(|group| {
-        let before = old.groups.get(&group.id).map_or(&[][..], |group| &group.grants);
-        let of_cell = move |cell: &Grant| {
-            let present = before
-                .iter()
-                .find(|grant| (&grant.resource, grant.class) == (&cell.resource, cell.class));
-            if present.is_none() && !new.resources.contains_key(&cell.resource) {
-                return Some(resource_unknown(std::iter::once(&cell.resource)));
-            }
-            own_endpoints(new, cell, cell.narrow.as_ref()?, present).err()
-        };
-        group
-            .grants
-            .iter()
-            .filter_map(of_cell)
-            .map(|why| format!("access group `{}`: {why}", group.name).into())
+    let warnings = groups.flat_map(|group| {
+        let old_cells = old.groups.get(&group.id).map_or(&[][..], |group| &group.grants);
+        let faults = group.grants.iter().filter_map(move |cell| cell_fault(new, old_cells, cell));
+        faults.map(|fault| format!("access group `{}`: {fault}", group.name).into())
     });
-    strange.take(EXAMPLES_MAX).collect()
+    warnings.take(EXAMPLES_MAX).collect()
 }
 
-/// Checks that a narrowing lists endpoints of the cell's own resource and class (AG-6). Endpoints
-/// that were listed before may have been removed since.
-fn own_endpoints(
+fn cell_fault(org: &OrgState, old_cells: &[Grant], cell: &Grant) -> Option<Rejection> {
+    let old = old_cells.iter().find(|old| old.resource == cell.resource && old.class == cell.class);
+    if old.is_none() && !org.resources.contains_key(&cell.resource) {
+        return Some(resource_unknown(std::iter::once(&cell.resource)));
+    }
+    validate_narrowing(org, cell, cell.narrow.as_ref()?, old).err()
+}
+
+/// Checks that a narrowing lists endpoints of the cell's own resource and class (AG-6), and returns
+/// it sorted. Endpoints that were listed before may have been removed since.
+fn validate_narrowing(
     org: &OrgState,
     cell: &Grant,
     narrow: &Narrow,
     present: Option<&Grant>,
 ) -> Result<Narrow, Rejection> {
     let narrow = narrow.clone().in_order();
-    let (resource, class) = (&cell.resource, cell.class);
+    let Grant { resource, class, .. } = cell;
     match narrow.endpoints().len() {
         0 => {
             return Err(Rejection::new(
@@ -409,17 +418,19 @@ fn own_endpoints(
         }
         _fits => {}
     }
-    let was = |id: &EndpointId| {
-        present.and_then(|p| p.narrow.as_ref()).is_some_and(|n| n.endpoints().contains(id))
-    };
-    let own = |id: &EndpointId| org.endpoints.get(id).is_some_and(|endpoint| endpoint.is_of(cell));
-    let strange: Vec<&EndpointId> =
-        narrow.endpoints().iter().filter(|id| !own(id) && !was(id)).collect();
-    if strange.is_empty() {
+
+    let old_narrow = present.and_then(|present| present.narrow.as_ref());
+    let was_listed = |id: &EndpointId| old_narrow.is_some_and(|old| old.endpoints().contains(id));
+    let is_of_cell =
+        |id: &EndpointId| org.endpoints.get(id).is_some_and(|endpoint| endpoint.is_of(cell));
+    let foreign: Vec<&EndpointId> =
+        narrow.endpoints().iter().filter(|id| !is_of_cell(id) && !was_listed(id)).collect();
+    if foreign.is_empty() {
         return Ok(narrow);
     }
+
     let message = format!(
         "cell {resource} ({class}) can be narrowed only by endpoints of that resource and class"
     );
-    Err(Rejection::new(RejectionCode::NarrowInvalid, message).with_examples(strange))
+    Err(Rejection::new(RejectionCode::NarrowInvalid, message).with_examples(foreign))
 }

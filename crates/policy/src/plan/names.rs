@@ -27,7 +27,7 @@ pub(super) struct Bundles<'a> {
     kind: &'static str,
     /// Ids of the org's own.
     ids: Vec<&'a str>,
-    /// The same by their folded texts, once that is asked for.
+    /// Those ids by their folded form. Built on first use.
     folded: OnceCell<BTreeMap<String, Vec<&'a str>>>,
     /// Ids and names of the platform's.
     predefined: Vec<(&'a str, &'a str)>,
@@ -45,11 +45,7 @@ impl<'a> Bundles<'a> {
                 let custom = org.groups.values().filter(|group| group.kind == GroupKind::Custom);
                 (
                     texts(custom.map(|group| &group.id)),
-                    platform
-                        .groups
-                        .iter()
-                        .map(|one| (one.id.as_str(), one.name.as_str()))
-                        .collect(),
+                    platform.groups.iter().map(|it| (it.id.as_str(), it.name.as_str())).collect(),
                 )
             }
             // The platform has none of these kinds.
@@ -57,15 +53,15 @@ impl<'a> Bundles<'a> {
             APPLICATION => (texts(org.applications.keys()), Vec::new()),
             CONTROL => (
                 texts(org.controls.keys()),
-                platform.controls.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect(),
+                platform.controls.iter().map(|it| (it.id.as_str(), it.name.as_str())).collect(),
             ),
             SET => (
                 texts(org.sets.keys()),
-                platform.sets.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect(),
+                platform.sets.iter().map(|it| (it.id.as_str(), it.name.as_str())).collect(),
             ),
             ROLE => (
                 texts(org.roles.keys()),
-                platform.roles.iter().map(|one| (one.id.as_str(), one.name.as_str())).collect(),
+                platform.roles.iter().map(|it| (it.id.as_str(), it.name.as_str())).collect(),
             ),
             _no_bundle => (Vec::new(), Vec::new()),
         };
@@ -118,21 +114,21 @@ impl<'a> Bundles<'a> {
             || is_name(name)
     }
 
-    /// Returns another bundle with this name, with one that can't be told apart from it, or with
-    /// this name as its id. Also returns which of them it is, `name` or `id`.
-    fn taken(&self, name: &str, own: &str) -> Option<(&str, &'static str)> {
+    /// Finds another bundle whose name looks like this one, or whose id is this name. Returns its
+    /// id, and which of the two fields conflicts: `name` or `id`.
+    fn find_conflict(&self, name: &str, own_id: &str) -> Option<(&str, &'static str)> {
         let folded = fold(name);
-        let named = self.org.confusable(self.kind, name).into_iter().map(|id| (&**id, "name"));
+        let by_name = self.org.confusable(self.kind, name).into_iter().map(|id| (&**id, "name"));
         let by_id = self.by_id(&folded).iter().map(|id| (*id, "id"));
-        let predefined = self.predefined.iter().filter_map(|(id, of)| {
-            let what = if confusable(of, name) {
+        let predefined = self.predefined.iter().filter_map(|(id, other_name)| {
+            let field = if confusable(other_name, name) {
                 Some("name")
             } else {
                 (fold(id) == folded).then_some("id")
             };
-            Some((*id, what?))
+            Some((*id, field?))
         });
-        named.chain(by_id).chain(predefined).find(|(id, _)| *id != own)
+        by_name.chain(by_id).chain(predefined).find(|(id, _)| *id != own_id)
     }
 
     /// Creates the id of a new bundle: its name in lower case with dashes, and a number at the end
@@ -141,59 +137,79 @@ impl<'a> Bundles<'a> {
         &self,
         name: &Name,
     ) -> Result<T, Rejection> {
-        let mut base = String::new();
-        for c in fold(name.as_str()).chars() {
-            if c.is_ascii_alphanumeric() {
-                base.push(c);
-            } else if !base.is_empty() && !base.ends_with('-') {
-                base.push('-');
-            }
-        }
-        let base: String = base.trim_end_matches('-').chars().take(CODE_CHARS_MAX - 6).collect();
-        let base =
-            if base.is_empty() { self.kind.trim_start_matches("access-").to_owned() } else { base };
-        let own = name.folded();
-        let taken = |id: &str| {
-            let folded = fold(id);
-            !self.by_id(&folded).is_empty()
-                || self.predefined.iter().any(|(other, of)| {
-                    other.eq_ignore_ascii_case(id) || (fold(of) == folded && folded != *own)
-                })
-                || (folded != *own && self.org.named(self.kind, id).is_some())
-                || self.org.retired.contains_key(format!("{}:{id}", self.kind).as_str())
-                || is_held(self.org, self.kind, id)
-        };
-        let numbered = |number: u32| format!("{base}-{number}");
-        // The numbers are taken in their order, so the first free one is found by halving. It may
-        // be another where some were left out.
-        let (mut last_taken, mut free) = (1, 2);
-        let id = if taken(&base) {
-            while taken(&numbered(free)) {
-                // A number has five digits at most, for which the base leaves room.
-                if free > NUMBER_MAX / 2 {
-                    let message = format!(
-                        "cannot derive an ID from `{name}`, because too many {}s have used this \
-                         name: choose another name",
-                        self.kind
-                    );
-                    return Err(Rejection::new(RejectionCode::NameTaken, message));
-                }
-                (last_taken, free) = (free, free * 2);
-            }
-            while free - last_taken > 1 {
-                let middle = last_taken.midpoint(free);
-                if taken(&numbered(middle)) { last_taken = middle } else { free = middle }
-            }
-            numbered(free)
-        } else {
+        let base = self.base_id(name);
+        let folded_name = name.folded();
+        let is_taken = |id: &str| self.is_id_taken(id, &folded_name);
+
+        let id = if !is_taken(&base) {
             base
+        } else if let Some(number) = free_number(|number| is_taken(&format!("{base}-{number}"))) {
+            format!("{base}-{number}")
+        } else {
+            let message = format!(
+                "cannot derive an ID from `{name}`, because too many {}s have used this name: \
+                 choose another name",
+                self.kind
+            );
+            return Err(Rejection::new(RejectionCode::NameTaken, message));
         };
         id.parse().map_err(|why: BadId| Rejection::new(RejectionCode::TextInvalid, why.to_string()))
     }
+
+    /// A name in lower case with dashes, or the kind if it has no ASCII letters or digits.
+    fn base_id(&self, name: &Name) -> String {
+        let mut slug = String::new();
+        for c in fold(name.as_str()).chars() {
+            if c.is_ascii_alphanumeric() {
+                slug.push(c);
+            } else if !slug.is_empty() && !slug.ends_with('-') {
+                slug.push('-');
+            }
+        }
+
+        // Leave room for a dash and a number of five digits.
+        let base: String = slug.trim_end_matches('-').chars().take(CODE_CHARS_MAX - 6).collect();
+        if base.is_empty() { self.kind.trim_start_matches("access-").to_owned() } else { base }
+    }
+
+    /// Whether a new bundle cannot have an id: it is the id or the name of another bundle, is
+    /// retired, or is still assigned. A conflict with the new bundle's own name is left to
+    /// [`check`], which rejects that name.
+    fn is_id_taken(&self, id: &str, folded_name: &str) -> bool {
+        let folded = fold(id);
+        let is_own_name = folded == folded_name;
+        !self.by_id(&folded).is_empty()
+            || self.predefined.iter().any(|(other_id, other_name)| {
+                other_id.eq_ignore_ascii_case(id) || (fold(other_name) == folded && !is_own_name)
+            })
+            || (!is_own_name && self.org.named(self.kind, id).is_some())
+            || self.org.retired.contains_key(format!("{}:{id}", self.kind).as_str())
+            || is_held(self.org, self.kind, id)
+    }
 }
 
-/// Returns whether somebody holds a bundle of this kind and id. Once the platform has dropped it,
-/// it gives them nothing, and a new bundle of that id would.
+/// Finds a free number from 2 on, by doubling and then bisecting. Numbers are normally taken in
+/// order, so this is the first free one unless there are gaps. Gives up before `NUMBER_MAX`.
+fn free_number(is_taken: impl Fn(u32) -> bool) -> Option<u32> {
+    let mut last_taken: u32 = 1;
+    let mut free = 2;
+    while is_taken(free) {
+        if free > NUMBER_MAX / 2 {
+            return None;
+        }
+        last_taken = free;
+        free *= 2;
+    }
+
+    while free - last_taken > 1 {
+        let middle = last_taken.midpoint(free);
+        if is_taken(middle) { last_taken = middle } else { free = middle }
+    }
+    Some(free)
+}
+
+/// Returns whether somebody holds a bundle of this kind and id. A bundle that the platform has
+/// dropped grants its holders nothing, but a new bundle with its id would.
 fn is_held(org: &OrgState, kind: &str, id: &str) -> bool {
     match kind {
         SET => org.is_set_assigned(id),
@@ -203,21 +219,22 @@ fn is_held(org: &OrgState, kind: &str, id: &str) -> bool {
     }
 }
 
-/// Checks that nobody has a bundle already that a plan creates: one that the platform has dropped.
+/// Rejects a new bundle with the id of one that the platform has dropped, but that is still held.
 pub(super) fn check_new(
     before: &OrgState,
     platform: &Platform,
     object: &Stored,
 ) -> Result<(), Rejection> {
-    let (kind, id, is_there) = match object {
+    let (kind, id, is_predefined) = match object {
         Stored::Set(o) => (SET, o.id.as_str(), platform.set(o.id.as_str()).is_some()),
         Stored::Role(o) => (ROLE, o.id.as_str(), platform.role(o.id.as_str()).is_some()),
         Stored::Control(o) => (CONTROL, o.id.as_str(), platform.control(o.id.as_str()).is_some()),
         _never_dropped => return Ok(()),
     };
-    if is_there || !is_held(before, kind, id) {
+    if is_predefined || !is_held(before, kind, id) {
         return Ok(());
     }
+
     let noun = kind.replace('-', " ");
     let message = format!(
         "the platform has dropped {noun} `{id}`, but it is still assigned, and its holders would \
@@ -229,31 +246,26 @@ pub(super) fn check_new(
 /// Checks the new names in a plan. Unchanged names are not checked, since they may be older than
 /// these rules.
 pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
-    let mut known = BTreeMap::new();
+    let mut bundles_by_kind = BTreeMap::new();
     for change in changes {
-        let (Some(object), before) = (&change.after, change.before.as_ref()) else { continue };
-        if let Some(name) = shown_name(object)
-            .filter(|name| before.and_then(shown_name) != Some(name) && !is_visible(name.as_str()))
-        {
-            let message = format!(
-                "the name of `{}` cannot be blank: `{}` has no visible characters",
-                object.id(),
-                name.as_str().escape_unicode()
-            );
-            return Err(Rejection::new(RejectionCode::NameRequired, message));
-        }
+        let Some(object) = &change.after else { continue };
+        let before = change.before.as_ref();
+        check_not_blank(before, object)?;
+
         let Some((kind, id, name)) =
             unique_name(object).filter(|new| before.and_then(unique_name).as_ref() != Some(new))
         else {
             continue;
         };
         let Some(org) = object.org().and_then(|org| after.orgs.get(org)) else { continue };
-        let bundles =
-            known.entry((&org.org.org, kind)).or_insert_with(|| Bundles::new(after, org, kind));
-        if let Some((other, what)) = bundles.taken(&name, &id) {
-            return Err(taken(kind, other, what, &name));
+        let bundles = bundles_by_kind
+            .entry((&org.org.org, kind))
+            .or_insert_with(|| Bundles::new(after, org, kind));
+
+        if let Some((other, field)) = bundles.find_conflict(&name, &id) {
+            return Err(taken(kind, other, field, &name));
         }
-        // References find ids before names.
+        // References match ids before names, so a new id must not be another bundle's name.
         if before.is_none()
             && let Some(other) = bundles.named(&id).filter(|other| **other != *id)
         {
@@ -261,6 +273,20 @@ pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
         }
     }
     Ok(())
+}
+
+fn check_not_blank(before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
+    let Some(name) = shown_name(object) else { return Ok(()) };
+    if before.and_then(shown_name) == Some(name) || is_visible(name.as_str()) {
+        return Ok(());
+    }
+
+    let message = format!(
+        "the name of `{}` cannot be blank: `{}` has no visible characters",
+        object.id(),
+        name.as_str().escape_unicode()
+    );
+    Err(Rejection::new(RejectionCode::NameRequired, message))
 }
 
 /// Names that the state does not index, by their lookup keys.
@@ -286,11 +312,11 @@ impl<'a> KnownNames<'a> {
     }
 }
 
-/// Returns the rejection of a name or an e-mail address that another object has. `what` says as
-/// what it has it: `name` or `id`.
-pub(super) fn taken(kind: &str, other: &str, what: &str, name: &str) -> Rejection {
+/// Returns the rejection of a name or an email address that another object has. `field` is the
+/// other object's field that conflicts: `name` or `id`.
+pub(super) fn taken(kind: &str, other: &str, field: &str, name: &str) -> Rejection {
     if kind == EMAIL {
-        // Whoever isn't shown that user must not learn of them like this.
+        // The message does not name the other user, whom the actor may not see.
         return Rejection::new(
             RejectionCode::EmailTaken,
             format!(
@@ -299,11 +325,12 @@ pub(super) fn taken(kind: &str, other: &str, what: &str, name: &str) -> Rejectio
             ),
         );
     }
+
     let noun = kind.replace('-', " ");
     Rejection::new(
         RejectionCode::NameTaken,
         format!(
-            "{noun} `{other}` already has the {what} `{name}`, or one that looks the same: \
+            "{noun} `{other}` already has the {field} `{name}`, or one that looks the same: \
              choose another"
         ),
     )

@@ -17,6 +17,7 @@ use crate::model::place::Bounds;
 use crate::model::state::{State, bounds_of};
 use crate::model::stored::{Delta, Stored};
 
+/// Adds the changes to the draft. `retires` selects the removed objects whose IDs are retired.
 pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Stored) -> bool) {
     for change in changes {
         let current = change.id().and_then(|id| draft.state.get(&id));
@@ -30,11 +31,11 @@ pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&St
                 }
                 draft.put(object);
             }
-            (None, Some(gone)) => {
-                if retires(gone) {
-                    removals::retire(draft, &gone.id());
+            (None, Some(removed)) => {
+                if retires(removed) {
+                    removals::retire(draft, &removed.id());
                 }
-                draft.remove(&gone.id());
+                draft.remove(&removed.id());
             }
             (None, None) => {}
         }
@@ -54,13 +55,10 @@ pub(super) fn one_org(changes: &[Delta]) -> Result<OrgCode, Rejection> {
         }
         _fits => {}
     }
-    let is_whole = |change: &Delta| match (&change.before, &change.after) {
-        (Some(before), Some(after)) => before.id() == after.id(),
-        (Some(_), None) | (None, Some(_)) => true,
-        (None, None) => false,
-    };
+
     let first = changes.first().and_then(Delta::org);
-    match first.filter(|_| changes.iter().all(|change| is_whole(change) && change.org() == first)) {
+    let is_valid = |change: &Delta| is_about_one_object(change) && change.org() == first;
+    match first.filter(|_| changes.iter().all(is_valid)) {
         Some(org) => Ok(org.clone()),
         None => Err(Rejection::new(
             RejectionCode::NotUndoable,
@@ -69,15 +67,23 @@ pub(super) fn one_org(changes: &[Delta]) -> Result<OrgCode, Rejection> {
     }
 }
 
+fn is_about_one_object(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(before), Some(after)) => before.id() == after.id(),
+        (Some(_), None) | (None, Some(_)) => true,
+        (None, None) => false,
+    }
+}
+
 /// Checks that every object is as the changes expect it, no matter who changed it when.
 pub(super) fn check_unchanged(
     state: &State,
     changes: &[Delta],
-    otherwise: &str,
+    message: &str,
 ) -> Result<(), Rejection> {
     let ids = changes.iter().filter_map(|change| Some((change.id()?, change)));
-    let moved = ids.filter(|(id, change)| has_changed(state.get(id), change)).map(|(id, _)| id);
-    Rejection::new(RejectionCode::Conflict, otherwise).if_any(moved)
+    let changed = ids.filter(|(id, change)| has_changed(state.get(id), change)).map(|(id, _)| id);
+    Rejection::new(RejectionCode::Conflict, message).if_any(changed)
 }
 
 fn has_changed(current: Option<Stored>, change: &Delta) -> bool {
@@ -90,34 +96,42 @@ fn without_meta(mut object: Stored) -> Stored {
     object
 }
 
-/// Warns of new assignments that have ended already, and of those that begin too early, because the
-/// clock that judges them is ahead. They are made all the same: an export can have them, and makes
-/// an equal org.
+/// Warns of new assignments that have already expired, and of those that start early because the
+/// cluster's clock is ahead. They are not rejected, because applying an export that has them must
+/// produce an equal org.
 pub(super) fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Delta]) {
-    let limits = |object: &Option<Stored>| object.as_ref().map(bounds_of).unwrap_or_default();
-    let (now, clock) = (draft.now(), draft.later(0));
-    let mut warn = |message: &str, is_meant: &dyn Fn(&Bounds) -> bool| {
-        let is_new = |change: &&Delta| {
-            let had = limits(&change.before);
-            limits(&change.after).iter().any(|bounds| is_meant(bounds) && !had.contains(bounds))
-        };
-        let ids: Vec<String> =
-            changes.iter().filter(is_new).filter_map(Delta::id).map(|id| id.to_string()).collect();
-        if !ids.is_empty() {
-            let names: Vec<&str> = ids.iter().map(String::as_str).collect();
-            draft.warn(format!("{message} {}", list_names(&names)));
-        }
+    let now = draft.now();
+    let clock = draft.later(0);
+
+    let expired =
+        gaining_bounds(changes, |bounds| bounds.not_after.is_some_and(|end| end <= clock));
+    if !expired.is_empty() {
+        draft.warn(format!(
+            "assignments that have already expired grant nothing; check `until` in {}",
+            list_items(expired)
+        ));
+    }
+
+    let early = gaining_bounds(changes, |bounds| {
+        bounds.hold(clock) && bounds.not_before.is_some_and(|start| now < start)
+    });
+    if !early.is_empty() {
+        draft.warn(format!(
+            "assignments start immediately, because the cluster's clock is ahead; check `from` in \
+             {}",
+            list_items(early)
+        ));
+    }
+}
+
+/// The objects to which the changes add time limits that meet a test.
+fn gaining_bounds(changes: &[Delta], test: impl Fn(&Bounds) -> bool) -> Vec<ObjectId> {
+    let gains = |change: &&Delta| {
+        let old = change.before.as_ref().map(bounds_of).unwrap_or_default();
+        let new = change.after.as_ref().map(bounds_of).unwrap_or_default();
+        new.iter().any(|bounds| test(bounds) && !old.contains(bounds))
     };
-    warn(
-        "assignments that have already expired grant nothing; check `until` in",
-        &|bounds: &Bounds| bounds.not_after.is_some_and(|until| until <= clock),
-    );
-    let is_early =
-        |bounds: &Bounds| bounds.hold(clock) && bounds.not_before.is_some_and(|from| now < from);
-    warn(
-        "assignments start immediately, because the cluster's clock is ahead; check `from` in",
-        &is_early,
-    );
+    changes.iter().filter(gains).filter_map(Delta::id).collect()
 }
 
 /// Lists the first names, and the number of the others.
@@ -140,20 +154,13 @@ pub(super) fn list_items(items: impl IntoIterator<Item = impl ToString>) -> Stri
 /// Returns the stores at which break-glass ends: removed stores, and those whose group changes.
 /// That ends break-glass just as allocating a group does.
 pub(super) fn stores_ending_break_glass(changes: &[Delta]) -> BTreeSet<&StoreCode> {
-    let ends = |change: &&Delta| match (&change.before, &change.after) {
-        (Some(Stored::Store(before)), Some(Stored::Store(after))) => {
-            (&before.group, before.observe) != (&after.group, after.observe)
+    let stores = changes.iter().filter_map(|change| match (&change.before, &change.after) {
+        (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
+            (old.group != new.group || old.observe != new.observe).then_some(&old.code)
         }
-        (Some(Stored::Store(_) | Stored::Override(_)), None) => true,
-        (Some(_) | None, Some(_) | None) => false,
-    };
-    changes
-        .iter()
-        .filter(ends)
-        .filter_map(|change| match &change.before {
-            Some(Stored::Store(store)) => Some(&store.code),
-            Some(Stored::Override(running)) => Some(&running.store),
-            Some(_) | None => None,
-        })
-        .collect()
+        (Some(Stored::Store(removed)), None) => Some(&removed.code),
+        (Some(Stored::Override(removed)), None) => Some(&removed.store),
+        _other => None,
+    });
+    stores.collect()
 }
