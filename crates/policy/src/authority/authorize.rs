@@ -7,15 +7,19 @@ use std::sync::Arc;
 use super::requirements::{
     Requirement, Requirements, change_requirements, requirements, worst_case_requirements,
 };
+use super::{
+    action_tables, attachments, delegation, directories, group_sets, placed_memberships, rules,
+};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, sees};
-use crate::model::command::{Actor, CLUSTER_LABEL, Command, UserRow};
+use crate::model::command::{Actor, CLUSTER_LABEL, Command, PutMode, UserRow};
 use crate::model::credential::Principal;
-use crate::model::ids::{CredentialId, OrgCode, StoreCode, UserId};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
 use crate::model::mutation::{Mutation, Operation, Sender, Submission};
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
 use crate::model::sign_in::{SignInCommand, has_node_prefix, rescuing_node};
@@ -23,11 +27,13 @@ use crate::model::state::State;
 use crate::model::stored::Delta;
 use crate::model::version::ClusterVersion;
 
-/// The actor in words, if it may submit the mutation: `user:ID`, or the label of another
-/// credential.
+/// Checks that the actor may submit the mutation, before it is planned. Returns the label to which
+/// the change is attributed: `user:ID`, `directory:ID`, or the label of another credential.
 pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc<str>, Rejection> {
     let Submission { actor, mutation, .. } = submission;
     let Operation { name, sender, .. } = mutation.operation();
+
+    // The cluster submits its own operations and no others, and nobody else submits those.
     let id = match (actor, sender) {
         (Actor::System, Sender::Cluster) => return Ok(label_of_cluster(state, mutation)),
         (Actor::System, _) | (_, Sender::Cluster) => return Err(forbidden(name)),
@@ -39,18 +45,14 @@ pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc
             "the cluster is not initialised yet",
         ));
     }
+
+    // Clients act under stored credentials, so only a node can use an ID that is not stored.
     if sender == Sender::Node {
-        // Only a node can act under such an ID.
         let is_node = has_node_prefix(id) && !state.credentials.contains_key(id);
         return if is_node { Ok(label_of_node(state, mutation)) } else { Err(forbidden(name)) };
     }
-    let viewer = Viewer::of_credential(state, id);
-    let viewer = viewer.or_else(|| recovering_operator(state, id, mutation)).ok_or_else(|| {
-        Rejection::new(
-            RejectionCode::CredentialRefused,
-            format!("credential `{id}` is unknown or revoked, or its holder is suspended"),
-        )
-    })?;
+
+    let viewer = authenticate(state, id, mutation)?;
     match (&viewer.principal, sender) {
         (Principal::Operator, Sender::Administrator)
         | (Principal::Invitation { .. }, Sender::Invitee) => Ok(viewer.label),
@@ -58,17 +60,46 @@ pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc
             Ok(format!("directory:{id}").into())
         }
         (Principal::User { org, user }, Sender::Administrator) => {
-            check_own_org(state, mutation, org)?;
-            let rights = viewer.admin_rights(state).ok_or_else(|| forbidden(name))?;
-            Authorizer { state, rights, name }.check(&requirements(rights.org, mutation))?;
-            if let Mutation::Revert { changes, .. } = mutation {
-                super::attachments::check_undo(&rights, changes)?;
-            }
-            // People choose the labels of their credentials, so what they change bears their id.
+            authorize_user(state, &viewer, org, mutation)?;
+            // Users choose the labels of their credentials, so a label would not identify them.
             Ok(format!("user:{user}").into())
         }
         _other => Err(forbidden(name)),
     }
+}
+
+/// Validates the credential again, because it may have been revoked since the request arrived.
+fn authenticate(
+    state: &State,
+    id: &CredentialId,
+    mutation: &Mutation,
+) -> Result<Viewer, Rejection> {
+    let viewer = Viewer::of_credential(state, id);
+    viewer.or_else(|| recovering_operator(state, id, mutation)).ok_or_else(|| {
+        Rejection::new(
+            RejectionCode::CredentialRefused,
+            format!("credential `{id}` is unknown or revoked, or its holder is suspended"),
+        )
+    })
+}
+
+/// Checks that a user of `org` meets the requirements of a mutation.
+fn authorize_user(
+    state: &State,
+    viewer: &Viewer,
+    org: &OrgCode,
+    mutation: &Mutation,
+) -> Result<(), Rejection> {
+    check_own_org(state, mutation, org)?;
+
+    let name = mutation.operation().name;
+    let rights = viewer.admin_rights(state).ok_or_else(|| forbidden(name))?;
+    Authorizer { state, rights, name }.check(&requirements(rights.org, mutation))?;
+
+    if let Mutation::Revert { changes, .. } = mutation {
+        attachments::check_undo(&rights, changes)?;
+    }
+    Ok(())
 }
 
 /// The run of a schedule is attributed to its author.
@@ -95,8 +126,9 @@ fn label_of_node(state: &State, mutation: &Mutation) -> Arc<str> {
     }
 }
 
-/// A node that creates an operator, under its own name or, before cluster version 3, under that of
-/// an expired operator. No client can authenticate as either.
+/// Treats a node as an operator, but only to create an operator's credential. The node acts under
+/// its own name or, before cluster version 3, under that of an expired operator. No client can
+/// authenticate as either.
 fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) -> Option<Viewer> {
     let Command::CreateCredential { kind: CredentialKind::Operator, .. } = mutation.command()?
     else {
@@ -114,17 +146,20 @@ fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) ->
     Some(Viewer { credential: id.clone(), label, principal: Principal::Operator })
 }
 
-/// Whether a user could submit a mutation about their own org, as far as the table says.
+/// Whether a user meets the requirements of a mutation, without planning it. This decides which
+/// proposals, schedules and abilities they are shown.
 pub(crate) fn may_submit(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
-    let (state, name) = (rights.state, mutation.operation().name);
+    let state = rights.state;
+    let name = mutation.operation().name;
+
     match (mutation, requirements(rights.org, mutation)) {
         (Mutation::Schedule { scheduled, .. }, _) => may_schedule(rights, &scheduled.mutation),
         (Mutation::Compound { parts, edits, .. }, _) => {
             let mut targets = edits.iter().map(|edit| edit.target());
             parts.iter().all(|part| may_submit(rights, part))
-                && (rights.is_owner()
-                    || targets.all(|it| super::attachments::may_label(rights, it)))
+                && (rights.is_owner() || targets.all(|it| attachments::may_label(rights, it)))
         }
+        // Without a plan, only owners are known to qualify.
         (_, Requirements::WhenPlanned) => rights.is_owner(),
         (_, needs) => {
             check_own_org(state, mutation, &rights.org.org.org).is_ok()
@@ -133,26 +168,25 @@ pub(crate) fn may_submit(rights: &AdminRights<'_>, mutation: &Mutation) -> bool 
     }
 }
 
-/// Like `may_submit`, for a mutation that runs later, even if it would change nothing now.
+/// Whether a user may have a mutation run later. They need the rights for all that it could change
+/// by then, even if it would change nothing now.
 pub(crate) fn may_schedule(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
-    let (state, name) = (rights.state, mutation.operation().name);
-    let authorizer = Authorizer { state, rights: *rights, name };
+    let name = mutation.operation().name;
+    let authorizer = Authorizer { state: rights.state, rights: *rights, name };
     may_submit(rights, mutation)
         && authorizer.check(&worst_case_requirements(rights.org, mutation)).is_ok()
 }
 
-/// Like `may_submit`, for any zone, concept, store or user in place of those that the command names.
+/// Whether a user could submit a mutation of this kind for some zone, concept, store or user, not
+/// necessarily those that it names.
 pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     match requirements(rights.org, mutation) {
         Requirements::Holds(all) => all.iter().all(|need| match need.at {
             Some(Place::Org) => rights.holds(need.sub_module, need.action, &Place::Org),
             Some(_) | None => rights.holds_anywhere(need.sub_module, need.action),
         }),
-        Requirements::Manages(_, or) => {
-            let edits = |sub_module| {
-                rights.holds_anywhere(sub_module, crate::model::permission::Action::Edit)
-            };
-            rights.is_owner() || rights.is_admin() || or.is_some_and(edits)
+        Requirements::Manages(_, alternative) => {
+            rights.is_owner() || may_manage_someone(rights, alternative)
         }
         Requirements::NoUser
         | Requirements::Owner
@@ -163,6 +197,11 @@ pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bo
         | Requirements::Revokes(_)
         | Requirements::All(_) => may_submit(rights, mutation),
     }
+}
+
+/// Whether a user is an admin, or may edit the `alternative` sub-module at any place.
+fn may_manage_someone(rights: &AdminRights<'_>, alternative: Option<AdminModule>) -> bool {
+    rights.is_admin() || alternative.is_some_and(|it| rights.holds_anywhere(it, Action::Edit))
 }
 
 /// Checks that a command is about the user's own org. Other orgs are reported as unknown.
@@ -178,12 +217,13 @@ fn check_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<()
             }
         }
         Mutation::Basic(Command::RevokeCredential { id }) => {
-            let of = state.credentials.get(id).and_then(|credential| credential.kind.org());
-            return if of == Some(own) { Ok(()) } else { Err(not_found::credential(id)) };
+            let org = state.credentials.get(id).and_then(|credential| credential.kind.org());
+            return if org == Some(own) { Ok(()) } else { Err(not_found::credential(id)) };
         }
         Mutation::Basic(Command::CreateOrg { .. }) => None,
         _other => operation.org.cloned(),
     };
+
     match named {
         Some(org) if org == *own => Ok(()),
         Some(org) => Err(not_found::org(&org)),
@@ -191,7 +231,7 @@ fn check_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<()
     }
 }
 
-/// A command of a user, about their own org.
+/// Checks the requirements of one command against the rights of a user in their own org.
 struct Authorizer<'a> {
     state: &'a State,
     rights: AdminRights<'a>,
@@ -201,11 +241,11 @@ struct Authorizer<'a> {
 
 impl Authorizer<'_> {
     fn check(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
-        let owner = self.rights.is_owner();
         match needs {
             Requirements::NoUser => Err(forbidden(self.name)),
             Requirements::WhenPlanned => Ok(()),
             Requirements::All(all) => all.iter().try_for_each(|one| self.check(one)),
+            // An owner meets all the remaining requirements (UM-5).
             Requirements::Owner
             | Requirements::Holds(_)
             | Requirements::Manages(..)
@@ -213,14 +253,14 @@ impl Authorizer<'_> {
             | Requirements::AdminAt(_)
             | Requirements::CreatesUsers(_)
             | Requirements::Revokes(_)
-                if owner =>
+                if self.rights.is_owner() =>
             {
                 Ok(())
             }
             Requirements::Owner => Err(self.owner_only()),
             Requirements::Holds(all) => self.check_holds(all),
-            Requirements::Manages(users, or) => {
-                users.iter().try_for_each(|user| self.check_manages(user, *or))
+            Requirements::Manages(users, alternative) => {
+                users.iter().try_for_each(|user| self.check_manages(user, *alternative))
             }
             Requirements::Suspends(users) => self.check_suspends(users),
             Requirements::AdminAt(places) => self.check_admin_at(places),
@@ -229,8 +269,8 @@ impl Authorizer<'_> {
         }
     }
 
-    /// Returns the refusal for a command that only owners may run. Users who don't administer
-    /// anything aren't told that.
+    /// Returns the refusal for a command that only owners may run. Only admins learn that an owner
+    /// could run it.
     fn owner_only(&self) -> Rejection {
         if self.rights.is_admin() {
             Rejection::new(
@@ -245,33 +285,29 @@ impl Authorizer<'_> {
         }
     }
 
-    fn check_holds(&self, all: &[Requirement]) -> Result<(), Rejection> {
+    /// Checks that the actor holds every right, without revealing whether a hidden place exists.
+    fn check_holds(&self, needs: &[Requirement]) -> Result<(), Rejection> {
         let mut hidden: Vec<&Place> = Vec::new();
-        for need in all {
-            let held = match &need.at {
-                Some(place) => self.rights.holds(need.sub_module, need.action, place),
-                None => self.rights.holds_anywhere(need.sub_module, need.action),
-            };
+        for need in needs.iter().filter(|need| !self.holds(need)) {
             match &need.at {
-                _held if held => {}
-                // If the actor holds the right nowhere, the refusal says nothing about the place.
                 Some(place) if self.rights.holds_anywhere(need.sub_module, need.action) => {
                     if self.sees_place(place) {
                         return Err(missing_permission(self.name, need, Some(place)));
                     }
                     hidden.push(place);
                 }
+                // If the actor holds the right nowhere, the refusal says nothing about the place.
                 Some(_) | None => return Err(missing_permission(self.name, need, None)),
             }
         }
-        let stores: Vec<&StoreCode> = hidden
-            .iter()
-            .filter_map(|place| if let Place::Store(code) = place { Some(code) } else { None })
-            .collect();
-        match hidden.first() {
-            None => Ok(()),
-            Some(_) if stores.len() == hidden.len() => Err(not_found::stores(&stores)),
-            Some(place) => Err(not_found::place(place)),
+
+        refuse_as_unknown(&hidden)
+    }
+
+    fn holds(&self, need: &Requirement) -> bool {
+        match &need.at {
+            Some(place) => self.rights.holds(need.sub_module, need.action, place),
+            None => self.rights.holds_anywhere(need.sub_module, need.action),
         }
     }
 
@@ -283,26 +319,30 @@ impl Authorizer<'_> {
     }
 
     /// Checks that the actor may manage a user. An admin manages standard users whose places all
-    /// lie within the admin's own (UM-3). Holding the sub-module `or` at all of a standard user's
-    /// places is enough too.
-    fn check_manages(&self, user: &UserId, or: Option<AdminModule>) -> Result<(), Rejection> {
-        use crate::model::permission::Action::Edit;
-        let may_any = self.rights.is_admin()
-            || or.is_some_and(|sub_module| self.rights.holds_anywhere(sub_module, Edit));
-        if !may_any {
+    /// lie within the admin's own (UM-3). Edit on the `alternative` sub-module at all of a standard
+    /// user's places is enough too.
+    fn check_manages(
+        &self,
+        id: &UserId,
+        alternative: Option<AdminModule>,
+    ) -> Result<(), Rejection> {
+        // This comes first, so that those who manage nobody cannot probe for user IDs.
+        if !may_manage_someone(&self.rights, alternative) {
             return Err(forbidden(self.name));
         }
-        let Some(record) = self.rights.org.users.get(user) else {
-            return Err(not_found::user(user));
+
+        let Some(user) = self.rights.org.users.get(id) else {
+            return Err(not_found::user(id));
         };
-        if self.rights.manages(record)
-            || or.is_some_and(|sub_module| self.rights.edits_for(sub_module, record))
+        if self.rights.manages(user)
+            || alternative.is_some_and(|it| self.rights.edits_for(it, user))
         {
             return Ok(());
         }
-        let id = crate::model::ids::ObjectId::User(self.rights.org.org.org.clone(), user.clone());
-        let shown = sees(&self.rights, &id);
-        if shown { Err(self.owner_only()) } else { Err(not_found::user(user)) }
+
+        let object = ObjectId::User(self.rights.org.org.org.clone(), id.clone());
+        let is_visible = sees(&self.rights, &object);
+        if is_visible { Err(self.owner_only()) } else { Err(not_found::user(id)) }
     }
 
     fn check_suspends(&self, users: &[&UserId]) -> Result<(), Rejection> {
@@ -316,6 +356,7 @@ impl Authorizer<'_> {
         if !self.rights.is_admin() {
             return Err(forbidden(self.name));
         }
+
         let own = PlaceSet::new(self.rights.org, &self.rights.user.more().places);
         match places.iter().find(|place| !own.covers(place)) {
             None => Ok(()),
@@ -327,32 +368,41 @@ impl Authorizer<'_> {
         }
     }
 
+    /// Checks that the actor is an admin, and that the rows only create standard users within the
+    /// admin's own places (UM-3).
     fn check_creates_users(&self, rows: &[UserRow]) -> Result<(), Rejection> {
         if !self.rights.is_admin() {
             return Err(forbidden(self.name));
         }
+
         for row in rows {
-            let standard = row.user_type.is_none_or(|user_type| user_type == UserType::Standard);
-            if self.rights.org.users.contains_key(&row.id) || !standard {
+            let is_standard = row.user_type.is_none_or(|user_type| user_type == UserType::Standard);
+            if self.rights.org.users.contains_key(&row.id) || !is_standard {
                 return Err(self.owner_only());
             }
-            let (_, more) = row.applied_to(None, crate::model::command::PutMode::Create);
-            let outside: Vec<&Place> =
-                more.places.iter().filter(|place| !self.rights.reaches(place)).collect();
-            // A place that the actor doesn't see is reported as unknown.
-            if let Some(hidden) = outside.iter().find(|place| !self.sees_place(place)) {
-                return Err(not_found::place(hidden));
-            }
-            if !outside.is_empty() {
-                let message = format!(
-                    "`user:{}` would have places outside your own: specify places within yours",
-                    row.id
-                );
-                return Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message)
-                    .with_examples(outside));
-            }
+            self.check_places_of_new_user(row)?;
         }
         Ok(())
+    }
+
+    fn check_places_of_new_user(&self, row: &UserRow) -> Result<(), Rejection> {
+        let (_, more) = row.applied_to(None, PutMode::Create);
+        let outside: Vec<&Place> =
+            more.places.iter().filter(|place| !self.rights.reaches(place)).collect();
+        if outside.is_empty() {
+            return Ok(());
+        }
+
+        // A place that the actor doesn't see is reported as unknown.
+        if let Some(hidden) = outside.iter().find(|place| !self.sees_place(place)) {
+            return Err(not_found::place(hidden));
+        }
+
+        let message = format!(
+            "`user:{}` would have places outside your own: specify places within yours",
+            row.id
+        );
+        Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message).with_examples(outside))
     }
 
     /// Users may revoke their own credentials. Those who may edit applications may also revoke
@@ -361,62 +411,65 @@ impl Authorizer<'_> {
         let Some(credential) = self.state.credentials.get(id) else {
             return Err(not_found::credential(id));
         };
-        match &credential.kind {
-            CredentialKind::User { user, .. } if *user == self.rights.user.id => Ok(()),
-            CredentialKind::Application { .. }
-                if self.rights.holds(
-                    AdminModule::Applications,
-                    crate::model::permission::Action::Edit,
-                    &Place::Org,
-                ) =>
-            {
-                Ok(())
+
+        let may_revoke = match &credential.kind {
+            CredentialKind::User { user, .. } => *user == self.rights.user.id,
+            CredentialKind::Application { .. } => {
+                self.rights.holds(AdminModule::Applications, Action::Edit, &Place::Org)
             }
-            CredentialKind::Application { .. }
-            | CredentialKind::User { .. }
-            | CredentialKind::Operator
+            CredentialKind::Operator
             | CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Invitation { .. } => {
-                let shown =
-                    sees(&self.rights, &crate::model::ids::ObjectId::Credential(id.clone()));
-                if shown { Err(self.owner_only()) } else { Err(not_found::credential(id)) }
-            }
+            | CredentialKind::Invitation { .. } => false,
+        };
+        if may_revoke {
+            return Ok(());
         }
+
+        let is_visible = sees(&self.rights, &ObjectId::Credential(id.clone()));
+        if is_visible { Err(self.owner_only()) } else { Err(not_found::credential(id)) }
     }
 }
 
-/// Checks the changes of a user's plan, whatever the command. Users can't grant what they don't
-/// hold (UM-4), nor move places or take access away where they have no right to. `after` is the
-/// state after the plan.
+/// Checks the changes of a plan, whatever the command. Users can't grant what they don't hold
+/// (UM-4), nor move places or take access away where they have no right to. `after` is the state
+/// after the plan.
 pub(crate) fn check_plan(
     state: &State,
     after: &State,
     submission: Submission<'_>,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
-    super::directories::check(state, after, submission.actor, changes)?;
+    // What a directory manages is protected from every credential, including an operator's.
+    directories::check(state, after, submission.actor, changes)?;
+
+    // The other rules apply only to users, and most of them not to owners.
     let viewer = Viewer::of_actor(state, submission.actor);
     let Some(rights) = viewer.as_ref().and_then(|viewer| viewer.admin_rights(state)) else {
         return Ok(());
     };
-    super::attachments::check(&rights, after, changes)?;
+    attachments::check(&rights, after, changes)?;
     if rights.is_owner() {
         return Ok(());
     }
-    super::directories::check_not_owner(&rights, changes)?;
+    directories::check_not_owner(&rights, changes)?;
+
+    // The actor needs rights at the places that the changes affect, which a command may not name.
     let Some(org) = after.orgs.get(&rights.org.org.org) else { return Ok(()) };
-    Authorizer { state, rights, name: submission.mutation.operation().name }
-        .check_holds(&change_requirements(after, org, changes))?;
-    super::action_tables::check(&rights, org, changes)?;
-    super::rules::check(&rights, org, changes)?;
-    super::group_sets::check(&rights, org, changes)?;
-    super::placed_memberships::check(&rights, org, changes)?;
-    super::delegation::check(&rights, after, changes)
+    let authorizer = Authorizer { state, rights, name: submission.mutation.operation().name };
+    authorizer.check_holds(&change_requirements(after, org, changes))?;
+
+    // Some changes are reserved for owners, or for the admins who manage the affected users.
+    action_tables::check(&rights, org, changes)?;
+    rules::check(&rights, org, changes)?;
+    group_sets::check(&rights, org, changes)?;
+    placed_memberships::check(&rights, org, changes)?;
+
+    delegation::check(&rights, after, changes)
 }
 
-/// Checks that actors don't take away their own last right to administer, by whatever change;
-/// suspending or removing oneself is included. Another person must do it. An owner who gives up
-/// ownership leaves another one who can sign in (UM-6).
+/// Checks that a plan does not take away the actor's last administrative right, for example by
+/// suspending or removing them. Another person must make such a change. An owner who gives up
+/// ownership must leave another one who can sign in (UM-6).
 pub(crate) fn check_self_lockout(
     state: &State,
     after: &State,
@@ -426,6 +479,7 @@ pub(crate) fn check_self_lockout(
     let Some(had) = viewer.admin_rights(state).filter(|rights| rights.administers()) else {
         return Ok(());
     };
+
     let Some(has) = viewer.admin_rights(after).filter(|rights| rights.administers()) else {
         let message = format!(
             "this change would remove all of your own administrative rights (`{}`): ask someone \
@@ -434,6 +488,7 @@ pub(crate) fn check_self_lockout(
         );
         return Err(Rejection::new(RejectionCode::SelfLockout, message));
     };
+
     if had.is_owner() && !has.is_owner() && after.owners_who_sign_in(has.org).next().is_none() {
         let message = format!(
             "no owner of organisation `{}` would be able to sign in: invite another owner, and \
@@ -443,6 +498,21 @@ pub(crate) fn check_self_lockout(
         return Err(Rejection::new(RejectionCode::LastOwner, message));
     }
     Ok(())
+}
+
+/// Refuses places that the actor doesn't see in the same way as places that don't exist.
+fn refuse_as_unknown(hidden: &[&Place]) -> Result<(), Rejection> {
+    let Some(first) = hidden.first() else { return Ok(()) };
+
+    let stores: Vec<&StoreCode> = hidden
+        .iter()
+        .filter_map(|place| if let Place::Store(code) = place { Some(code) } else { None })
+        .collect();
+    if stores.len() == hidden.len() {
+        Err(not_found::stores(&stores))
+    } else {
+        Err(not_found::place(first))
+    }
 }
 
 fn missing_permission(name: &str, need: &Requirement, place: Option<&Place>) -> Rejection {

@@ -1,5 +1,10 @@
 //! Decides who may see an object, who may run a command, and which access an administrator may
 //! grant to others.
+//!
+//! Start at `authorize`, which checks a command twice. Before planning, it compares what the
+//! command needs (`requirements`) with what the actor holds (`rights`). After planning,
+//! `authorize::check_plan` passes the changed objects to `delegation` and to the files that guard
+//! one kind of object each. Reads are filtered by `visibility`.
 
 mod action_tables;
 mod attachments;

@@ -13,7 +13,7 @@ use crate::model::credential::Principal;
 use crate::model::ids::*;
 use crate::model::memberships::Placement;
 use crate::model::mutation::Mutation;
-use crate::model::object::{ControlGrant, CredentialKind, User, UserGroup};
+use crate::model::object::{ControlGrant, CredentialKind, Meta, Store, User, UserGroup};
 use crate::model::permission::Action;
 use crate::model::place::{Place, cover};
 use crate::model::reassignment::{Reassignment, Transferable};
@@ -24,16 +24,16 @@ use crate::model::temporary_places::{self, Widening, without_temporary};
 
 /// What a command needs of its actor.
 pub(crate) enum Requirements<'a> {
-    /// No user may. `Operation::sender` says who can.
+    /// No user may run the command. `Operation::sender` says who may.
     NoUser,
-    /// Only owners of the org and platform operators may.
+    /// Only owners of the org and platform operators may run the command.
     Owner,
-    /// What it contains or refers to is authorized when it is planned.
+    /// The command contains or refers to other commands, which planning authorizes.
     WhenPlanned,
-    /// All of these, held by a permission set.
+    /// The actor must hold all of these through permission sets. An empty list requires nothing.
     Holds(Vec<Requirement>),
-    /// The actor must manage these users (UM-3). For standard users, holding the sub-module at all
-    /// their places is enough.
+    /// The actor must manage these users (UM-3). If a sub-module is given, Edit on it at all places
+    /// of a standard user is enough too.
     Manages(Vec<&'a UserId>, Option<AdminModule>),
     /// The actor must manage these users, or at cluster version 1 be an owner (UM-3).
     Suspends(Vec<&'a UserId>),
@@ -50,7 +50,6 @@ pub(crate) enum Requirements<'a> {
 /// An action on a sub-module of *Administration*.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Requirement {
-    /// The sub-module.
     pub(crate) sub_module: AdminModule,
     pub(crate) action: Action,
     /// The place where it must be held; `None` if any place will do.
@@ -65,8 +64,12 @@ fn anywhere(sub_module: AdminModule, action: Action) -> Requirement {
     Requirement { sub_module, action, at: None }
 }
 
+fn at_place<'a>(sub_module: AdminModule, action: Action, place: Place) -> Requirements<'a> {
+    Requirements::Holds(vec![requirement(sub_module, action, place)])
+}
+
 fn org_wide<'a>(sub_module: AdminModule, action: Action) -> Requirements<'a> {
-    Requirements::Holds(vec![requirement(sub_module, action, Place::Org)])
+    at_place(sub_module, action, Place::Org)
 }
 
 fn at_stores<'a, 's>(
@@ -89,7 +92,7 @@ fn all_or_owner<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> 
     if all.is_empty() { Requirements::Owner } else { Requirements::Holds(all) }
 }
 
-/// Returns what a mutation needs. This is the table.
+/// Returns what a mutation needs of a user, before it is planned.
 pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Requirements<'a> {
     match mutation {
         Mutation::Basic(command) | Mutation::Expiring { command, .. } => {
@@ -144,8 +147,9 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
     }
 }
 
-/// Returns what a scheduled mutation needs beyond the table. Planning judges these by their changes,
-/// but the policy at the due time is unknown, so the most that they could change counts.
+/// Returns what a scheduled mutation needs in addition to [`requirements`]. Planning checks these
+/// mutations by their changes. The policy at the due time is unknown, so the author needs the
+/// rights for the most that the mutation could change.
 pub(crate) fn worst_case_requirements<'a>(
     org: &'a OrgState,
     mutation: &'a Mutation,
@@ -185,11 +189,11 @@ fn reassignment_requirements(request: &Reassignment) -> Requirements<'_> {
             Requirements::CreatesUsers(std::slice::from_ref(row)),
             Requirements::Manages(vec![like], None),
         ]),
-        // The holders can be anywhere.
+        // Without a list of users, a transfer affects every holder, at any place.
         Reassignment::Transfer { users, .. } if users.is_empty() => Requirements::Owner,
         Reassignment::Transfer { kind, users, .. } => {
-            let or = (*kind == Transferable::UserGroup).then_some(AdminModule::UserGroups);
-            Requirements::Manages(users.iter().collect(), or)
+            let alternative = (*kind == Transferable::UserGroup).then_some(AdminModule::UserGroups);
+            Requirements::Manages(users.iter().collect(), alternative)
         }
     }
 }
@@ -204,7 +208,7 @@ fn command_requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requirem
         | Command::RetireNode { .. }
         | Command::SetPlatform { .. }
         | Command::RedeemInvitation { .. } => Requirements::NoUser,
-        // These have mutations of their own.
+        // These are decoded into their own variants of `Mutation`, and authorized as those.
         Command::Apply { .. } | Command::Revert { .. } | Command::Propose { .. } => {
             Requirements::NoUser
         }
@@ -227,16 +231,7 @@ fn command_requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requirem
             }))
         }
         Command::PutTills { rows, .. } => {
-            let action_for = |store: &StoreCode, till: &TillCode| {
-                if org.tills.contains_key(&(store.clone(), till.clone())) { Edit } else { Create }
-            };
-            all_or_owner(rows.iter().map(|row| {
-                requirement(
-                    AdminModule::Stores,
-                    action_for(&row.store, &row.code),
-                    Place::Store(row.store.clone()),
-                )
-            }))
+            all_or_owner(rows.iter().map(|row| put_till_requirement(org, &row.store, &row.code)))
         }
         Command::SetStoresActive { stores, .. } => {
             at_stores(AdminModule::Stores, Edit, stores.iter())
@@ -279,6 +274,7 @@ fn command_requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requirem
         Command::EditControl { .. } => org_wide(AdminModule::AccessControls, Edit),
         Command::CreateUserGroup { .. } => org_wide(AdminModule::UserGroups, Create),
         Command::EditUserGroup { .. } => org_wide(AdminModule::UserGroups, Edit),
+        // `change_requirements` adds the places at which the controls change.
         Command::AssignControls { .. } => {
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Edit)])
         }
@@ -321,9 +317,15 @@ fn put_requirement(org: &OrgState, sub_module: AdminModule, place: Place) -> Req
     }
 }
 
-/// Returns what changes need, whatever command made them. Creating or moving a place needs the
-/// right at each place that it leaves or enters. Changing the controls of a user group needs the
-/// right over user groups wherever a control begins or ceases to hold.
+/// Editing or creating a till needs that right at its store.
+fn put_till_requirement(org: &OrgState, store: &StoreCode, till: &TillCode) -> Requirement {
+    let exists = org.tills.contains_key(&(store.clone(), till.clone()));
+    let action = if exists { Action::Edit } else { Action::Create };
+    requirement(AdminModule::Stores, action, Place::Store(store.clone()))
+}
+
+/// Returns what the changes of a plan need, whatever command made them. `after` and `org` are the
+/// state and the organisation after the plan.
 pub(crate) fn change_requirements(
     after: &State,
     org: &OrgState,
@@ -331,41 +333,50 @@ pub(crate) fn change_requirements(
 ) -> Vec<Requirement> {
     let mut all = BTreeSet::new();
     for change in changes {
-        if let Some((sub_module, to)) = change.after.as_ref().and_then(parent_places) {
-            let from = change
-                .before
-                .as_ref()
-                .and_then(parent_places)
-                .map_or_else(|| vec![None; to.len()], |(_, from)| from);
-            let action = if change.before.is_none() { Action::Create } else { Action::Edit };
-            let ends = from
-                .iter()
-                .zip(&to)
-                .filter(|(from, to)| from != to)
-                .flat_map(|(from, to)| [from, to])
-                .flatten();
-            all.extend(ends.map(|place| requirement(sub_module, action, place.clone())));
-            // What has left a tree, or was never in one, lies directly in the org.
-            let leaves = from.iter().zip(&to).any(|(from, to)| from.is_some() && to.is_none());
-            if leaves || to.iter().all(Option::is_none) && change.before.is_none() {
-                all.insert(requirement(sub_module, action, Place::Org));
-            }
-        }
+        all.extend(placement_requirements(change));
+
+        // A group's controls can be changed only where the actor may edit user groups (UM-4).
         if let (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) =
             (&change.before, &change.after)
         {
-            let places = places_granted_only_by(after, org, old, new)
-                .chain(places_granted_only_by(after, org, new, old));
-            all.extend(
-                places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)),
-            );
+            let lost = places_granted_only_by(after, org, old, new);
+            let gained = places_granted_only_by(after, org, new, old);
+            for place in lost.into_iter().chain(gained) {
+                all.insert(requirement(AdminModule::UserGroups, Action::Edit, place));
+            }
         }
     }
     all.into_iter().collect()
 }
 
-/// Returns where a store, a zone or a concept lies in each tree, and the sub-module that governs
-/// it.
+/// Creating or moving a store, a zone or a concept needs that right at every parent that it leaves
+/// or enters (UM-4).
+fn placement_requirements(change: &Delta) -> Vec<Requirement> {
+    let Some((sub_module, new_parents)) = change.after.as_ref().and_then(parent_places) else {
+        return Vec::new();
+    };
+    let old_parents = match change.before.as_ref().and_then(parent_places) {
+        Some((_, parents)) => parents,
+        None => vec![None; new_parents.len()],
+    };
+    let is_created = change.before.is_none();
+
+    let mut places = Vec::new();
+    for (old, new) in old_parents.iter().zip(&new_parents).filter(|(old, new)| old != new) {
+        places.extend(old.clone());
+        // A place that leaves a tree lies directly in the org.
+        places.push(new.clone().unwrap_or(Place::Org));
+    }
+    if is_created && new_parents.iter().all(Option::is_none) {
+        places.push(Place::Org);
+    }
+
+    let action = if is_created { Action::Create } else { Action::Edit };
+    places.into_iter().map(|place| requirement(sub_module, action, place)).collect()
+}
+
+/// Returns the sub-module that governs a store, a zone or a concept, and its parent in each tree. A
+/// store has two: its zone and its concept.
 fn parent_places(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
         Stored::Store(store) => Some((
@@ -382,36 +393,50 @@ fn parent_places(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
     }
 }
 
-/// Returns the places where controls of one user group hold and those of another don't, or not for
-/// as long. Controls and places that no longer exist are left out: their removal is checked by
-/// itself.
-fn places_granted_only_by<'a>(
-    state: &'a State,
-    org: &'a OrgState,
-    one: &'a UserGroup,
-    other: &'a UserGroup,
-) -> impl Iterator<Item = Place> + 'a {
-    let places = |grant: &ControlGrant| {
-        if grant.places.is_empty() { vec![Place::Org] } else { grant.places.clone() }
-    };
-    let is_there =
-        |grant: &&ControlGrant| scopes::of_control(&state.platform, org, &grant.control).is_some();
-    let reached = one
-        .controls
-        .iter()
-        .filter(is_there)
-        .flat_map(move |grant| places(grant).into_iter().map(move |place| (grant, place)));
-    let only = move |(grant, place): &(&ControlGrant, Place)| {
-        let as_long = other.controls.iter().filter(|had| {
-            had.control == grant.control && tighter(had.bounds, grant.bounds) == grant.bounds
-        });
-        place.is_known(org) && !as_long.into_iter().any(|had| cover(&places(had), org, place))
-    };
-    reached.filter(only).map(|(_, place)| place)
+/// Returns the places where one version of a user group has a control that the other lacks, or has
+/// for less time. Controls and places that no longer exist are left out, because their removal has
+/// its own requirements.
+fn places_granted_only_by(
+    state: &State,
+    org: &OrgState,
+    one: &UserGroup,
+    other: &UserGroup,
+) -> Vec<Place> {
+    let mut places = Vec::new();
+    for grant in one.controls.iter() {
+        if scopes::of_control(&state.platform, org, &grant.control).is_none() {
+            continue;
+        }
+        for place in control_places(grant) {
+            if place.is_known(org) && !has_control_as_long(org, other, grant, place) {
+                places.push(place.clone());
+            }
+        }
+    }
+    places
 }
 
-/// The actor must manage the users who become members and, if the list is replaced, the present
-/// ones.
+/// Whether a user group has the control of `grant` at a place, for the whole period of `grant`.
+fn has_control_as_long(
+    org: &OrgState,
+    group: &UserGroup,
+    grant: &ControlGrant,
+    place: &Place,
+) -> bool {
+    group.controls.iter().any(|held| {
+        held.control == grant.control
+            && tighter(held.bounds, grant.bounds) == grant.bounds
+            && cover(control_places(held), org, place)
+    })
+}
+
+/// Returns where an access control applies. Without places, it applies in the whole org.
+pub(super) fn control_places(grant: &ControlGrant) -> &[Place] {
+    if grant.places.is_empty() { &[Place::Org] } else { &grant.places }
+}
+
+/// The actor must manage the named users and, if the list is replaced, the present members. A
+/// command that affects nobody needs the right to edit user groups in the whole org.
 fn membership_requirements<'a>(
     org: &'a OrgState,
     group: &str,
@@ -422,6 +447,7 @@ fn membership_requirements<'a>(
     if verb == Verb::Set {
         all.extend(members(org, group));
     }
+
     if all.is_empty() {
         return org_wide(AdminModule::UserGroups, Action::Edit);
     }
@@ -457,21 +483,18 @@ fn credential_requirements<'a>(kind: &CredentialKind) -> Requirements<'a> {
     }
 }
 
+/// Returns what suspending or resuming an object needs. Suspending a user has its own rule.
 fn suspension_requirements<'a>(target: &ObjectId) -> Requirements<'a> {
     match target {
         ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => {
             at_stores(AdminModule::Stores, Action::Edit, std::iter::once(store))
         }
-        ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(
-            AdminModule::Places,
-            Action::Edit,
-            Place::Zone(code.clone()),
-        )]),
-        ObjectId::Concept(_, code) => Requirements::Holds(vec![requirement(
-            AdminModule::Places,
-            Action::Edit,
-            Place::Concept(code.clone()),
-        )]),
+        ObjectId::Zone(_, code) => {
+            at_place(AdminModule::Places, Action::Edit, Place::Zone(code.clone()))
+        }
+        ObjectId::Concept(_, code) => {
+            at_place(AdminModule::Places, Action::Edit, Place::Concept(code.clone()))
+        }
         ObjectId::Application(..) => org_wide(AdminModule::Applications, Action::Edit),
         ObjectId::Org(_)
         | ObjectId::User(..)
@@ -495,18 +518,13 @@ fn suspension_requirements<'a>(target: &ObjectId) -> Requirements<'a> {
     }
 }
 
+/// Returns what an action on an object needs: removing it, or changing it by an undo.
 fn object_requirements(target: &ObjectId, action: Action) -> Requirements<'_> {
     match target {
-        ObjectId::Zone(_, code) => Requirements::Holds(vec![requirement(
-            AdminModule::Places,
-            action,
-            Place::Zone(code.clone()),
-        )]),
-        ObjectId::Concept(_, code) => Requirements::Holds(vec![requirement(
-            AdminModule::Places,
-            action,
-            Place::Concept(code.clone()),
-        )]),
+        ObjectId::Zone(_, code) => at_place(AdminModule::Places, action, Place::Zone(code.clone())),
+        ObjectId::Concept(_, code) => {
+            at_place(AdminModule::Places, action, Place::Concept(code.clone()))
+        }
         ObjectId::Store(_, store) | ObjectId::Till(_, store, _) => {
             at_stores(AdminModule::Stores, action, std::iter::once(store))
         }
@@ -536,13 +554,16 @@ fn object_requirements(target: &ObjectId, action: Action) -> Requirements<'_> {
 }
 
 /// Returns what an undo needs. Temporary places count as a part of their user's assignments.
-fn undo_requirements<'a>(changes: &'a [Delta]) -> Requirements<'a> {
-    let of_user = |change: &'a Delta| {
-        let object = change.after.as_ref().or(change.before.as_ref())?;
-        Some((temporary_places::user_of(object)?, change))
-    };
-    let temporary: BTreeMap<UserId, &Delta> = changes.iter().filter_map(of_user).collect();
-    let of_change = |change: &'a Delta| {
+fn undo_requirements(changes: &[Delta]) -> Requirements<'_> {
+    let mut temporary: BTreeMap<UserId, &Delta> = BTreeMap::new();
+    for change in changes {
+        if let Some(user) = change.object().and_then(temporary_places::user_of) {
+            temporary.insert(user, change);
+        }
+    }
+
+    let mut all = Vec::new();
+    for change in changes {
         if let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after)
             && let Some(places) = temporary.get(&new.id)
             && differs_only_in_assignments(
@@ -550,21 +571,23 @@ fn undo_requirements<'a>(changes: &'a [Delta]) -> Requirements<'a> {
                 &without_temporary(new, places.after.as_ref()),
             )
         {
-            return assignment_requirements(old, new);
+            all.push(assignment_requirements(old, new));
+        } else {
+            all.push(undo_change_requirements(change));
         }
-        undo_change_requirements(change)
-    };
-    Requirements::All(changes.iter().map(of_change).collect())
+    }
+    Requirements::All(all)
 }
 
 /// Returns what a change of only a user's assignments needs.
 fn assignment_requirements<'a>(before: &User, after: &'a User) -> Requirements<'a> {
-    let (had, has) = (before.more(), after.more());
+    let had = before.more();
+    let has = after.more();
     let only_groups = (&had.sets, &had.roles) == (&has.sets, &has.roles);
     Requirements::Manages(vec![&after.id], only_groups.then_some(AdminModule::UserGroups))
 }
 
-/// Returns what undoing a change needs: the same as making that change.
+/// Returns what one change of an undo needs: the same as the command that would make it.
 fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
     let Some(id) = change.id() else { return Requirements::Owner };
     let action = match (&change.before, &change.after) {
@@ -572,20 +595,14 @@ fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
         (Some(_), Some(_)) => Action::Edit,
         (Some(_), None) => Action::Delete,
     };
+
     match (&change.before, &change.after) {
-        // A changed allocation is governed by access groups, not by stores.
         (Some(Stored::Store(before)), Some(Stored::Store(after)))
             if (&before.group, before.observe) != (&after.group, after.observe) =>
         {
-            Requirements::All(vec![
-                at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&after.code)),
-                if differs_only_in_allocation(before, after) {
-                    Requirements::Holds(Vec::new())
-                } else {
-                    at_stores(AdminModule::Stores, action, std::iter::once(&after.code))
-                },
-            ])
+            allocation_requirements(before, after)
         }
+        // Apart from its name and its suspension, an org has only its default access group.
         (Some(Stored::Org(before)), Some(Stored::Org(after)))
             if (&before.name, before.active) == (&after.name, after.active) =>
         {
@@ -597,20 +614,16 @@ fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
             assignment_requirements(before, after)
         }
         (Some(Stored::User(before)), Some(Stored::User(after))) if is_move(before, after) => {
-            let [had, has] = [before, after].map(|user| BTreeSet::from_iter(&user.more().places));
-            let ends = had.symmetric_difference(&has).map(|place| (*place).clone());
-            let manages = Requirements::Manages(vec![&after.id], None);
-            Requirements::All(vec![manages, Requirements::AdminAt(ends.collect())])
+            move_requirements(before, after)
         }
-        // As with the commands for these: the places of the controls are judged by what the change
-        // leaves.
+        // `change_requirements` adds the places at which the controls change.
         (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after)))
             if (&before.name, &before.description) == (&after.name, &after.description) =>
         {
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Action::Edit)])
         }
-        (Some(Stored::Override(over)), None) => {
-            at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&over.store))
+        (Some(Stored::Override(break_glass)), None) => {
+            at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&break_glass.store))
         }
         (Some(Stored::User(user)), None) => Requirements::Manages(vec![&user.id], None),
         (_, Some(Stored::User(_) | Stored::Set(_)))
@@ -626,18 +639,36 @@ fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
         _ if matches!(change.object(), Some(Stored::Record(_) | Stored::Erasure(_))) => {
             Requirements::Holds(Vec::new())
         }
-        (_, Some(_)) | (Some(_), None) => match undo_object_requirements(&id, action) {
-            Some(holds) => holds,
-            None => Requirements::Owner,
-        },
+        (_, Some(_)) | (Some(_), None) => undo_object_requirements(&id, action),
         (None, None) => Requirements::Owner,
     }
+}
+
+/// Changing a store's allocation needs the right to edit access groups there. The right to edit the
+/// store is needed only if its other fields change too.
+fn allocation_requirements<'a>(before: &Store, after: &Store) -> Requirements<'a> {
+    let edit = |sub_module| at_stores(sub_module, Action::Edit, std::iter::once(&after.code));
+
+    let mut all = vec![edit(AdminModule::AccessGroups)];
+    if !differs_only_in_allocation(before, after) {
+        all.push(edit(AdminModule::Stores));
+    }
+    Requirements::All(all)
+}
+
+/// Moving a user needs an admin who manages them, and whose own places cover both ends (UM-39).
+fn move_requirements<'a>(before: &User, after: &'a User) -> Requirements<'a> {
+    let [had, has] = [before, after].map(|user| BTreeSet::from_iter(&user.more().places));
+    let ends = had.symmetric_difference(&has).map(|place| (*place).clone());
+
+    let manages = Requirements::Manages(vec![&after.id], None);
+    Requirements::All(vec![manages, Requirements::AdminAt(ends.collect())])
 }
 
 /// `attachments::check` also authorizes the change of any attachment, once it is planned.
 fn undo_attachment_requirements(attachment: &Attachment) -> Requirements<'_> {
     match (attachment.value.kind(), &attachment.target) {
-        // Whether the undo of one exclusion or module conflicts would reveal that entry.
+        // A conflict in the undo would confirm a guess about one exclusion or module.
         (_, ObjectId::Org(_)) => Requirements::Owner,
         (AttachmentKind::MayAssign, _) => Requirements::Owner,
         (AttachmentKind::PlacedMemberships, ObjectId::User(_, user)) => {
@@ -647,9 +678,11 @@ fn undo_attachment_requirements(attachment: &Attachment) -> Requirements<'_> {
     }
 }
 
-fn undo_object_requirements<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> {
+/// Undoing a change of any other object needs the permission for that kind of object. Objects that
+/// no permission governs are reserved for owners.
+fn undo_object_requirements<'a>(id: &ObjectId, action: Action) -> Requirements<'a> {
     match object_requirements(id, action) {
-        Requirements::Holds(all) => Some(Requirements::Holds(all)),
+        Requirements::Holds(all) => Requirements::Holds(all),
         Requirements::NoUser
         | Requirements::Owner
         | Requirements::WhenPlanned
@@ -658,36 +691,35 @@ fn undo_object_requirements<'a>(id: &ObjectId, action: Action) -> Option<Require
         | Requirements::AdminAt(_)
         | Requirements::CreatesUsers(_)
         | Requirements::Revokes(_)
-        | Requirements::All(_) => None,
+        | Requirements::All(_) => Requirements::Owner,
     }
 }
 
-fn differs_only_in_allocation(
-    before: &crate::model::object::Store,
-    after: &crate::model::object::Store,
-) -> bool {
-    let plain = |store: &crate::model::object::Store| {
-        let mut store = store.clone();
-        (store.group, store.observe, store.meta) =
-            (None, false, crate::model::object::Meta::default());
-        store
+fn differs_only_in_allocation(before: &Store, after: &Store) -> bool {
+    let without_allocation = |store: &Store| Store {
+        group: None,
+        observe: false,
+        meta: Meta::default(),
+        ..store.clone()
     };
-    plain(before) == plain(after)
+    without_allocation(before) == without_allocation(after)
 }
 
 /// Returns whether two versions of a user differ only by assignments. An admin may change nothing
 /// else (UM-3).
 fn differs_only_in_assignments(before: &User, after: &User) -> bool {
-    let plain = |user: &User| {
+    let without_assignments = |user: &User| {
         let mut more = user.more().clone();
-        (more.groups, more.sets, more.roles) = (Vec::new(), Vec::new(), Vec::new());
+        more.groups.clear();
+        more.sets.clear();
+        more.roles.clear();
         (user.name.clone(), user.user_type, user.active, more)
     };
-    plain(before) == plain(after)
+    without_assignments(before) == without_assignments(after)
 }
 
-/// Returns whether two versions of a user differ as by a move or its undo: in their assignments, and
-/// in at most one place on each side (UM-39).
+/// Returns whether two versions of a user differ as by a move or its undo: in their assignments,
+/// and in at most one place on each side (UM-39).
 fn is_move(before: &User, after: &User) -> bool {
     let [had, has] = [before, after].map(|user| BTreeSet::from_iter(&user.more().places));
     let mut unmoved = after.more().clone();

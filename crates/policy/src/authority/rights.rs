@@ -36,7 +36,6 @@ pub enum AdminModule {
 }
 
 impl AdminModule {
-    /// All.
     pub const ALL: [Self; 12] = [
         Self::Users,
         Self::PermissionSets,
@@ -87,9 +86,9 @@ impl AdminModule {
     }
 }
 
-/// The first sub-module among grants that only admins and owners hold.
+/// Returns the first granted sub-module that only admins and owners can hold.
 pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
-    let reserved = |module: &ModuleId| {
+    let is_reserved = |module: &ModuleId| {
         AdminModule::ALL
             .iter()
             .any(|sub_module| sub_module.is_reserved() && sub_module.module() == module.as_str())
@@ -98,7 +97,7 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
         .iter()
         .filter(|grant| !grant.actions.is_empty())
         .map(|grant| &grant.module)
-        .find(|module| reserved(module))
+        .find(|module| is_reserved(module))
 }
 
 /// Whether grants include a sub-module of *Administration*.
@@ -123,7 +122,7 @@ pub(crate) fn can_administer(state: &State, org: &OrgState, user: &User) -> bool
 #[derive(Clone, Copy, Debug)]
 pub struct AdminRights<'a> {
     pub state: &'a State,
-    /// Their org.
+    /// The user's organisation in `state`.
     pub org: &'a OrgState,
     pub user: &'a User,
 }
@@ -136,19 +135,21 @@ impl<'a> AdminRights<'a> {
         Some(Self { state, org, user })
     }
 
-    /// Returns whether these are the same rights as at another moment.
+    /// Returns whether two states give a user the same rights: the same type, the same own places,
+    /// and the same permission sets with the same contents.
     pub fn equals(&self, other: &Self) -> bool {
-        let sets = |of: &Self| -> Vec<(SetGrant, Vec<ModuleGrant>)> {
-            of.sets()
-                .map(|set| {
-                    let grants = grants_of_set(of.state, of.org, &set.grant.set).to_vec();
-                    (SetGrant { bounds: set.bounds, ..set.grant.clone() }, grants)
-                })
-                .collect()
-        };
         self.user.user_type == other.user.user_type
             && self.user.more().places == other.user.more().places
-            && sets(self) == sets(other)
+            && self.sets_with_contents() == other.sets_with_contents()
+    }
+
+    fn sets_with_contents(&self) -> Vec<(SetGrant, Vec<ModuleGrant>)> {
+        let mut all = Vec::new();
+        for set in self.sets() {
+            let contents = grants_of_set(self.state, self.org, &set.grant.set).to_vec();
+            all.push((SetGrant { bounds: set.bounds, ..set.grant.clone() }, contents));
+        }
+        all
     }
 
     /// Returns whether the user is an owner, who has every right in the org (UM-5).
@@ -202,28 +203,32 @@ impl<'a> AdminRights<'a> {
     /// Returns where the user sees objects of a sub-module, apart from the limits of their own
     /// places: where they hold View on it, and for an admin everywhere (UM-3).
     pub fn views(&self, sub_module: AdminModule) -> Reach {
-        let held =
-            permission(sub_module, Action::View).filter(|_| self.is_eligible_for(sub_module));
-        let places =
-            held.iter().flat_map(|permission| self.grants(permission)).map(Reach::of_places);
         if self.is_admin() {
-            Reach::Everywhere
-        } else {
-            places.fold(Reach::At(Vec::new()), Reach::or)
+            return Reach::Everywhere;
         }
+
+        let view =
+            permission(sub_module, Action::View).filter(|_| self.is_eligible_for(sub_module));
+        let granted = view.iter().flat_map(|permission| self.grants(permission));
+        granted.map(Reach::of_places).fold(Reach::At(Vec::new()), Reach::or)
     }
 
     /// Returns whether the user holds an action on a sub-module at any place.
     pub fn holds_anywhere(&self, sub_module: AdminModule, action: Action) -> bool {
-        let held = |permission: Permission| {
-            let own = PlaceSet::new(self.org, &self.user.more().places);
-            self.grants(&permission).any(|places| places.iter().any(|place| own.may_meet(place)))
-        };
-        self.is_owner()
-            || (self.is_eligible_for(sub_module)
-                && permission(sub_module, action).is_some_and(held))
+        if self.is_owner() {
+            return true;
+        }
+        if !self.is_eligible_for(sub_module) {
+            return false;
+        }
+        let Some(permission) = permission(sub_module, action) else { return false };
+
+        // A permission set has no effect outside the user's own places (UM-2).
+        let own = PlaceSet::new(self.org, &self.user.more().places);
+        self.grants(&permission).flatten().any(|place| own.may_meet(place))
     }
 
+    /// A standard user cannot hold a reserved sub-module, even if a permission set grants it.
     fn is_eligible_for(&self, sub_module: AdminModule) -> bool {
         match self.user.user_type {
             UserType::Owner | UserType::Admin => true,
@@ -242,25 +247,27 @@ impl<'a> AdminRights<'a> {
 
     /// Returns whether the user administers anything now. Users can't take this from themselves.
     pub fn administers(&self) -> bool {
-        let any = || {
-            AdminModule::ALL.iter().any(|sub_module| {
-                Action::ALL.iter().any(|action| self.holds_anywhere(*sub_module, *action))
-            })
-        };
         match self.user.user_type {
             UserType::Owner | UserType::Admin => true,
-            UserType::Standard => any(),
+            UserType::Standard => AdminModule::ALL.iter().any(|sub_module| {
+                Action::ALL.iter().any(|action| self.holds_anywhere(*sub_module, *action))
+            }),
         }
     }
 
     /// Returns whether this user manages another one. An admin manages standard users whose places
     /// all lie within the admin's own (UM-3).
     pub fn manages(&self, other: &User) -> bool {
-        let within = || {
-            !other.more().places.is_empty()
-                && other.more().places.iter().all(|place| self.reaches(place))
-        };
-        self.is_owner() || (self.is_admin() && other.user_type == UserType::Standard && within())
+        if self.is_owner() {
+            return true;
+        }
+
+        // A user without places would otherwise be managed by every admin.
+        let places = &other.more().places;
+        self.is_admin()
+            && other.user_type == UserType::Standard
+            && !places.is_empty()
+            && places.iter().all(|place| self.reaches(place))
     }
 
     /// Returns whether this user may edit a sub-module at all places of a standard user.
