@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::authority::authorize::{may_schedule, may_submit};
 use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::decide::evaluate::people::named_place;
@@ -16,7 +17,7 @@ use crate::model::command::Actor;
 use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
 use crate::model::mutation::Mutation;
-use crate::model::object::{CredentialKind, Platform, Secret, Store};
+use crate::model::object::{CredentialKind, Platform, Secret, Store, User};
 use crate::model::outcome::AuditRow;
 use crate::model::permission::Action;
 use crate::model::place::Place;
@@ -43,13 +44,14 @@ impl Viewer {
     pub fn of_credential(state: &State, id: &CredentialId) -> Option<Self> {
         let credential = state.credentials.get(id)?;
         let principal = state.principal(credential);
-        let lets_in = !credential.revoked
+
+        let is_valid = !credential.revoked
             && credential.bounds.hold(state.clock)
             && is_active(state, &principal)
             && !state.has_lost_issuer(credential)
             && !(matches!(principal, Principal::Follower { .. })
                 && state.is_retired_key(credential));
-        lets_in.then(|| Self {
+        is_valid.then(|| Self {
             credential: credential.id.clone(),
             label: credential.label.as_str().into(),
             principal,
@@ -75,7 +77,7 @@ impl Viewer {
 
     /// Returns whether the viewer may ask for decisions about a subject of an org, and for their
     /// explanations. An enforcement point may ask about any subject of its org, an application
-    /// about itself, and a user about themselves and the users they see (UM-2). If the question
+    /// about itself, and a user about themselves and the users they see (UM-2). If the request
     /// names a place, a user must know it too.
     pub fn may_check(
         &self,
@@ -87,6 +89,7 @@ impl Viewer {
         if self.org().is_some_and(|own| own.as_str() != org) {
             return false;
         }
+
         match &self.principal {
             Principal::Operator | Principal::EnforcementPoint { .. } => true,
             Principal::Application { application, .. }
@@ -110,25 +113,23 @@ impl Viewer {
         self.admin_rights(state).is_none_or(|rights| user_knows_place(&rights, place))
     }
 
-    /// Returns the viewer by whom an older state is judged, since a viewer's present rights say
-    /// what they may see of the past too. An owner sees what its own owners saw. `None` for those
-    /// who had other rights then.
+    /// Returns the viewer with which to read an older state, because present rights also decide
+    /// what a viewer may see of the past. An owner sees what the owners at that time saw. Other
+    /// users get `None` unless they had the same rights then.
     pub fn at(&self, now: &State, then: &State) -> Option<Self> {
         let Principal::User { org, .. } = &self.principal else { return Some(self.clone()) };
         let rights = self.admin_rights(now)?;
         if !rights.is_owner() {
-            return self
-                .admin_rights(then)
-                .is_some_and(|then| then.equals(&rights))
-                .then(|| self.clone());
+            let is_unchanged = self.admin_rights(then).is_some_and(|past| past.equals(&rights));
+            return is_unchanged.then(|| self.clone());
         }
-        let owner = then.orgs.get(org).and_then(|of| of.owners().find(|user| user.active));
-        let principal =
-            owner.map(|owner| Principal::User { org: org.clone(), user: owner.id.clone() });
-        Some(Self {
-            principal: principal.unwrap_or_else(|| self.principal.clone()),
-            ..self.clone()
-        })
+
+        let past_owner = then.orgs.get(org).and_then(|org| org.owners().find(|user| user.active));
+        let principal = match past_owner {
+            Some(owner) => Principal::User { org: org.clone(), user: owner.id.clone() },
+            None => self.principal.clone(),
+        };
+        Some(Self { principal, ..self.clone() })
     }
 
     /// Returns the administrative rights of the credential's user; `None` if it has no user, or the
@@ -215,15 +216,17 @@ impl Viewer {
     }
 }
 
+/// Returns whether a user sees the subject of a check. A till is visible with its store.
 fn sees_subject(rights: &AdminRights<'_>, subject: Subject<'_>) -> bool {
     let org = || rights.org.org.org.clone();
-    let store = |code: &str| {
+    let sees_store = |code: &str| {
         code.parse().is_ok_and(|code: StoreCode| sees(rights, &ObjectId::Store(org(), code)))
     };
+
     match subject {
         Subject::User(id) => id.parse().is_ok_and(|id: UserId| sees_user(rights, &id)),
-        Subject::Store(code) => store(code),
-        Subject::Till(id) => id.rsplit_once('/').is_some_and(|(code, _)| store(code)),
+        Subject::Store(code) => sees_store(code),
+        Subject::Till(id) => id.rsplit_once('/').is_some_and(|(code, _)| sees_store(code)),
         Subject::Application(id) => {
             id.parse().is_ok_and(|id| sees(rights, &ObjectId::Application(org(), id)))
         }
@@ -241,6 +244,7 @@ fn user_knows_place(rights: &AdminRights<'_>, place: &str) -> bool {
     rights.reaches(&Place::Org) || named_place(rights.org, place, true).is_ok_and(is_known)
 }
 
+/// Returns whether the holder of a credential exists and is not suspended.
 fn is_active(state: &State, principal: &Principal) -> bool {
     match principal {
         Principal::Operator => true,
@@ -258,8 +262,8 @@ fn is_active(state: &State, principal: &Principal) -> bool {
     }
 }
 
-/// Whether a viewer sees an object. An owner sees all of their org; others themselves, and what
-/// their type and their sets give (UM-2, UM-3).
+/// Whether a viewer sees an object. An owner sees all of their org. Other users see themselves, and
+/// what their type and their permission sets allow (UM-2, UM-3).
 pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
     match &viewer.principal {
         Principal::Operator => match id {
@@ -282,50 +286,42 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
 /// a bundle, which has no place, needs View on its sub-module at any place. An admin sees the
 /// places within their own, standard users whose places all lie there, and all bundles.
 pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
-    let own = &rights.org.org.org;
-    if id.org().is_some_and(|org| org != own) {
+    let own_org = &rights.org.org.org;
+    if id.org().is_some_and(|org| org != own_org) {
         return false;
     }
-    let credential =
-        |id: &CredentialId| rights.state.credentials.get(id).map(|credential| &credential.kind);
+
     if rights.is_owner() {
         return match id {
-            ObjectId::Credential(id) => credential(id).and_then(CredentialKind::org) == Some(own),
+            // The ID of a credential does not name its org.
+            ObjectId::Credential(id) => {
+                credential_kind(rights, id).and_then(CredentialKind::org) == Some(own_org)
+            }
             _of_the_org => true,
         };
     }
-    let at = |sub_module: AdminModule, place: &Place| {
-        rights.holds(sub_module, Action::View, place)
-            || (rights.is_admin() && rights.reaches(place))
-    };
-    let bundle = |sub_module: AdminModule| sees_bundles(rights, sub_module);
+
     match id {
         ObjectId::User(_, user) => sees_user(rights, user),
-        ObjectId::Credential(id) => match credential(id) {
-            Some(CredentialKind::User { org, user } | CredentialKind::Invitation { org, user }) => {
-                org == own && sees_user(rights, user)
-            }
-            Some(CredentialKind::Application { org, .. }) => {
-                org == own && rights.holds(AdminModule::Applications, Action::View, &Place::Org)
-            }
-            Some(CredentialKind::Operator | CredentialKind::EnforcementPoint { .. }) | None => {
-                false
-            }
-        },
-        ObjectId::Zone(_, code) => at(AdminModule::Places, &Place::Zone(code.clone())),
-        ObjectId::Concept(_, code) => at(AdminModule::Places, &Place::Concept(code.clone())),
+        ObjectId::Credential(id) => sees_credential(rights, id),
+        ObjectId::Zone(_, code) => sees_at(rights, AdminModule::Places, &Place::Zone(code.clone())),
+        ObjectId::Concept(_, code) => {
+            sees_at(rights, AdminModule::Places, &Place::Concept(code.clone()))
+        }
         ObjectId::Store(_, code) | ObjectId::Till(_, code, _) | ObjectId::Override(_, code) => {
-            at(AdminModule::Stores, &Place::Store(code.clone()))
+            sees_at(rights, AdminModule::Stores, &Place::Store(code.clone()))
         }
         ObjectId::Resource(..) | ObjectId::Endpoint(..) => {
             rights.holds_anywhere(AdminModule::Catalogue, Action::View)
         }
-        ObjectId::Group(..) => bundle(AdminModule::AccessGroups),
-        ObjectId::Scope(..) | ObjectId::Entity(..) => bundle(AdminModule::ScopesAndEntities),
-        ObjectId::Control(..) => bundle(AdminModule::AccessControls),
-        ObjectId::UserGroup(..) => bundle(AdminModule::UserGroups),
-        ObjectId::Set(..) => bundle(AdminModule::PermissionSets),
-        ObjectId::Role(..) => bundle(AdminModule::Roles),
+        ObjectId::Group(..) => sees_bundles(rights, AdminModule::AccessGroups),
+        ObjectId::Scope(..) | ObjectId::Entity(..) => {
+            sees_bundles(rights, AdminModule::ScopesAndEntities)
+        }
+        ObjectId::Control(..) => sees_bundles(rights, AdminModule::AccessControls),
+        ObjectId::UserGroup(..) => sees_bundles(rights, AdminModule::UserGroups),
+        ObjectId::Set(..) => sees_bundles(rights, AdminModule::PermissionSets),
+        ObjectId::Role(..) => sees_bundles(rights, AdminModule::Roles),
         ObjectId::Application(..) => {
             rights.holds(AdminModule::Applications, Action::View, &Place::Org)
         }
@@ -333,29 +329,55 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock | ObjectId::Settings(_) => {
             rights.is_admin()
         }
-        // A proposal is visible to its maker, and to those who could run the proposed command: they
-        // may know the objects that it is about.
+        // A proposal is visible to its author, and to those who could run the proposed command:
+        // they may know the objects that it is about.
         ObjectId::Proposal(_, id) => rights.org.proposals.get(id).is_some_and(|proposal| {
             proposal.user.as_ref() == Some(&rights.user.id)
-                || crate::authority::authorize::may_submit(rights, &Mutation::from(&**proposal))
+                || may_submit(rights, &Mutation::from(&**proposal))
         }),
-        ObjectId::Retired(..) => match id.classify() {
-            IdKind::Record(record) => sees_record(rights, &record),
-            IdKind::Attachment(AttachmentKind::Exclusions, _) => {
-                rights.is_owner() || rights.is_admin()
-            }
-            IdKind::Attachment(AttachmentKind::Modules, _) => {
-                rights.is_owner()
-                    || rights.is_admin()
-                    || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
-            }
-            IdKind::Attachment(_, target) => sees(rights, &target),
-            IdKind::Rule(_) => bundle(AdminModule::UserGroups),
-            IdKind::Hours(place, _) => sees_hours(rights, &place),
-            IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::AuditRetention | IdKind::Object => {
-                false
-            }
-        },
+        ObjectId::Retired(..) => sees_encoded_id(rights, id),
+    }
+}
+
+fn sees_at(rights: &AdminRights<'_>, sub_module: AdminModule, place: &Place) -> bool {
+    rights.holds(sub_module, Action::View, place) || (rights.is_admin() && rights.reaches(place))
+}
+
+/// For a user other than an owner, a credential is visible with the user or application that holds
+/// it.
+fn sees_credential(rights: &AdminRights<'_>, id: &CredentialId) -> bool {
+    let own_org = &rights.org.org.org;
+    match credential_kind(rights, id) {
+        Some(CredentialKind::User { org, user } | CredentialKind::Invitation { org, user }) => {
+            org == own_org && sees_user(rights, user)
+        }
+        Some(CredentialKind::Application { org, .. }) => {
+            org == own_org && rights.holds(AdminModule::Applications, Action::View, &Place::Org)
+        }
+        Some(CredentialKind::Operator | CredentialKind::EnforcementPoint { .. }) | None => false,
+    }
+}
+
+fn credential_kind<'a>(rights: &AdminRights<'a>, id: &CredentialId) -> Option<&'a CredentialKind> {
+    rights.state.credentials.get(id).map(|credential| &credential.kind)
+}
+
+/// Decides for the kinds of objects whose IDs are encoded as [`ObjectId::Retired`].
+fn sees_encoded_id(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
+    match id.classify() {
+        IdKind::Record(record) => sees_record(rights, &record),
+        IdKind::Attachment(AttachmentKind::Exclusions, _) => rights.is_owner() || rights.is_admin(),
+        IdKind::Attachment(AttachmentKind::Modules, _) => {
+            rights.is_owner()
+                || rights.is_admin()
+                || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
+        }
+        IdKind::Attachment(_, target) => sees(rights, &target),
+        IdKind::Rule(_) => sees_bundles(rights, AdminModule::UserGroups),
+        IdKind::Hours(place, _) => sees_hours(rights, &place),
+        IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::AuditRetention | IdKind::Object => {
+            false
+        }
     }
 }
 
@@ -376,22 +398,24 @@ fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
         // A schedule is visible to its author, and to those who could make its change.
         RecordId::Schedule(id) => rights.org.records.schedule(*id).is_some_and(|(_, schedule)| {
             schedule.user.as_ref() == Some(&rights.user.id)
-                || crate::authority::authorize::may_schedule(
-                    rights,
-                    &Mutation::from(&*schedule.command),
-                )
+                || may_schedule(rights, &Mutation::from(&*schedule.command))
         }),
     }
 }
 
+/// Users see themselves, those whom they manage, and those at all of whose places they hold View on
+/// *Users*.
 fn sees_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
     let Some(user) = rights.org.users.get(id) else { return false };
+    user.id == rights.user.id
+        || rights.manages(user)
+        || views_at_all_places(rights, AdminModule::Users, user)
+}
+
+/// Whether `user` has places, and the viewer holds View on a sub-module at all of them.
+fn views_at_all_places(rights: &AdminRights<'_>, sub_module: AdminModule, user: &User) -> bool {
     let places = &user.more().places;
-    let viewed = || {
-        !places.is_empty()
-            && places.iter().all(|place| rights.holds(AdminModule::Users, Action::View, place))
-    };
-    user.id == rights.user.id || rights.manages(user) || viewed()
+    !places.is_empty() && places.iter().all(|place| rights.holds(sub_module, Action::View, place))
 }
 
 /// Returns a copy of the state that has only what a viewer sees, with counts to match. `None` if
@@ -400,6 +424,7 @@ fn sees_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
 pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     let sight = Sight::new(state, viewer);
     let Cow::Owned(shown) = &sight.state else { return None };
+
     let mut seen = State {
         revision: state.revision,
         tick: state.tick,
@@ -410,14 +435,15 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     };
     let Some(rights) = &sight.rights else { return Some(seen) };
     seen.platform = shown.platform.clone();
-    let sees = |object: &Stored| match object {
+
+    let is_visible = |object: &Stored| match object {
         Stored::Org(_) => true,
         Stored::Store(store) => sight.sees_store(&store.code),
         Stored::Till(till) => sight.sees_store(&till.store),
         Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_) => false,
         other => sees(rights, &other.id()),
     };
-    shown.objects().filter(sees).for_each(|object| seen.put(&object));
+    shown.objects().filter(is_visible).for_each(|object| seen.put(&object));
     Some(seen)
 }
 
@@ -434,29 +460,33 @@ pub(crate) struct Sight<'a> {
 }
 
 impl<'a> Sight<'a> {
-    /// What a viewer is shown.
+    /// Prepares what a viewer sees. A viewer who is not a user is not filtered here, so the caller
+    /// must have checked that it may read the org.
     pub fn new(state: &'a State, viewer: &Viewer) -> Self {
-        let user = viewer.user().is_some();
-        let rights = viewer.admin_rights(state);
-        let Some(rights) = rights.filter(|rights| !rights.is_owner()) else {
-            let state = if user && rights.is_none() {
-                Cow::Owned(State::default())
-            } else {
-                Cow::Borrowed(state)
-            };
-            return Self { state, rights: None, stores: [Reach::Everywhere, Reach::Everywhere] };
-        };
-        let (own, mut views) = (Reach::of_user(rights.user), rights.views(AdminModule::Stores));
+        match viewer.admin_rights(state) {
+            Some(rights) if !rights.is_owner() => Self::filtered(rights),
+            // A user who is suspended or removed sees nothing.
+            None if viewer.user().is_some() => Self::unfiltered(Cow::Owned(State::default())),
+            Some(_) | None => Self::unfiltered(Cow::Borrowed(state)),
+        }
+    }
+
+    fn unfiltered(state: Cow<'a, State>) -> Self {
+        Self { state, rights: None, stores: [Reach::Everywhere, Reach::Everywhere] }
+    }
+
+    fn filtered(rights: AdminRights<'a>) -> Self {
+        let own = Reach::of_user(rights.user);
+        let mut views = rights.views(AdminModule::Stores);
+        // View at all own places is no further limit. With one limit, stores are faster to count.
         if let Reach::At(places) = &own
             && places.iter().all(|place| views.covers(rights.org, place))
         {
             views = Reach::Everywhere;
         }
-        Self {
-            state: Cow::Owned(without_hidden_kinds(&rights)),
-            rights: Some(rights),
-            stores: [own, views],
-        }
+
+        let state = Cow::Owned(without_hidden_kinds(&rights));
+        Self { state, rights: Some(rights), stores: [own, views] }
     }
 
     /// Returns whether the viewer sees everything.
@@ -473,11 +503,11 @@ impl<'a> Sight<'a> {
 
     /// Like `closed_by`, for any place.
     pub fn place_closed_by(&self, org: &OrgState, place: Place) -> Option<Place> {
-        let by = self.rights.as_ref().map_or(org, |rights| rights.org).place_closed_by(&place)?;
-        Some(if by.is_known(org) { by } else { place })
+        let closed =
+            self.rights.as_ref().map_or(org, |rights| rights.org).place_closed_by(&place)?;
+        Some(if closed.is_known(org) { closed } else { place })
     }
 
-    /// Whether a user is seen.
     pub fn sees_user(&self, id: &UserId) -> bool {
         self.rights.as_ref().is_none_or(|rights| sees_user(rights, id))
     }
@@ -527,42 +557,33 @@ impl<'a> Sight<'a> {
     /// Returns the number of visible stores, if it is known without counting them one by one. It
     /// isn't if there are both zones and concepts, since these may have stores in common.
     pub fn store_total(&self) -> Option<u64> {
-        let has = |such: fn(&Place) -> bool| self.store_limits().flatten().any(such);
-        let is_plain = self.store_limits().count() == 1
-            && !(has(|place| matches!(place, Place::Zone(_)))
-                && has(|place| matches!(place, Place::Concept(_))));
-        self.store_sets()
-            .filter(|_| is_plain)
-            .map(|sets| sets.iter().map(|set| set.len() as u64).sum())
+        let places = || self.store_limits().flatten();
+        let has_zones = places().any(|place| matches!(place, Place::Zone(_)));
+        let has_concepts = places().any(|place| matches!(place, Place::Concept(_)));
+        if self.store_limits().count() != 1 || (has_zones && has_concepts) {
+            return None;
+        }
+
+        Some(self.store_sets()?.iter().map(|set| set.len() as u64).sum())
     }
 }
 
 /// Returns the state for a user who doesn't see everything. Stores, their hours and users aren't
 /// filtered yet.
 fn without_hidden_kinds(rights: &AdminRights<'_>) -> State {
-    /// Removes all objects of a kind that a viewer sees either completely or not at all, if the
-    /// viewer doesn't see the first one.
-    fn keep_if_visible<K: Ord + Clone, V: Clone>(
-        rights: &AdminRights<'_>,
-        all: &mut OrdMap<K, V>,
-        id: impl Fn(OrgCode, K) -> ObjectId,
-    ) {
-        let code = &rights.org.org.org;
-        if all.keys().next().is_some_and(|first| !sees(rights, &id(code.clone(), first.clone()))) {
-            *all = OrdMap::new();
-        }
-    }
     let mut org = rights.org.clone();
-    keep_if_visible(rights, &mut org.resources, ObjectId::Resource);
-    keep_if_visible(rights, &mut org.endpoints, ObjectId::Endpoint);
-    keep_if_visible(rights, &mut org.groups, ObjectId::Group);
-    keep_if_visible(rights, &mut org.scopes, ObjectId::Scope);
-    keep_if_visible(rights, &mut org.entities, ObjectId::Entity);
-    keep_if_visible(rights, &mut org.controls, ObjectId::Control);
-    keep_if_visible(rights, &mut org.user_groups, ObjectId::UserGroup);
-    keep_if_visible(rights, &mut org.sets, ObjectId::Set);
-    keep_if_visible(rights, &mut org.roles, ObjectId::Role);
-    keep_if_visible(rights, &mut org.applications, ObjectId::Application);
+    clear_if_hidden(rights, &mut org.resources, ObjectId::Resource);
+    clear_if_hidden(rights, &mut org.endpoints, ObjectId::Endpoint);
+    clear_if_hidden(rights, &mut org.groups, ObjectId::Group);
+    clear_if_hidden(rights, &mut org.scopes, ObjectId::Scope);
+    clear_if_hidden(rights, &mut org.entities, ObjectId::Entity);
+    clear_if_hidden(rights, &mut org.controls, ObjectId::Control);
+    clear_if_hidden(rights, &mut org.user_groups, ObjectId::UserGroup);
+    clear_if_hidden(rights, &mut org.sets, ObjectId::Set);
+    clear_if_hidden(rights, &mut org.roles, ObjectId::Role);
+    clear_if_hidden(rights, &mut org.applications, ObjectId::Application);
+
+    // Rules and reverse indexes would reveal the hidden objects that they refer to.
     if org.user_groups.is_empty() {
         org.control_groups = OrdMap::new();
         org.rules = Rules::default();
@@ -570,28 +591,39 @@ fn without_hidden_kinds(rights: &AdminRights<'_>) -> State {
     if org.applications.is_empty() {
         org.role_applications = OrdMap::new();
     }
+
     // There are few of these objects, so each is checked by itself.
-    let code = &rights.org.org.org;
-    org.zones = org
-        .zones
-        .into_iter()
-        .filter(|(id, _)| sees(rights, &ObjectId::Zone(code.clone(), id.clone())))
-        .collect();
-    org.concepts = org
-        .concepts
-        .into_iter()
-        .filter(|(id, _)| sees(rights, &ObjectId::Concept(code.clone(), id.clone())))
-        .collect();
-    org.proposals = org
-        .proposals
-        .into_iter()
-        .filter(|(id, _)| sees(rights, &ObjectId::Proposal(code.clone(), *id)))
-        .collect();
+    org.zones = only_visible(rights, org.zones, ObjectId::Zone);
+    org.concepts = only_visible(rights, org.concepts, ObjectId::Concept);
+    org.proposals = only_visible(rights, org.proposals, ObjectId::Proposal);
+
     State {
         platform: Arc::new(visible_platform(rights)),
-        orgs: OrdMap::unit(code.clone(), Arc::new(org)),
+        orgs: OrdMap::unit(rights.org.org.org.clone(), Arc::new(org)),
         ..rights.state.clone()
     }
+}
+
+/// Removes all objects of a kind that a user sees either completely or not at all. The first object
+/// stands for all of them.
+fn clear_if_hidden<K: Ord + Clone, V: Clone>(
+    rights: &AdminRights<'_>,
+    all: &mut OrdMap<K, V>,
+    id: impl Fn(OrgCode, K) -> ObjectId,
+) {
+    let code = &rights.org.org.org;
+    if all.keys().next().is_some_and(|first| !sees(rights, &id(code.clone(), first.clone()))) {
+        *all = OrdMap::new();
+    }
+}
+
+fn only_visible<K: Ord + Clone, V: Clone>(
+    rights: &AdminRights<'_>,
+    all: OrdMap<K, V>,
+    id: impl Fn(OrgCode, K) -> ObjectId,
+) -> OrdMap<K, V> {
+    let code = &rights.org.org.org;
+    all.into_iter().filter(|(key, _)| sees(rights, &id(code.clone(), key.clone()))).collect()
 }
 
 /// Returns whether a user sees the bundles of one kind, both the org's and the catalogue's.
@@ -602,21 +634,21 @@ pub(crate) fn sees_bundles(rights: &AdminRights<'_>, kind: AdminModule) -> bool 
 /// Returns the platform's catalogue with only the kinds of bundles that the user sees.
 fn visible_platform(rights: &AdminRights<'_>) -> Platform {
     let all = &*rights.state.platform;
-    let bundle = |sub_module: AdminModule| sees_bundles(rights, sub_module);
     let mut seen = Platform { version: all.version, meta: all.meta.clone(), ..Platform::default() };
-    if bundle(AdminModule::PermissionSets) {
+
+    if sees_bundles(rights, AdminModule::PermissionSets) {
         seen.modules.clone_from(&all.modules);
         seen.sets.clone_from(&all.sets);
     }
-    if bundle(AdminModule::ScopesAndEntities) {
+    if sees_bundles(rights, AdminModule::ScopesAndEntities) {
         seen.scopes.clone_from(&all.scopes);
         seen.domains.clone_from(&all.domains);
     }
-    if bundle(AdminModule::AccessControls) {
+    if sees_bundles(rights, AdminModule::AccessControls) {
         seen.controls.clone_from(&all.controls);
         seen.default_scopes.clone_from(&all.default_scopes);
     }
-    if bundle(AdminModule::Roles) {
+    if sees_bundles(rights, AdminModule::Roles) {
         seen.privileges.clone_from(&all.privileges);
         seen.roles.clone_from(&all.roles);
     }
@@ -625,7 +657,7 @@ fn visible_platform(rights: &AdminRights<'_>) -> Platform {
 
 /// Returns what a viewer sees of an entry of the audit log; `None` if that is nothing. Owners see
 /// all entries of their org, including those by platform operators. Users with Audit View at a
-/// place see the changes of objects there, and nothing that tells of the entry's other changes.
+/// place see the changes of objects there, and nothing that reveals the entry's other changes.
 /// Other users see none.
 pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
     let org = match &viewer.principal {
@@ -638,103 +670,134 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
         | Principal::Platform(_)
         | Principal::Invitation { .. } => return None,
     };
+
     row.changes = row.changes.into_iter().filter_map(without_issuer_hosts).collect();
-    // A change of the platform's catalogue affects every org. Of such an entry, an org sees what
-    // concerns it.
-    let concerns =
-        |change: &Delta| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
-    let of_org = row.org.as_ref() == Some(org)
-        || (row.org.is_none() && !row.changes.is_empty() && row.changes.iter().all(concerns));
-    let rights = viewer.admin_rights(state).filter(|_| of_org)?;
-    if rights.is_owner() {
-        return Some(row);
+    if !belongs_to_org(&row, org) {
+        return None;
     }
-    let audited_store = |change: &Delta| match change.id() {
-        Some(ObjectId::Store(_, code)) if may_audit(&rights, change) => Some(code),
-        _other => None,
-    };
-    let stores: BTreeSet<StoreCode> = row.changes.iter().filter_map(audited_store).collect();
-    let (seen, hidden): (Vec<Delta>, Vec<Delta>) = row.changes.into_iter().partition(|change| {
-        match change.id().map(ObjectId::subject) {
-            // The state doesn't tell where a store was that has been removed with its tills and
-            // its labels.
-            Some(
-                ObjectId::Till(_, store, _)
-                | ObjectId::Override(_, store)
-                | ObjectId::Store(_, store),
-            ) if stores.contains(&store) => true,
-            _other => may_audit(&rights, change),
+
+    let rights = viewer.admin_rights(state)?;
+    if rights.is_owner() { Some(row) } else { audited_part(&rights, row) }
+}
+
+/// Whether an entry is in an org's audit log. The platform's catalogue affects every org, so an
+/// entry without an org is included if it changes nothing but the catalogue and this org.
+fn belongs_to_org(row: &AuditRow, org: &OrgCode) -> bool {
+    match &row.org {
+        Some(own) => own == org,
+        None => {
+            !row.changes.is_empty()
+                && row.changes.iter().all(|change| {
+                    change.org() == Some(org) || change.id() == Some(ObjectId::Platform)
+                })
         }
+    }
+}
+
+/// Reduces an entry to the changes that a user other than an owner may audit.
+fn audited_part(rights: &AdminRights<'_>, row: AuditRow) -> Option<AuditRow> {
+    // The state no longer says where a removed store was, so its tills and labels are visible
+    // whenever the change of the store is.
+    let mut stores = BTreeSet::new();
+    for change in &row.changes {
+        if let Some(ObjectId::Store(_, code)) = change.id()
+            && may_audit(rights, change)
+        {
+            stores.insert(code);
+        }
+    }
+
+    let (seen, hidden): (Vec<Delta>, Vec<Delta>) = row.changes.into_iter().partition(|change| {
+        store_of(change).is_some_and(|store| stores.contains(&store)) || may_audit(rights, change)
     });
-    // The reason may name whatever was changed.
+
+    // The reason may name a hidden change.
     let reason = row.reason.filter(|_| hidden.iter().all(Delta::is_side_effect));
     (!seen.is_empty()).then_some(AuditRow { reason, changes: seen, ..row })
 }
 
+/// Returns the store that a changed object is, or belongs to.
+fn store_of(change: &Delta) -> Option<StoreCode> {
+    match change.id()?.subject() {
+        ObjectId::Store(_, store) | ObjectId::Till(_, store, _) | ObjectId::Override(_, store) => {
+            Some(store)
+        }
+        _other => None,
+    }
+}
+
 /// Returns a change as users see it. The hosts of identity providers in the platform's catalogue
-/// are left out, since they tell whose tokens other orgs trust. `None` if nothing else was changed.
+/// are left out, since they reveal which issuers other orgs trust. `None` if nothing else changed.
 pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
     for side in [&mut change.before, &mut change.after] {
         if let Some(Stored::Platform(platform)) = side {
             Arc::make_mut(platform).issuer_hosts.clear();
         }
     }
-    let is_told = match (&change.before, &change.after) {
-        // Each change raises the version.
+
+    let has_other_changes = match (&change.before, &change.after) {
+        // Every change raises the version and updates the metadata, so those don't count.
         (Some(Stored::Platform(old)), Some(Stored::Platform(new))) => {
             Platform { version: new.version, meta: new.meta.clone(), ..(**old).clone() } != **new
         }
         _other => true,
     };
-    is_told.then_some(change)
+    has_other_changes.then_some(change)
 }
 
 /// Returns whether the user holds Audit View where the object lies, both before and after the
 /// change. An object that was moved would otherwise reveal something about its other place.
 fn may_audit(rights: &AdminRights<'_>, change: &Delta) -> bool {
     let holds = |place: &Place| rights.holds(AdminModule::Audit, Action::View, place);
+
     // An attachment is where its store or user is now. Other targets belong to the organisation.
     if let Some((_, ObjectId::Store(_, store))) = change.attachment_key() {
         return holds(&Place::Org) || holds(&Place::Store(store));
     }
-    if let Some((_, ObjectId::User(_, user))) = change.attachment_key()
-        && let Some(user) = rights.org.users.get(&user)
-        && !user.more().places.is_empty()
-    {
-        return user.more().places.iter().all(holds);
+    if let Some((_, ObjectId::User(_, user))) = change.attachment_key() {
+        return may_audit_user(rights, &user);
     }
+
     match change.object().and_then(Stored::record).map(|record| &record.value) {
-        Some(RecordValue::Review(review)) => return holds(&review.place),
-        // A decision is where its user is now.
-        Some(RecordValue::ReviewedUser(reviewed)) => {
-            let user = rights.org.users.get(&reviewed.user);
-            let places = user.map(|user| &user.more().places).filter(|places| !places.is_empty());
-            return places.map_or_else(|| holds(&Place::Org), |places| places.iter().all(holds));
-        }
-        _other => {}
+        Some(RecordValue::Review(review)) => holds(&review.place),
+        Some(RecordValue::ReviewedUser(reviewed)) => may_audit_user(rights, &reviewed.user),
+        _other => change.before.iter().chain(&change.after).all(|it| may_audit_object(rights, it)),
     }
-    let lies = |object: &Stored| match object {
-        Stored::Zone(o) => {
-            holds(&Place::Zone(o.code.clone()))
-                || o.parent.as_ref().is_some_and(|parent| holds(&Place::Zone(parent.clone())))
+}
+
+/// Whether the viewer holds Audit View wherever a user is now. A user who is removed, or has no
+/// places, belongs to the organisation.
+fn may_audit_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
+    match rights.org.users.get(id).filter(|user| !user.more().places.is_empty()) {
+        Some(user) => views_at_all_places(rights, AdminModule::Audit, user),
+        None => rights.holds(AdminModule::Audit, Action::View, &Place::Org),
+    }
+}
+
+/// Whether the viewer holds Audit View where one version of an object lies. The parents that this
+/// version names count too, since the object may have been moved or removed since.
+fn may_audit_object(rights: &AdminRights<'_>, object: &Stored) -> bool {
+    let holds = |place: &Place| rights.holds(AdminModule::Audit, Action::View, place);
+
+    match object {
+        Stored::Zone(zone) => {
+            holds(&Place::Zone(zone.code.clone()))
+                || zone.parent.clone().is_some_and(|parent| holds(&Place::Zone(parent)))
         }
-        Stored::Concept(o) => {
-            holds(&Place::Concept(o.code.clone()))
-                || o.parent.as_ref().is_some_and(|parent| holds(&Place::Concept(parent.clone())))
+        Stored::Concept(concept) => {
+            holds(&Place::Concept(concept.code.clone()))
+                || concept.parent.clone().is_some_and(|parent| holds(&Place::Concept(parent)))
         }
-        // The store's own record is used, since the store may have been moved or removed since.
-        Stored::Store(o) => {
-            let zone = o.zone.as_ref().is_some_and(|zone| holds(&Place::Zone(zone.clone())));
-            let concept =
-                o.concept.as_ref().is_some_and(|concept| holds(&Place::Concept(concept.clone())));
-            zone || concept
+        Stored::Store(store) => {
+            store.zone.clone().is_some_and(|zone| holds(&Place::Zone(zone)))
+                || store.concept.clone().is_some_and(|concept| holds(&Place::Concept(concept)))
                 || holds(&Place::Org)
-                || rights.holds(AdminModule::Audit, Action::View, &Place::Store(o.code.clone()))
+                || holds(&Place::Store(store.code.clone()))
         }
-        Stored::Till(o) => holds(&Place::Store(o.store.clone())),
-        Stored::Override(o) => holds(&Place::Store(o.store.clone())),
-        Stored::Hours(o) => holds(&o.place),
-        Stored::User(o) => !o.more().places.is_empty() && o.more().places.iter().all(holds),
+        Stored::Till(till) => holds(&Place::Store(till.store.clone())),
+        Stored::Override(break_glass) => holds(&Place::Store(break_glass.store.clone())),
+        Stored::Hours(hours) => holds(&hours.place),
+        Stored::User(user) => views_at_all_places(rights, AdminModule::Audit, user),
         Stored::Org(_)
         | Stored::Resource(_)
         | Stored::Endpoint(_)
@@ -756,6 +819,5 @@ fn may_audit(rights: &AdminRights<'_>, change: &Delta) -> bool {
         | Stored::Proposal(_)
         | Stored::Settings(_) => holds(&Place::Org),
         Stored::Cluster(_) | Stored::Platform(_) | Stored::Clock(_) => false,
-    };
-    [&change.before, &change.after].into_iter().flatten().all(lies)
+    }
 }
