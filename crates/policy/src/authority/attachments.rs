@@ -20,28 +20,40 @@ pub(super) fn check(
     after: &State,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
-    let own = ObjectId::User(rights.user.org.clone(), rights.user.id.clone());
     for (kind, target) in changes.iter().filter_map(Delta::attachment_key) {
-        // Removing the target was authorized, and takes its attachments along. Only an action table
-        // limits anything but its target, which `action_tables` checks.
-        if after.get(&target).is_none() {
-            continue;
+        // Removing the target has its own requirements, and removes its attachments too. Only an
+        // action table limits anything but its target, which `action_tables` checks.
+        if after.get(&target).is_some() {
+            check_attachment(rights, after, kind, &target)?;
         }
-        if kind == AttachmentKind::ServiceAccount && target == own {
-            let message = "you cannot change whether you are a service account: ask another owner";
-            return Err(Rejection::new(RejectionCode::Forbidden, message));
-        }
-        if kind == AttachmentKind::Labels && !may_label(rights, &target) {
-            let message = format!(
-                "changing labels requires the permission `{}:{}` at `{target}`",
-                AdminModule::Stores.module(),
-                Action::Edit
-            );
-            return Err(Rejection::new(RejectionCode::Forbidden, message));
-        }
-        if !rights.is_owner() && !is_delegated(rights, after, kind, &target) {
-            return Err(rights.owner_required(&format!("changing the {kind} of `{target}`")));
-        }
+    }
+    Ok(())
+}
+
+fn check_attachment(
+    rights: &AdminRights<'_>,
+    after: &State,
+    kind: AttachmentKind,
+    target: &ObjectId,
+) -> Result<(), Rejection> {
+    // This rule applies to owners too.
+    let actor = ObjectId::User(rights.user.org.clone(), rights.user.id.clone());
+    if kind == AttachmentKind::ServiceAccount && *target == actor {
+        let message = "you cannot change whether you are a service account: ask another owner";
+        return Err(Rejection::new(RejectionCode::Forbidden, message));
+    }
+
+    if kind == AttachmentKind::Labels && !may_label(rights, target) {
+        let message = format!(
+            "changing labels requires the permission `{}:{}` at `{target}`",
+            AdminModule::Stores.module(),
+            Action::Edit
+        );
+        return Err(Rejection::new(RejectionCode::Forbidden, message));
+    }
+
+    if !rights.is_owner() && !is_delegated(rights, after, kind, target) {
+        return Err(rights.owner_required(&format!("changing the {kind} of `{target}`")));
     }
     Ok(())
 }
@@ -52,6 +64,7 @@ pub(super) fn check_undo(rights: &AdminRights<'_>, changes: &[Delta]) -> Result<
     if rights.is_owner() {
         return Ok(());
     }
+
     let changed: BTreeSet<ObjectId> = changes.iter().filter_map(Delta::id).collect();
     let mut targets = changes.iter().filter_map(Delta::attachment_key).map(|(_, target)| target);
     let hidden = targets.find(|target| !changed.contains(target) && !sees(rights, target));

@@ -33,10 +33,11 @@ pub(super) fn check(
     actor: &Actor,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
-    // The passing of time cannot be refused.
+    // The cluster's own changes, such as expiry, cannot be refused.
     if *actor == Actor::System {
         return Ok(());
     }
+
     if let Some((_, id, settings)) = acting_directory(state, actor) {
         let scope = DirectoryScope { state, after, id, settings };
         let outside = changes.iter().filter(|change| !scope.allows(change));
@@ -44,7 +45,8 @@ pub(super) fn check(
         return Rejection::new(RejectionCode::Forbidden, message)
             .if_any(outside.filter_map(Delta::id));
     }
-    // An erasure removes a user whom the directory still owns.
+
+    // An erasure must be able to remove a user whom a directory still owns.
     if changes.iter().any(Delta::marks_erasure) {
         return Ok(());
     }
@@ -56,9 +58,7 @@ pub(super) fn check_not_owner(
     rights: &AdminRights<'_>,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
-    for object in
-        changes.iter().filter_map(|change| change.after.as_ref().or(change.before.as_ref()))
-    {
+    for object in changes.iter().filter_map(Delta::object) {
         let holder = match object {
             Stored::Credential(credential) => credential.kind.holder(),
             other => other.id(),
@@ -110,27 +110,28 @@ struct DirectoryScope<'a> {
 impl DirectoryScope<'_> {
     /// Whether an object was linked to the directory, or is created with such a link.
     fn owns(&self, target: &ObjectId) -> bool {
-        let judged = if self.state.get(target).is_some() { self.state } else { self.after };
-        link(judged, target).is_some_and(|link| link.directory == *self.id)
+        let state = if self.state.get(target).is_some() { self.state } else { self.after };
+        link(state, target).is_some_and(|link| link.directory == *self.id)
     }
 
     fn allows(&self, change: &Delta) -> bool {
-        // A leaver's pending work fails.
+        // Removing or deactivating a user also changes records, such as their pending schedules.
         if change.is_internal() || change.changes_record() {
             return true;
         }
         if let Some((kind, target)) = change.attachment_key() {
             return self.allows_attachment(kind, &target);
         }
+
         let is_owned = change.id().is_some_and(|id| self.owns(&id));
         match (&change.before, &change.after) {
             (Some(Stored::User(before)), Some(Stored::User(after))) => {
                 is_owned && self.keeps_access(before.user_type, before.more(), after)
             }
             (None, Some(Stored::User(user))) => {
-                let blank =
+                let defaults =
                     UserMore { places: self.settings.places.clone(), ..UserMore::default() };
-                is_owned && self.keeps_access(UserType::Standard, &blank, user)
+                is_owned && self.keeps_access(UserType::Standard, &defaults, user)
             }
             (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after))) => {
                 is_owned && before.controls == after.controls
@@ -181,6 +182,7 @@ impl DirectoryScope<'_> {
                 org.map(|org| org.temporary_places(&user.id)).unwrap_or_default(),
             )
         };
+
         user.user_type == user_type
             && places(self.state, had) == places(self.after, has)
             && (&had.sets, &had.roles) == (&has.sets, &has.roles)
@@ -188,8 +190,9 @@ impl DirectoryScope<'_> {
     }
 }
 
-/// Refuses a change of what a directory owns by anybody else.
+/// Checks a change by an actor other than a directory, who must not alter what a directory owns.
 fn check_other_actor(state: &State, after: &State, change: &Delta) -> Result<(), Rejection> {
+    // A link may be added or removed, but only its directory edits its attributes.
     if let Some((AttachmentKind::Link, target)) = change.attachment_key() {
         return match (link(state, &target), link(after, &target)) {
             (Some(old), Some(new)) if !old.has_same_attributes(new) => {
@@ -198,23 +201,31 @@ fn check_other_actor(state: &State, after: &State, change: &Delta) -> Result<(),
             _allowed => Ok(()),
         };
     }
+
     if let Some(Stored::User(user)) = &change.after {
         check_memberships(state, after, change.before.as_ref(), user)?;
     }
+    check_linked_object(state, change)
+}
+
+/// Only its directory removes a linked user or user group, or edits the fields that it provides.
+fn check_linked_object(state: &State, change: &Delta) -> Result<(), Rejection> {
     let Some(before) = &change.before else { return Ok(()) };
     let target = before.id();
     let Some(link) = link(state, &target) else { return Ok(()) };
-    let field = match (before, &change.after) {
-        (_, None) => {
-            let message = format!(
-                "`{target}` is managed by directory `{}`: delete it there, or have an owner \
-                 unlink it first",
-                link.directory
-            );
-            return Err(Rejection::new(NewerCode::DirectoryOwned, message));
-        }
-        (Stored::User(old), Some(Stored::User(new))) => changed_field(old, new),
-        (Stored::UserGroup(old), Some(Stored::UserGroup(new))) => {
+
+    let Some(after) = &change.after else {
+        let message = format!(
+            "`{target}` is managed by directory `{}`: delete it there, or have an owner unlink it \
+             first",
+            link.directory
+        );
+        return Err(Rejection::new(NewerCode::DirectoryOwned, message));
+    };
+
+    let field = match (before, after) {
+        (Stored::User(old), Stored::User(new)) => changed_field(old, new),
+        (Stored::UserGroup(old), Stored::UserGroup(new)) => {
             (old.name != new.name).then_some("the name")
         }
         _other => None,
@@ -243,11 +254,12 @@ fn check_memberships(
     let had = if let Some(Stored::User(before)) = before { before.more() } else { &blank };
     for id in changed_groups(had, user.more()) {
         let group = ObjectId::UserGroup(user.org.clone(), id.clone());
-        let Some(owner) = link(state, &group) else { continue };
+        let Some(group_link) = link(state, &group) else { continue };
+
         let is_member = user.more().groups.iter().any(|Membership { group, .. }| group == id);
-        let own = link(after, &ObjectId::User(user.org.clone(), user.id.clone()));
-        if is_member || own.is_some_and(|own| own.directory == owner.directory) {
-            return Err(managed_by_directory(owner, "the members", &group));
+        let user_link = link(after, &ObjectId::User(user.org.clone(), user.id.clone()));
+        if is_member || user_link.is_some_and(|it| it.directory == group_link.directory) {
+            return Err(managed_by_directory(group_link, "the members", &group));
         }
     }
     Ok(())

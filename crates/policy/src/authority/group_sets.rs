@@ -24,7 +24,7 @@ pub(super) fn check(
     changes: &[Delta],
 ) -> Result<(), Rejection> {
     for change in changes {
-        match change.after.as_ref().or(change.before.as_ref()) {
+        match change.object() {
             // Removing a user has its own requirements.
             Some(Stored::User(user)) if change.after.is_some() => {
                 check_memberships(rights, after, user)?;
@@ -43,6 +43,8 @@ pub(super) fn check(
     Ok(())
 }
 
+/// Joining or leaving a group that has sets needs an admin who manages the user, both before and
+/// after the plan.
 fn check_memberships(
     rights: &AdminRights<'_>,
     after: &OrgState,
@@ -51,34 +53,38 @@ fn check_memberships(
     let old = rights.org.users.get(&user.id);
     let had = BTreeSet::from_iter(old.into_iter().flat_map(|old| &old.more().groups));
     let has = BTreeSet::from_iter(&user.more().groups);
+
     let has_sets = |group: &&UserGroupId| {
         [rights.org, after].iter().any(|org| !org.attachments.group_sets(group).is_empty())
     };
-    let changed = had.symmetric_difference(&has).map(|membership| &membership.group).find(has_sets);
-    match changed {
-        Some(group) if !(rights.manages(user) && old.is_none_or(|old| rights.manages(old))) => {
-            let message = format!(
-                "user group `{group}` has permission sets, so changing its members requires an \
-                 owner, or an admin who manages those users: ask one to make the change"
-            );
-            Err(manager_required(rights, message))
-        }
-        Some(_) | None => Ok(()),
+    let mut changed = had.symmetric_difference(&has).map(|membership| &membership.group);
+    let Some(group) = changed.find(has_sets) else { return Ok(()) };
+    if rights.manages(user) && old.is_none_or(|old| rights.manages(old)) {
+        return Ok(());
     }
+
+    let message = format!(
+        "user group `{group}` has permission sets, so changing its members requires an owner, or \
+         an admin who manages those users: ask one to make the change"
+    );
+    Err(manager_required(rights, message))
 }
 
+/// Changing a group's sets needs an admin who manages all of its members, and whose own places
+/// cover every place at which a set is added or removed.
 fn check_sets(
     rights: &AdminRights<'_>,
     after: &OrgState,
     group: &UserGroupId,
 ) -> Result<(), Rejection> {
     let [had, has] = [rights.org, after].map(|org| entries(org.attachments.group_sets(group)));
-    // Removing a place was authorized, and takes it out of every assignment.
+    // Removing a place has its own requirements, and takes it out of every assignment.
     let lost = had.difference(&has).filter(|(_, place, _)| place.is_known(after));
     let changed: Vec<_> = has.difference(&had).chain(lost).collect();
     if changed.is_empty() {
         return Ok(());
     }
+
     let members = rights.org.members_of(group);
     let mut members = members.iter().filter_map(|member| rights.org.users.get(member));
     if !rights.is_admin() || !members.all(|member| rights.manages(member)) {
@@ -88,6 +94,7 @@ fn check_sets(
         );
         return Err(manager_required(rights, message));
     }
+
     let own = PlaceSet::new(rights.org, &rights.user.more().places);
     let outside = changed.into_iter().filter(|(_, place, _)| !own.covers(place));
     let outside: BTreeSet<String> =
@@ -106,6 +113,7 @@ fn entries(sets: &[SetGrant]) -> BTreeSet<(&SetId, &Place, Bounds)> {
         .collect()
 }
 
+/// The refusal of a change that needs an owner, or an admin who manages the affected users.
 pub(super) fn manager_required(rights: &AdminRights<'_>, message: String) -> Rejection {
     let code = if rights.is_admin() { RejectionCode::OwnerOnly } else { RejectionCode::Forbidden };
     Rejection::new(code, message)

@@ -1,7 +1,8 @@
 //! Who, other than an owner, may change a user's placed memberships. `delegation` checks the access
 //! that they add. Both are judged from a plan's changes, so no command or undo bypasses them.
 //!
-//! Management follows the user's own places, so the home admin can end a loan to any place.
+//! Who manages a user depends only on the user's own places. That admin can therefore end a
+//! membership at any place, but can add one only at a place that they reach.
 
 use std::collections::BTreeSet;
 
@@ -62,8 +63,9 @@ fn check_user(rights: &AdminRights<'_>, after: &OrgState, user: &User) -> Result
     Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(outside)
 }
 
-/// Whether the actor may end a membership without managing its user. Removing its place or its group
-/// was authorized, but the right to edit user groups takes no permission sets away (UM-27).
+/// Whether the actor may end a membership without managing its user. Removing its place or its
+/// group has its own requirements. The right to edit user groups is enough only for a group without
+/// permission sets (UM-27).
 fn may_end(
     rights: &AdminRights<'_>,
     after: &OrgState,

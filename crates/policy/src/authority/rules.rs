@@ -144,7 +144,8 @@ impl PlaceGuard<'_> {
         Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(changed)
     }
 
-    /// Any difference counts for a zone, because its stores combine its entries with their own.
+    /// Whether a move can extend opening hours. For a zone or a concept any difference counts,
+    /// because its stores combine its entries with their own.
     fn may_open_longer(&self, place: &Place) -> bool {
         let [before, after] = [self.old, self.new].map(|org| org.effective_hours(place));
         let is_same = before.iter().map(|it| &it.opening).eq(after.iter().map(|it| &it.opening));

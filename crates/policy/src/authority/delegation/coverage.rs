@@ -26,16 +26,19 @@ pub(super) fn find_excess<'p>(
     previous: impl FnOnce() -> Vec<Holder<'p>>,
     now: Tick,
 ) -> Vec<String> {
-    let mut excess = Vec::new();
+    // Usually the giver's rights cover everything.
     let mut coverages = Vec::from_iter(giver.iter().map(|it| Coverage::new(it, recipient, now)));
     let mut grants = recipient.unexpired_grants(now);
     if grants.all(|(right, grant)| uncovered_by_all(&mut coverages, right, grant).is_empty()) {
-        return excess;
+        return Vec::new();
     }
 
+    // Otherwise, what the recipient already held is no gain.
     let previous = previous();
     let holders = previous.iter().chain(giver);
     let mut coverages = Vec::from_iter(holders.map(|it| Coverage::new(it, recipient, now)));
+
+    let mut excess = Vec::new();
     for (right, grant) in recipient.unexpired_grants(now) {
         let gained = uncovered_by_all(&mut coverages, right, grant);
         for place in gained.into_iter().filter_map(|index| grant.list.places.get(index)) {
@@ -108,6 +111,7 @@ impl<'a> Coverage<'a> {
         let period = self.holder.has_temporary_places().then_some(grant.bounds);
         let held = lists.iter().map(|list| list.id).collect();
         let key = CacheKey { held, granted: grant.list.id, period };
+
         self.cache.entry(key).or_insert_with(|| {
             let held = PlaceSet::new(self.holder.org(), lists.iter().flat_map(|list| list.places));
             let lasting = period.map(|period| {

@@ -30,6 +30,7 @@ impl Delegation<'_> {
         if ids.is_empty() {
             return Vec::new();
         }
+
         let check = EndpointCheck {
             before: self.before,
             after: self.after,

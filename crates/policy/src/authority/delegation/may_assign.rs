@@ -32,6 +32,8 @@ impl Delegation<'_> {
             return check(Exemption::None);
         }
 
+        // A plan that passes only because of the exemption fails if the giver can sign in as the
+        // user.
         let mut excess = check(Exemption::MayAssign);
         if let Some(means) = self.means_to_sign_in_as(user)
             && excess.is_empty()

@@ -50,7 +50,7 @@ use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
 use crate::model::scopes::tighter;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::stored::{Attachment, Delta, Grants, Stored};
 use crate::model::version::ClusterVersion;
 
 /// Rejects a plan that grants access which `giver` does not hold. `giver` belongs to the state
@@ -125,103 +125,132 @@ impl<'a> Delegation<'a> {
     }
 
     fn plan_excess(&self, changes: &[Delta]) -> BTreeSet<String> {
-        let org = self.after.org;
         let mut recipients = Recipients::default();
         let mut excess = BTreeSet::new();
         for change in changes {
-            // The removal of an endpoint is checked below. The others that can grant access are
-            // reserved for owners: those of action tables, opening hours and excepted places.
-            let Some(object) = &change.after else { continue };
             // A new name or description grants nothing, however many hold the object.
             if change.is_relabelling() && self.after.state.cluster_version >= ClusterVersion::V2 {
                 continue;
             }
-            match object {
-                Stored::User(user) => {
-                    recipients.users.insert(&user.id);
-                }
-                Stored::UserGroup(group) => {
-                    recipients.groups.insert(&group.id);
-                }
-                Stored::Application(application) => {
-                    recipients.applications.insert(&application.id);
-                }
-                Stored::Set(set) => {
-                    recipients.users.extend(org.set_users.get(&set.id).into_iter().flatten());
-                    recipients.groups.extend(org.attachments.groups_with_set(set.id.as_str()));
-                }
-                Stored::Attachment(attachment) => match attachment.grants() {
-                    Grants::GroupSets(group, _) => {
-                        recipients.groups.extend(org.user_groups.get(group).map(|it| &it.id))
-                    }
-                    Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) => {
-                        recipients.users.extend(org.users.get(user).map(|it| &it.id))
-                    }
-                    Grants::Identity(_) => {
-                        // Suspending a linked user rewrites the link, but not its ID.
-                        if !change.changed_grants().is_empty() {
-                            excess.extend(self.subject_excess(&attachment.target));
-                        }
-                    }
-                    // Only owners change these.
-                    Grants::Actions(_) | Grants::Modules(_) | Grants::Tokens(_) => {}
-                    Grants::Nothing => {}
-                },
-                Stored::Role(role) => {
-                    recipients.users.extend(org.role_users.get(&role.id).into_iter().flatten());
-                    let applications = org.role_applications.get(&role.id);
-                    recipients.applications.extend(applications.into_iter().flatten());
-                }
-                Stored::Control(control) => {
-                    let groups = org.control_groups.get(&control.id);
-                    recipients.groups.extend(groups.into_iter().flatten());
-                }
-                Stored::Credential(credential) => {
-                    excess.extend(self.credential_excess(change.before.as_ref(), credential));
-                }
-                Stored::Store(store) => excess.extend(self.store_excess(store)),
-                Stored::Org(settings) => excess.extend(self.default_group_excess(settings)),
-                Stored::Group(group) => excess.extend(self.cells_excess(group)),
-                // Endpoints take calls from each other, so they are checked together below.
-                Stored::Endpoint(_) => {}
-                // A proposal is checked with its author's rights when it is approved.
-                Stored::Proposal(_) => {}
-                // Others than owners can only take a removed place out of a rule.
-                Stored::Rule(_) | Stored::Hours(_) => {}
-                // These grant nothing by themselves.
-                Stored::Tombstone(_)
-                | Stored::Record(_)
-                | Stored::Erasure(_)
-                | Stored::AuditRetention(_)
-                | Stored::Zone(_)
-                | Stored::Concept(_)
-                | Stored::Till(_)
-                | Stored::Resource(_)
-                | Stored::Scope(_)
-                | Stored::Entity(_)
-                | Stored::Override(_)
-                | Stored::Settings(_)
-                | Stored::Cluster(_)
-                | Stored::Platform(_)
-                | Stored::Clock(_) => {}
-            }
+            self.route_change(change, &mut recipients, &mut excess);
         }
+
         excess.extend(self.endpoints_excess(changes));
         excess.extend(self.recipients_excess(recipients));
         excess
     }
 
+    /// Notes the recipients that a change affects. An object without recipients is checked at once.
+    fn route_change<'c>(
+        &'c self,
+        change: &'c Delta,
+        recipients: &mut Recipients<'c>,
+        excess: &mut BTreeSet<String>,
+    ) {
+        // `endpoints_excess` checks the removal of an endpoint. The other removals that can grant
+        // access are reserved for owners: those of action tables, hours and excepted places.
+        let Some(object) = &change.after else { return };
+
+        let org = self.after.org;
+        match object {
+            Stored::User(user) => {
+                recipients.users.insert(&user.id);
+            }
+            Stored::UserGroup(group) => {
+                recipients.groups.insert(&group.id);
+            }
+            Stored::Application(application) => {
+                recipients.applications.insert(&application.id);
+            }
+            Stored::Set(set) => {
+                recipients.users.extend(org.set_users.get(&set.id).into_iter().flatten());
+                recipients.groups.extend(org.attachments.groups_with_set(set.id.as_str()));
+            }
+            Stored::Attachment(attachment) => {
+                self.route_attachment(change, attachment, recipients, excess);
+            }
+            Stored::Role(role) => {
+                recipients.users.extend(org.role_users.get(&role.id).into_iter().flatten());
+                let applications = org.role_applications.get(&role.id);
+                recipients.applications.extend(applications.into_iter().flatten());
+            }
+            Stored::Control(control) => {
+                let groups = org.control_groups.get(&control.id);
+                recipients.groups.extend(groups.into_iter().flatten());
+            }
+            Stored::Credential(credential) => {
+                excess.extend(self.credential_excess(change.before.as_ref(), credential));
+            }
+            Stored::Store(store) => excess.extend(self.store_excess(store)),
+            Stored::Org(settings) => excess.extend(self.default_group_excess(settings)),
+            Stored::Group(group) => excess.extend(self.cells_excess(group)),
+            // Endpoints take calls from each other, so `endpoints_excess` checks them together.
+            Stored::Endpoint(_) => {}
+            // A proposal is checked with its author's rights when it is approved.
+            Stored::Proposal(_) => {}
+            // A user other than an owner can only take a removed place out of a rule.
+            Stored::Rule(_) | Stored::Hours(_) => {}
+            // These grant nothing by themselves.
+            Stored::Tombstone(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_)
+            | Stored::AuditRetention(_)
+            | Stored::Zone(_)
+            | Stored::Concept(_)
+            | Stored::Till(_)
+            | Stored::Resource(_)
+            | Stored::Scope(_)
+            | Stored::Entity(_)
+            | Stored::Override(_)
+            | Stored::Settings(_)
+            | Stored::Cluster(_)
+            | Stored::Platform(_)
+            | Stored::Clock(_) => {}
+        }
+    }
+
+    fn route_attachment<'c>(
+        &'c self,
+        change: &Delta,
+        attachment: &Attachment,
+        recipients: &mut Recipients<'c>,
+        excess: &mut BTreeSet<String>,
+    ) {
+        let org = self.after.org;
+        match attachment.grants() {
+            Grants::GroupSets(group, _) => {
+                recipients.groups.extend(org.user_groups.get(group).map(|it| &it.id));
+            }
+            Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) => {
+                recipients.users.extend(org.users.get(user).map(|it| &it.id));
+            }
+            Grants::Identity(_) => {
+                // Suspending a linked user rewrites the link, but not its ID.
+                if !change.changed_grants().is_empty() {
+                    excess.extend(self.subject_excess(&attachment.target));
+                }
+            }
+            // Only owners change these.
+            Grants::Actions(_) | Grants::Modules(_) | Grants::Tokens(_) => {}
+            Grants::Nothing => {}
+        }
+    }
+
     fn recipients_excess(&self, recipients: Recipients<'_>) -> Vec<String> {
-        let (before, after) = (self.before.org, self.after.org);
+        let before = self.before.org;
+        let after = self.after.org;
         let mut excess = Vec::new();
+
         for user in recipients.users.into_iter().filter_map(|id| after.users.get(id)) {
             let old = before.users.get(&user.id).map(AsRef::as_ref);
             excess.extend(self.with_may_assign(user, |it| self.user_excess(old, user, it)));
         }
+
         for group in recipients.groups.into_iter().filter_map(|id| after.user_groups.get(id)) {
             let old = before.user_groups.get(&group.id).map(AsRef::as_ref);
             excess.extend(self.user_group_excess(old, group));
         }
+
         for id in recipients.applications {
             let Some(application) = after.applications.get(id) else { continue };
             // A suspended application has no access, so resuming it grants everything again.
@@ -241,6 +270,7 @@ impl<'a> Delegation<'a> {
         let mut excess = self.rights_excess(&Holder::from_application(self.after, new), || {
             Vec::from_iter(old.map(|old| Holder::from_application(self.before, old)))
         });
+
         if let Some(group) = &new.group
             && old.and_then(|old| old.group.as_ref()) != Some(group)
         {
@@ -261,6 +291,7 @@ impl<'a> Delegation<'a> {
         {
             return Vec::new();
         }
+
         match &credential.kind {
             CredentialKind::Application { .. }
             | CredentialKind::User { .. }

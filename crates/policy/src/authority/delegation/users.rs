@@ -39,20 +39,15 @@ impl Delegation<'_> {
 
         let mut excess = self.sets_out_of_reach(before, &changed.sets);
         excess.extend(self.dormant_sets_excess(before, user, exemption));
-        for (period, places) in self.places_by_period(user) {
-            let mut checked = changed.clone();
-            checked.groups.retain(|it| {
-                !self.is_exempt(exemption, &it.group, &places, tighter(it.bounds, period))
-            });
-            let checked = user.with_more(checked);
-            let recipient = Holder::from_user(self.after, &checked).limited_to(&places, period);
-            excess.extend(self.rights_excess(&recipient, || self.previous_rights(old)));
-        }
+        excess.extend(self.assignments_excess(old, user, &changed, exemption));
+
+        // A user can be given only places where the giver acts.
         for place in &user.more().places {
             if !self.giver_reaches(place) && !before.places.contains(place) {
                 excess.push(place.to_string());
             }
         }
+
         // Only owners appoint admins and owners.
         if user.user_type != UserType::Standard
             && old.is_none_or(|old| old.user_type != user.user_type)
@@ -62,6 +57,30 @@ impl Delegation<'_> {
         excess
     }
 
+    /// Checks the rights that the `changed` assignments give at the user's own places. At a
+    /// temporary place, the giver needs them only for the period of that place (UM-32).
+    fn assignments_excess(
+        &self,
+        old: Option<&User>,
+        user: &User,
+        changed: &UserMore,
+        exemption: Exemption,
+    ) -> Vec<String> {
+        let mut excess = Vec::new();
+        for (period, places) in self.places_by_period(user) {
+            let mut checked = changed.clone();
+            checked.groups.retain(|it| {
+                !self.is_exempt(exemption, &it.group, &places, tighter(it.bounds, period))
+            });
+
+            let checked = user.with_more(checked);
+            let recipient = Holder::from_user(self.after, &checked).limited_to(&places, period);
+            excess.extend(self.rights_excess(&recipient, || self.previous_rights(old)));
+        }
+        excess
+    }
+
+    /// Checks the placed memberships that are new or extended. Without `old`, all of them count.
     fn placed_excess(&self, old: Option<&User>, user: &User, exemption: Exemption) -> Vec<String> {
         let [had, has] =
             [self.before, self.after].map(|it| it.org.attachments.placed_memberships(&user.id));
@@ -103,6 +122,7 @@ impl Delegation<'_> {
         if before.places != changed.places || had != has {
             return changed;
         }
+
         changed.sets.retain(|assignment| {
             !before.sets.contains(assignment) || self.changes_set(user, assignment)
         });
@@ -140,6 +160,7 @@ impl Delegation<'_> {
     ) -> Vec<String> {
         let permanent = self.after.org.permanent_places(user);
         let own_places = PlaceSet::new(self.after.org, &permanent);
+
         let mut dormant = Vec::new();
         for set in self.after.org.sets_of(user).filter(|set| set.member_at.is_none()) {
             // A change of a user group is checked once, with the group as the recipient.
@@ -149,6 +170,7 @@ impl Delegation<'_> {
             if set.group.is_some_and(|it| self.is_exempt(exemption, it, &permanent, set.bounds)) {
                 continue;
             }
+
             let assignment = &SetGrant { bounds: set.bounds, ..set.grant.clone() };
             let set_changed = self.changes_set(user, assignment);
             let mut places = assignment.places.clone();
