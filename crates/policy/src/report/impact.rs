@@ -4,9 +4,9 @@
 //!
 //! The impact has three parts: stores and tills whose calls get other decisions (`stores`), users
 //! and applications who may do something else (`people`), and places that open or close for users
-//! and applications. A group that only observes denies nothing, so what it would deny doesn't count
-//! (AG-33). An application without a key in force keeps its access where tokens of an identity
-//! provider can name it.
+//! and applications (`places`). A group that only observes denies nothing, so what it would deny
+//! doesn't count (AG-33). An application without a key in force keeps its access where tokens of an
+//! identity provider can name it.
 //!
 //! Rules are compared as if a store could be open or closed at any time, so a rule with `store is
 //! open` is a gain even at a store that has no opening hours yet.
@@ -22,9 +22,9 @@ use crate::limits::EXAMPLES_MAX;
 use crate::model::access::{Class, Levels};
 use crate::model::ids::*;
 use crate::model::object::Org;
-use crate::model::place::Place;
+
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
+use crate::model::stored::Delta;
 
 mod action_holders;
 mod actions;
@@ -35,6 +35,7 @@ mod excess;
 mod hours;
 mod moves;
 mod people;
+mod places;
 mod relevance;
 mod stores;
 mod touched;
@@ -158,11 +159,12 @@ impl Impact {
             || self.places.iter().any(|row| !row.opens)
     }
 
-    /// Sentences for people: "37 tills lose Write on Points (Data)".
+    /// Describes the impact in sentences, such as "37 tills lose Write on Points (Data)".
     pub fn lines(&self) -> Vec<String> {
         if self.is_none() {
             return vec!["no change in access".to_owned()];
         }
+
         let mut lines = Vec::new();
         for row in &self.rows {
             lines.push(row.heading());
@@ -172,7 +174,9 @@ impl Impact {
                 }
             }
         }
+
         lines.extend(self.people.iter().flat_map(PeopleRow::lines));
+
         for row in &self.places {
             let verb = if row.opens { "open" } else { "close" };
             let s = if row.places == 1 { "s" } else { "" };
@@ -216,7 +220,8 @@ pub fn among(examples: &[impl Display], count: u64) -> String {
     }
 }
 
-/// Takes the examples of an impact, and hashes what they leave out.
+/// Takes the examples of an impact, and hashes what they leave out. The hash is part of a digest on
+/// which different releases must agree, so the order of the calls must not change.
 #[derive(Default)]
 struct Omitted(Option<Sha256>);
 
@@ -228,7 +233,9 @@ impl Omitted {
     ) -> Vec<T> {
         let mut all = all.into_iter();
         let examples = all.by_ref().take(EXAMPLES_MAX).cloned().collect();
-        all.for_each(|other| self.0.get_or_insert_with(Sha256::new).update(format!("{other:?}\n")));
+        for other in all {
+            self.0.get_or_insert_with(Sha256::new).update(format!("{other:?}\n"));
+        }
         examples
     }
 
@@ -237,7 +244,7 @@ impl Omitted {
     }
 }
 
-/// An org before or after.
+/// An org on one side of a change: before or after it.
 #[derive(Clone, Copy)]
 struct Side<'a> {
     state: &'a State,
@@ -259,7 +266,7 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
     impact
 }
 
-/// What a preview needs besides an impact, whose type is released.
+/// What a preview needs besides an impact. It is kept apart because [`Impact`] is a released type.
 #[derive(Default)]
 pub(super) struct Notes {
     /// The actions that could not be compared exactly.
@@ -273,56 +280,76 @@ pub(super) fn impact_with_notes(
     after: &State,
     changes: &[Delta],
 ) -> (Impact, Notes) {
-    // The platform's catalogue and the clock are about every org.
-    let about_all = changes
-        .iter()
-        .any(|change| matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock)));
-    let all = after.orgs.keys().filter(|_| about_all);
-    let (mut total, mut omitted) = (Impact::default(), Omitted::default());
-    let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).chain(all).collect();
-    let several = orgs.len() > 1;
-    let mut notes = Notes::default();
+    let orgs = affected_orgs(after, changes);
+    let has_several_orgs = orgs.len() > 1;
+
+    let mut builder = ImpactBuilder::default();
     for org in orgs {
         let [old, new] = [before, after].map(|state| state.orgs.get(org).map(|org| &**org));
-        let Some(absent) = old
-            .or(new)
-            .map(|org| OrgState::new(Arc::new(Org { active: false, ..(*org.org).clone() })))
-        else {
-            continue;
-        };
-        let code = several.then_some(org);
+        let Some(absent) = old.or(new).map(absent_org) else { continue };
+
+        let code = has_several_orgs.then_some(org);
         let before = Side { state: before, org: old.unwrap_or(&absent), code };
         let after = Side { state: after, org: new.unwrap_or(&absent), code };
         let changes: Vec<&Delta> =
-            changes.iter().filter(|change| change.org().is_none_or(|of| of == org)).collect();
-        let calls = calls::calls(&before, &after);
-        let named = named_stores(before.org, after.org, &changes);
-        total.rows.extend(stores::rows(&before, &after, &calls, &named, &mut omitted));
-        total.people.extend(people::rows(
-            &before,
-            &after,
-            &calls,
-            &changes,
-            &mut omitted,
-            &mut notes,
-        ));
-        total.places.extend([true, false].into_iter().filter_map(|opens| {
-            places_row(&before, &after, &changes, &named, opens, &mut omitted)
-        }));
+            changes.iter().filter(|change| change.org().is_none_or(|code| code == org)).collect();
+        builder.add_org(&before, &after, &changes);
     }
-    total.omitted = omitted.hash();
-    total.rows.sort_by(|a, b| {
-        (b.tills, b.stores, &a.from, &a.to, a.later)
-            .cmp(&(a.tills, a.stores, &b.from, &b.to, b.later))
-    });
-    for row in &total.rows {
-        let subjects = row.stores + row.tills;
-        total.stores += row.stores;
-        total.tills += row.tills;
-        total.gained += subjects * row.endpoints_gained;
-        total.lost += subjects * row.endpoints_lost;
+    builder.finish()
+}
+
+/// Returns the orgs that the changes name. The platform's catalogue and the clock affect every org.
+fn affected_orgs<'a>(after: &'a State, changes: &'a [Delta]) -> BTreeSet<&'a OrgCode> {
+    let mut orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).collect();
+    if changes.iter().any(|it| matches!(it.id(), Some(ObjectId::Platform | ObjectId::Clock))) {
+        orgs.extend(after.orgs.keys());
     }
-    (total, notes)
+    orgs
+}
+
+/// Stands for an org on the side where it does not exist. It is empty and suspended, so it permits
+/// nothing.
+fn absent_org(org: &OrgState) -> OrgState {
+    OrgState::new(Arc::new(Org { active: false, ..(*org.org).clone() }))
+}
+
+/// Collects an impact, one org at a time.
+#[derive(Default)]
+struct ImpactBuilder {
+    impact: Impact,
+    omitted: Omitted,
+    notes: Notes,
+}
+
+impl ImpactBuilder {
+    fn add_org(&mut self, before: &Side<'_>, after: &Side<'_>, changes: &[&Delta]) {
+        let Self { impact, omitted, notes } = self;
+        let calls = calls::calls(before, after);
+        let named = places::named_stores(before.org, after.org, changes);
+
+        impact.rows.extend(stores::rows(before, after, &calls, &named, omitted));
+        impact.people.extend(people::rows(before, after, &calls, changes, omitted, notes));
+        impact.places.extend(places::rows(before, after, changes, &named, omitted));
+    }
+
+    /// Sorts the classes of stores and tills, the largest first, and adds up their totals.
+    fn finish(self) -> (Impact, Notes) {
+        let Self { mut impact, omitted, notes } = self;
+        impact.omitted = omitted.hash();
+        impact.rows.sort_by(|a, b| {
+            (b.tills, b.stores, &a.from, &a.to, a.later)
+                .cmp(&(a.tills, a.stores, &b.from, &b.to, b.later))
+        });
+
+        for row in &impact.rows {
+            let subjects = row.stores + row.tills;
+            impact.stores += row.stores;
+            impact.tills += row.tills;
+            impact.gained += subjects * row.endpoints_gained;
+            impact.lost += subjects * row.endpoints_lost;
+        }
+        (impact, notes)
+    }
 }
 
 /// Warns that an impact may report gains or losses that do not occur.
@@ -337,80 +364,4 @@ pub(super) fn warn_of_overstatement(actions: &[String]) -> Option<Arc<str>> {
          may overstate gains and losses, but omits none"
     );
     Some(warning.into())
-}
-
-/// Returns the stores that changes name, directly or by their tills, and those that a suspended
-/// zone or concept closes or opens.
-fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Delta]) -> BTreeSet<StoreCode> {
-    let gates = old.suspended_places + new.suspended_places > 0;
-    let places = changes.iter().filter_map(|change| {
-        match change.after.as_ref().or(change.before.as_ref())? {
-            Stored::Store(store) => Some(Place::Store(store.code.clone())),
-            Stored::Till(till) => Some(Place::Store(till.store.clone())),
-            Stored::Zone(zone) if gates => Some(Place::Zone(zone.code.clone())),
-            Stored::Concept(concept) if gates => Some(Place::Concept(concept.code.clone())),
-            _other => None,
-        }
-    });
-    places.flat_map(|place| [old, new].map(|org| org.stores_in(&place))).flatten().collect()
-}
-
-/// Returns the places that open or close. If the whole org does, this is reported for its users and
-/// applications instead.
-fn places_row(
-    before: &Side<'_>,
-    after: &Side<'_>,
-    changes: &[&Delta],
-    stores: &BTreeSet<StoreCode>,
-    opens: bool,
-    omitted: &mut Omitted,
-) -> Option<PlacesRow> {
-    let (old, new) = (before.org, after.org);
-    let is_open = |org: &OrgState, id: &ObjectId| {
-        let place = match id {
-            ObjectId::Zone(_, code) => Place::Zone(code.clone()),
-            ObjectId::Concept(_, code) => Place::Concept(code.clone()),
-            ObjectId::Store(_, code) => Place::Store(code.clone()),
-            ObjectId::Till(_, store, till)
-                if org
-                    .tills
-                    .get(&(store.clone(), till.clone()))
-                    .is_some_and(|till| till.active) =>
-            {
-                Place::Store(store.clone())
-            }
-            _no_place => return false,
-        };
-        place.is_known(org) && org.is_place_open(&place)
-    };
-    // A suspended zone or concept also closes those below it.
-    let gates = old.suspended_places + new.suspended_places > 0;
-    let below = |id: &ObjectId| -> Vec<ObjectId> {
-        let trees = [old, new].into_iter().filter(|_| gates);
-        match id {
-            ObjectId::Zone(of, code) => trees
-                .flat_map(|org| org.zones_below(code))
-                .map(|code| ObjectId::Zone(of.clone(), code))
-                .collect(),
-            ObjectId::Concept(of, code) => trees
-                .flat_map(|org| org.concepts_below(code))
-                .map(|code| ObjectId::Concept(of.clone(), code))
-                .collect(),
-            _no_tree => Vec::new(),
-        }
-    };
-    let changed: Vec<ObjectId> = changes.iter().filter_map(|change| change.id()).collect();
-    let stores = stores.iter().map(|code| ObjectId::Store(new.org.org.clone(), code.clone()));
-    let ids = changed.iter().flat_map(below).chain(changed.iter().cloned()).chain(stores);
-    let flips = |id: &ObjectId| {
-        old.org.active && new.org.active && (is_open(old, id), is_open(new, id)) == (!opens, opens)
-    };
-    let flipping: BTreeSet<ObjectId> = ids.filter(flips).collect();
-    let examples = omitted.examples(&flipping).iter().map(|id| id.to_string().into()).collect();
-    (!flipping.is_empty()).then_some(PlacesRow {
-        opens,
-        places: flipping.len() as u64,
-        examples,
-        org: after.code.cloned(),
-    })
 }

@@ -63,6 +63,7 @@ fn holders<'a>(
         edited.partition(|it| it.rule.is_some_and(|rule| !rule.terms.at.is_empty()));
     let local = Vec::from_iter(local.into_iter().filter_map(|alternative| alternative.rule));
 
+    // For a rule that changes at some places, take the members of its group who act there.
     let mut users = org.users_with_places(places.surrounding());
     for place in BTreeSet::from_iter(local.iter().flat_map(|rule| &rule.terms.at)) {
         users.extend(org.users_at(place));
@@ -71,6 +72,7 @@ fn holders<'a>(
     let groups = BTreeSet::from_iter(affected.chain(local).map(|rule| &rule.terms.group));
     users.retain(|user| org.memberships_of(user).any(|it| groups.contains(it.group)));
 
+    // For any other alternative, take all members of the groups that grant it.
     for group in grants_of(side, org_wide.into_iter()).into_keys() {
         users.extend(org.members_of(group).iter().filter_map(|id| org.users.get(id)));
     }

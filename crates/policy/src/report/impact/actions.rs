@@ -88,8 +88,8 @@ impl<'a> Action<'a> {
         self.rules().next().is_some() && (self.before.has_given_up() || self.after.has_given_up())
     }
 
-    /// Returns what a subject loses, and what it gains. `moved` are the places within its reach that
-    /// lie elsewhere after the change.
+    /// Returns what a subject loses, and what it gains. `moved` are the places within its reach
+    /// that lie elsewhere after the change.
     pub fn compare(
         &self,
         [was, is]: &[Holder<'_>; 2],

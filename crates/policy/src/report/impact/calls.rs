@@ -49,6 +49,7 @@ struct Template<'a> {
     id: &'a EndpointId,
     method: &'a str,
     parts: Vec<Part<'a>>,
+    /// The endpoint before the change, and after it.
     sides: [Option<MatchedEndpoint<'a>>; 2],
 }
 
@@ -75,11 +76,12 @@ impl<'a> Template<'a> {
 
     /// Returns a short path of this length that both templates match; `None` if there is none.
     fn common_path(&self, other: &Self, length: usize) -> Option<String> {
-        let part =
-            |template: &Self, at: usize| template.parts.get(at).copied().unwrap_or(Part::Tail);
         if !self.has_length(length) || !other.has_length(length) {
             return None;
         }
+
+        let part =
+            |template: &Self, at: usize| template.parts.get(at).copied().unwrap_or(Part::Tail);
         let segments = (0..length)
             .map(|at| part(self, at).meet(part(other, at)))
             .collect::<Option<Vec<_>>>()?;
@@ -89,10 +91,10 @@ impl<'a> Template<'a> {
 
 /// Builds the matcher of one side. Its targets are indexes into `templates`.
 fn matcher(templates: &[Template<'_>], side: usize) -> Matcher {
-    let there = (0..)
+    let present = (0..)
         .zip(templates)
         .filter(|(_, template)| template.sides.get(side).is_some_and(Option::is_some));
-    Matcher::new(there.map(|(route, template)| {
+    Matcher::new(present.map(|(route, template)| {
         let (_method, canonical) = template.id.as_str().split_once(' ').unwrap_or_default();
         Source {
             method: template.method,
@@ -104,63 +106,86 @@ fn matcher(templates: &[Template<'_>], side: usize) -> Matcher {
 
 /// Returns all groups of calls.
 pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
-    let all = |side: &Side<'a>| endpoints(&side.state.platform, side.org);
+    // With the same endpoints on both sides, every call matches the same one as before.
     if Arc::ptr_eq(&before.state.platform, &after.state.platform)
         && before.org.endpoints.ptr_eq(&after.org.endpoints)
     {
-        return all(after)
+        return endpoints(&after.state.platform, after.org)
             .map(|called| Call { id: called.id(), before: Some(called), after: Some(called) })
             .collect();
     }
-    let mut sides: BTreeMap<&EndpointId, [Option<MatchedEndpoint<'a>>; 2]> =
-        all(before).map(|called| (called.id(), [Some(called), None])).collect();
-    all(after).for_each(|called| sides.entry(called.id()).or_default()[1] = Some(called));
-    let templates: Vec<Template<'a>> =
-        sides.into_iter().map(|(id, sides)| Template::new(id, sides)).collect();
-    let stays = templates.iter().filter(|template| !template.is_added_or_removed());
-    let mut found: BTreeMap<[Option<&EndpointId>; 2], Call<'a>> = stays
-        .map(|template| {
-            (
-                [Some(template.id); 2],
-                Call { id: template.id, before: template.sides[0], after: template.sides[1] },
-            )
-        })
-        .collect();
+
+    // Calls are grouped by the templates that they match before and after the change.
+    let templates = all_templates(before, after);
+    let mut groups: BTreeMap<[Option<&EndpointId>; 2], Call<'a>> = BTreeMap::new();
+    for template in templates.iter().filter(|template| !template.is_added_or_removed()) {
+        let [before, after] = template.sides;
+        groups.insert([Some(template.id); 2], Call { id: template.id, before, after });
+    }
+
     let matchers = [0, 1].map(|side| matcher(&templates, side));
-    let reached =
-        |side: usize, method: &str, path: &str| match matchers.get(side)?.find(method, path) {
-            Match::Endpoint(target) => templates.get(target.route as usize),
-            Match::Malformed | Match::Unknown => None,
-        };
-    // A path longer than any template, which only tails match.
-    let beyond = templates.iter().map(|template| template.parts.len()).max().unwrap_or(0) + 1;
     for changed in templates.iter().filter(|template| template.is_added_or_removed()) {
-        let methods = if changed.method == "GET" {
-            &["GET", "HEAD"][..]
-        } else {
-            std::slice::from_ref(&changed.method)
-        };
-        for method in methods {
-            let others = templates.iter().filter(|other| other.is_for(method));
-            let meetings = others.flat_map(|other| {
-                [changed.parts.len().max(other.parts.len()), beyond]
-                    .map(|length| changed.common_path(other, length))
-            });
-            for path in meetings.flatten() {
-                let both = [0, 1].map(|side| reached(side, method, &path));
-                let told = both
-                    .into_iter()
-                    .rev()
-                    .flatten()
-                    .find(|template| template.is_added_or_removed())
-                    .unwrap_or(changed);
-                let before = both[0].and_then(|template| template.sides[0]);
-                let after = both[1].and_then(|template| template.sides[1]);
-                found
-                    .entry(both.map(|template| template.map(|template| template.id)))
-                    .or_insert(Call { id: told.id, before, after });
+        for (method, path) in sample_requests(changed, &templates) {
+            let matched =
+                matchers.each_ref().map(|it| find_template(it, &templates, method, &path));
+            let key = matched.map(|template| template.map(|template| template.id));
+            groups.entry(key).or_insert(call_between(matched, changed));
+        }
+    }
+    groups.into_values().collect()
+}
+
+/// Returns the templates of both sides, ordered by ID.
+fn all_templates<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Template<'a>> {
+    let mut sides: BTreeMap<&EndpointId, [Option<MatchedEndpoint<'a>>; 2]> = BTreeMap::new();
+    for called in endpoints(&before.state.platform, before.org) {
+        sides.entry(called.id()).or_default()[0] = Some(called);
+    }
+    for called in endpoints(&after.state.platform, after.org) {
+        sides.entry(called.id()).or_default()[1] = Some(called);
+    }
+    sides.into_iter().map(|(id, sides)| Template::new(id, sides)).collect()
+}
+
+/// Returns a method and a path for each overlap of a template with any of `templates`.
+fn sample_requests<'a>(
+    changed: &Template<'a>,
+    templates: &[Template<'a>],
+) -> Vec<(&'a str, String)> {
+    // Only tails match a path that is longer than every template.
+    let beyond = templates.iter().map(|template| template.parts.len()).max().unwrap_or(0) + 1;
+    let head = (changed.method == "GET").then_some("HEAD");
+
+    let mut requests = Vec::new();
+    for method in [changed.method].into_iter().chain(head) {
+        for other in templates.iter().filter(|other| other.is_for(method)) {
+            for length in [changed.parts.len().max(other.parts.len()), beyond] {
+                requests.extend(changed.common_path(other, length).map(|path| (method, path)));
             }
         }
     }
-    found.into_values().collect()
+    requests
+}
+
+fn find_template<'t, 'a>(
+    matcher: &Matcher,
+    templates: &'t [Template<'a>],
+    method: &str,
+    path: &str,
+) -> Option<&'t Template<'a>> {
+    match matcher.find(method, path) {
+        Match::Endpoint(target) => templates.get(target.route as usize),
+        Match::Malformed | Match::Unknown => None,
+    }
+}
+
+/// Describes the calls that match `old` before the change and `new` after it. They are reported
+/// under whichever of the two is added or removed, preferably `new`, or else under `changed`.
+fn call_between<'a>([old, new]: [Option<&Template<'a>>; 2], changed: &Template<'a>) -> Call<'a> {
+    let reported = new.into_iter().chain(old).find(|template| template.is_added_or_removed());
+    Call {
+        id: reported.map_or(changed.id, |template| template.id),
+        before: old.and_then(|template| template.sides[0]),
+        after: new.and_then(|template| template.sides[1]),
+    }
 }

@@ -132,6 +132,7 @@ impl Comparer<'_> {
         let is = Held::by_subject(after.state, after.org, subject);
         let held = [was.as_ref(), is.as_ref()];
 
+        // Gaining or losing ownership is reported as one entitlement, which includes all others.
         let owned = held.map(|held| held.is_some_and(|held| held.is_owner));
         if let [true, false] | [false, true] = owned {
             let [lost, gained] =
@@ -139,6 +140,7 @@ impl Comparer<'_> {
             return Difference { lost, gained };
         }
 
+        // Otherwise compare the rights themselves, then the endpoints, and then the actions.
         let moved = self.places.moves.within_reach([before.org, after.org], subject);
         let mut difference = Difference::default();
         self.add_missing(&mut difference, held.map(|held| facts(held, &moved)));

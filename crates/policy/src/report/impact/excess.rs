@@ -73,6 +73,8 @@ impl Excess<'_, '_> {
         for (held_at, own) in held {
             let moved = self.moved.iter().filter(|place| held_at.covers(ways.org, place));
             let places = moved.filter(|place| self.is_compared(place)).chain([held_at]);
+
+            // Without exceptions or longer hours, all stores of a place are alike.
             if exceptions.is_empty() && !has_longer_hours {
                 for place in places {
                     found.extend(

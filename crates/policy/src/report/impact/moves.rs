@@ -148,7 +148,7 @@ fn names_any(org: &OrgState, user: &User, places: &BTreeSet<Place>) -> bool {
 }
 
 fn changed_places(changes: &[&Delta]) -> impl Iterator<Item = Place> {
-    changes.iter().filter_map(|change| match change.after.as_ref().or(change.before.as_ref())? {
+    changes.iter().filter_map(|change| match change.object()? {
         Stored::Zone(zone) => Some(Place::Zone(zone.code.clone())),
         Stored::Concept(concept) => Some(Place::Concept(concept.code.clone())),
         Stored::Store(store) => Some(Place::Store(store.code.clone())),

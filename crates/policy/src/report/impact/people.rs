@@ -55,6 +55,7 @@ impl PeopleRow {
             self.gained,
             self.lost
         )];
+
         for (word, all, count) in
             [("lose", &self.lost_examples, self.lost), ("gain", &self.gained_examples, self.gained)]
         {
@@ -68,6 +69,9 @@ impl PeopleRow {
         lines
     }
 }
+
+/// The subjects of each difference. The flag says whether the difference arises only later.
+type Differences<'a> = BTreeMap<(bool, Difference), Subjects<'a>>;
 
 /// The subjects of one row.
 #[derive(Default)]
@@ -100,8 +104,9 @@ pub(super) fn rows(
     let hours = ChangedHours::new(before, after, changes, &moves);
     let actions = Action::all(before, after);
 
+    // Find the subjects whose assignments may grant something else. All other users hold the same
+    // on both sides, so for them only the changed actions are compared.
     let mut touched = Touched::from_changes(before, after, calls, changes);
-    // For a changed action, this leaves only users who hold the same on both sides.
     if !moves.is_empty() || !hours.is_empty() || actions.iter().any(|action| action.is_edited) {
         moves.find_resized(orgs, changes);
         touched.users.extend(moves.affected_users(after.org));
@@ -111,6 +116,7 @@ pub(super) fn rows(
     let mut changed = Vec::from_iter(&actions);
     changed.retain(|action| action.is_edited || action.rules().any(|rule| places.affect(rule)));
 
+    // Divide the users into classes, each of which gains and loses the same.
     let mut classes = Vec::new();
     for users in alike_users(orgs, &touched.users) {
         classes.push((users, Compared::Everything));
@@ -129,25 +135,45 @@ pub(super) fn rows(
         actions: &actions,
         changed: &changed,
     };
-    let mut found: BTreeMap<(bool, Difference), Subjects<'_>> = BTreeMap::new();
-    for (users, compared) in classes {
-        let Some(first) = users.first() else { continue };
-        for difference in comparer.differences(Subject::User(first.as_str()), compared) {
-            found.entry(difference).or_default().users.extend(users.iter().copied());
-        }
-    }
-    for id in &touched.applications {
-        let subject = Subject::Application(id.as_str());
-        for difference in comparer.differences(subject, Compared::Everything) {
-            found.entry(difference).or_default().applications.push(id);
-        }
-    }
+    let differences = group_by_difference(&comparer, classes, &touched.applications);
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));
+    sorted_rows(after, differences, omitted, notes)
+}
 
+/// Compares one user of each class, and each application.
+fn group_by_difference<'a>(
+    comparer: &Comparer<'_>,
+    classes: Vec<(Vec<&'a UserId>, Compared)>,
+    applications: &'a BTreeSet<ApplicationId>,
+) -> Differences<'a> {
+    let mut differences = Differences::new();
+    for (users, compared) in classes {
+        let Some(first) = users.first() else { continue };
+        for difference in comparer.differences(Subject::User(first.as_str()), compared) {
+            differences.entry(difference).or_default().users.extend(users.iter().copied());
+        }
+    }
+
+    for id in applications {
+        let subject = Subject::Application(id.as_str());
+        for difference in comparer.differences(subject, Compared::Everything) {
+            differences.entry(difference).or_default().applications.push(id);
+        }
+    }
+    differences
+}
+
+/// Returns a row for each difference: immediate ones first, and then by the number of subjects.
+fn sorted_rows(
+    after: &Side<'_>,
+    differences: Differences<'_>,
+    omitted: &mut Omitted,
+    notes: &mut Notes,
+) -> Vec<PeopleRow> {
     let mut rows = Vec::new();
-    for ((later, difference), subjects) in found {
+    for ((later, difference), subjects) in differences {
         let row = row(after.code, later, &difference, &subjects.into_names(), omitted);
         rows.push((row, difference));
     }

@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::decide::evaluate::MatchedEndpoint;
 use crate::limits::EXAMPLES_MAX;
 use crate::model::access::{Class, Levels};
 use crate::model::ids::*;
 use crate::model::object::Group;
-use crate::model::state::{ClassKey, OrgState};
+use crate::model::state::{ClassKey, Members, OrgState};
 use crate::report::entitlements::group_grants;
 
 use super::calls::Call;
@@ -21,17 +22,35 @@ use super::{ImpactRow, Omitted, Side};
 /// store is closed or has no group.
 type Allocation = ClassKey;
 
-/// The stores and tills that change from one allocation to another.
+/// A change from one allocation to another. The order of the fields decides the order in which rows
+/// are hashed, and so the digest.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Transition {
+    /// Whether it happens only when break-glass ends.
+    later: bool,
+    from: Allocation,
+    to: Allocation,
+}
+
+type Transitions<'a> = BTreeMap<Transition, Population<'a>>;
+
+/// The stores and tills that make one transition.
 #[derive(Default)]
 struct Population<'a> {
     stores: u64,
     tills: u64,
+    /// The stores that were examined one by one.
     examples: BTreeSet<StoreCode>,
-    /// Classes that belong to them as a whole, each of open or of closed stores.
+    /// The classes that were added as a whole: `true` for their open stores, `false` for the
+    /// closed.
     classes: Vec<(&'a ClassKey, bool)>,
 }
 
-/// The rows of an org.
+/// Stands for the present among the ends of break-glass. No break-glass has ended at this tick.
+const PRESENT: Tick = Tick(0);
+
+/// Returns the rows of an org. The `named` stores, and those with break-glass, are examined one by
+/// one, and all others by class.
 pub fn rows(
     before: &Side<'_>,
     after: &Side<'_>,
@@ -39,64 +58,101 @@ pub fn rows(
     named: &BTreeSet<StoreCode>,
     omitted: &mut Omitted,
 ) -> Vec<ImpactRow> {
-    let (old, new) = (before.org, after.org);
-    // Stores that the changes name are examined one by one, all others by class.
-    let mut rest = old.members.clone();
-    let mut moves: BTreeMap<(bool, Allocation, Allocation), Population<'_>> = BTreeMap::new();
+    let old = before.org;
+    let new = after.org;
+
+    // The named stores must not be counted with their classes too.
+    let mut classes = old.members.clone();
     for code in named {
         if let Some((class, members)) = old.contribution(code) {
-            rest.entry(class).or_default().take(members);
+            classes.entry(class).or_default().take(members);
         }
     }
-    let ending = old.overrides.keys().chain(new.overrides.keys());
-    for code in named.iter().chain(ending).collect::<BTreeSet<_>>() {
-        // Break-glass ends by itself, so the allocation after its end is compared too.
-        let ends = [old, new]
-            .into_iter()
-            .filter_map(|org| org.overrides.get(code))
-            .map(|running| running.until);
-        let later = ends.filter(|end| *end > before.state.clock.max(after.state.clock));
-        let moments: BTreeSet<Tick> = later.chain([Tick(0)]).collect();
-        let tills: BTreeSet<&TillCode> =
-            old.tills_of(code).chain(new.tills_of(code)).map(|till| &till.code).collect();
-        for till in tills.into_iter().map(Some).chain([None]) {
-            let mut told = BTreeSet::new();
-            for moment in &moments {
-                let way = (
-                    allocation_at(old, code, till, *moment),
-                    allocation_at(new, code, till, *moment),
-                );
-                let now = *moment == Tick(0);
-                if !told.insert(way.clone()) || (now && !named.contains(code)) {
-                    continue;
-                }
-                let population = moves.entry((!now, way.0, way.1)).or_default();
-                *(if till.is_some() { &mut population.tills } else { &mut population.stores }) += 1;
-                population.examples.insert(code.clone());
+
+    let mut transitions = Transitions::new();
+    let with_break_glass = old.overrides.keys().chain(new.overrides.keys());
+    for code in named.iter().chain(with_break_glass).collect::<BTreeSet<_>>() {
+        add_store(&mut transitions, before, after, code, named.contains(code));
+    }
+    for (class, members) in &classes {
+        add_class(&mut transitions, old, new, class, members);
+    }
+
+    let mut rows = Vec::new();
+    for (transition, population) in &transitions {
+        rows.extend(row(before, after, calls, transition, population, named, omitted));
+    }
+    rows
+}
+
+/// Adds the transitions of one store and its tills. Break-glass ends by itself, so the allocations
+/// after its end are compared too.
+fn add_store(
+    transitions: &mut Transitions<'_>,
+    before: &Side<'_>,
+    after: &Side<'_>,
+    code: &StoreCode,
+    is_named: bool,
+) {
+    let old = before.org;
+    let new = after.org;
+
+    let clock = before.state.clock.max(after.state.clock);
+    let ends = [old, new].into_iter().filter_map(|org| org.overrides.get(code)).map(|it| it.until);
+    let moments: BTreeSet<Tick> = ends.filter(|end| *end > clock).chain([PRESENT]).collect();
+    let tills: BTreeSet<&TillCode> =
+        old.tills_of(code).chain(new.tills_of(code)).map(|till| &till.code).collect();
+
+    // `None` is the store itself, which can send requests too.
+    for till in tills.into_iter().map(Some).chain([None]) {
+        let mut seen = BTreeSet::new();
+        for &moment in &moments {
+            let from = allocation_at(old, code, till, moment);
+            let to = allocation_at(new, code, till, moment);
+            let later = moment != PRESENT;
+
+            // For the present, a store that is not named is counted with its class.
+            let is_new = seen.insert((from.clone(), to.clone()));
+            if !is_new || (!later && !is_named) {
+                continue;
             }
-        }
-    }
-    for (class, members) in &rest {
-        let stands = |org: &OrgState| class.clone().or_else(|| default_allocation(org));
-        let closed = (members.stores - members.stores_active, members.tills - members.tills_live);
-        for (key, (stores, tills), open) in [
-            ((false, stands(old), stands(new)), (members.stores_active, members.tills_live), true),
-            ((false, None, None), closed, false),
-        ] {
-            if stores + tills > 0 {
-                let population = moves.entry(key).or_default();
-                population.stores += stores;
-                population.tills += tills;
-                population.classes.push((class, open));
+
+            let population = transitions.entry(Transition { later, from, to }).or_default();
+            match till {
+                Some(_) => population.tills += 1,
+                None => population.stores += 1,
             }
+            population.examples.insert(code.clone());
         }
     }
-    moves
-        .into_iter()
-        .filter_map(|((later, from, to), population)| {
-            row(before, after, calls, (later, &from, &to), population, named, omitted)
-        })
-        .collect()
+}
+
+/// Adds the transitions of a class: one for its open stores, and one for its closed stores, which
+/// can call only open endpoints.
+fn add_class<'a>(
+    transitions: &mut Transitions<'a>,
+    old: &OrgState,
+    new: &OrgState,
+    class: &'a ClassKey,
+    members: &Members,
+) {
+    let [from, to] = [old, new].map(|org| class.clone().or_else(|| default_allocation(org)));
+    let open = Transition { later: false, from, to };
+    let closed = Transition { later: false, from: None, to: None };
+    let closed_stores = members.stores - members.stores_active;
+    let closed_tills = members.tills - members.tills_live;
+
+    for (transition, stores, tills, is_open) in [
+        (open, members.stores_active, members.tills_live, true),
+        (closed, closed_stores, closed_tills, false),
+    ] {
+        if stores + tills > 0 {
+            let population = transitions.entry(transition).or_default();
+            population.stores += stores;
+            population.tills += tills;
+            population.classes.push((class, is_open));
+        }
+    }
 }
 
 /// The allocation of a store, or of a till of it, at a moment.
@@ -110,6 +166,7 @@ fn allocation_at(
     if let Some(till) = till {
         org.tills.get(&(code.clone(), till.clone())).filter(|till| till.active)?;
     }
+
     let ended = org.overrides.get(code).is_some_and(|running| running.until <= at);
     let (group, observe) = if ended {
         org.group_after_break_glass(store)
@@ -123,59 +180,38 @@ fn default_allocation(org: &OrgState) -> Allocation {
     org.org.default_group.clone().map(|group| (group, org.org.default_observe))
 }
 
+/// Describes what a transition gains and loses; `None` if that is nothing.
 fn row(
     before: &Side<'_>,
     after: &Side<'_>,
     calls: &[Call<'_>],
-    (later, from, to): (bool, &Allocation, &Allocation),
-    population: Population<'_>,
+    transition: &Transition,
+    population: &Population<'_>,
     named: &BTreeSet<StoreCode>,
     omitted: &mut Omitted,
 ) -> Option<ImpactRow> {
-    let (old, new) = (Access::new(before.org, from), Access::new(after.org, to));
-    let same_catalogue = Arc::ptr_eq(&before.state.platform, &after.state.platform)
-        && before.org.endpoints.ptr_eq(&after.org.endpoints)
-        && before.org.resources.ptr_eq(&after.org.resources);
-    if same_catalogue && old.is_same(&new) {
+    let old = Access::new(before.org, &transition.from);
+    let new = Access::new(after.org, &transition.to);
+    if shares_catalogue(before, after) && old.is_same(&new) {
         return None;
     }
-    let permitted = calls
-        .iter()
-        .map(|call| (call.id, old.permits(call.before.as_ref()), new.permits(call.after.as_ref())));
-    let (mut gained, mut lost): (Vec<EndpointId>, Vec<EndpointId>) = (Vec::new(), Vec::new());
-    permitted.for_each(|(id, was, is)| match (was, is) {
-        (false, true) => gained.push(id.clone()),
-        (true, false) => lost.push(id.clone()),
-        (true, true) | (false, false) => {}
-    });
+
+    let (gained, lost) = changed_endpoints(calls, &old, &new);
     if gained.is_empty() && lost.is_empty() {
         return None;
     }
+
     let mut examples = omitted.examples(&population.examples);
-    for (class, open) in population.classes {
-        let org = after.org;
-        let of_class = |store: &StoreCode| {
-            let store = org.stores.get(store).filter(|store| org.is_open(store) == open);
-            store.is_some_and(|store| {
-                store.group.clone().map(|group| (group, store.observe)) == *class
-            })
-        };
-        let stores: Box<dyn Iterator<Item = &StoreCode>> = match class {
-            Some((group, _)) => Box::new(org.allocated.get(group).into_iter().flatten()),
-            None => Box::new(org.stores.keys()),
-        };
+    for &(class, is_open) in &population.classes {
+        let stores = stores_of_class(after.org, class, is_open);
         let room = EXAMPLES_MAX - examples.len();
-        examples.extend(
-            stores.filter(|code| !named.contains(*code) && of_class(code)).take(room).cloned(),
-        );
+        examples.extend(stores.filter(|code| !named.contains(*code)).take(room).cloned());
     }
+
     // What a group permits while it observes doesn't depend on its cells.
-    let observes = old.observes || new.observes;
-    let (cells_gained, cells_lost) = if observes {
-        Default::default()
-    } else {
-        cells(before.org, after.org, old.group, new.group)
-    };
+    let (cells_gained, cells_lost) =
+        if old.observes || new.observes { Default::default() } else { changed_cells(&old, &new) };
+
     Some(ImpactRow {
         from: old.name(),
         to: new.name(),
@@ -188,12 +224,55 @@ fn row(
         endpoints_lost: lost.len() as u64,
         gained_examples: omitted.examples(&gained),
         lost_examples: omitted.examples(&lost),
-        later,
+        later: transition.later,
         org: after.code.cloned(),
     })
 }
 
-/// The access that a allocation gives.
+/// Whether the endpoints and resources are known to be unchanged, because both sides share them.
+fn shares_catalogue(before: &Side<'_>, after: &Side<'_>) -> bool {
+    Arc::ptr_eq(&before.state.platform, &after.state.platform)
+        && before.org.endpoints.ptr_eq(&after.org.endpoints)
+        && before.org.resources.ptr_eq(&after.org.resources)
+}
+
+/// Returns the endpoints that are gained, and those that are lost.
+fn changed_endpoints(
+    calls: &[Call<'_>],
+    old: &Access<'_>,
+    new: &Access<'_>,
+) -> (Vec<EndpointId>, Vec<EndpointId>) {
+    let mut gained = Vec::new();
+    let mut lost = Vec::new();
+    for call in calls {
+        match (old.permits(call.before.as_ref()), new.permits(call.after.as_ref())) {
+            (false, true) => gained.push(call.id.clone()),
+            (true, false) => lost.push(call.id.clone()),
+            (true, true) | (false, false) => {}
+        }
+    }
+    (gained, lost)
+}
+
+/// Returns either the open or the closed stores of a class.
+fn stores_of_class<'a>(
+    org: &'a OrgState,
+    class: &'a ClassKey,
+    is_open: bool,
+) -> impl Iterator<Item = &'a StoreCode> {
+    let candidates: Box<dyn Iterator<Item = &StoreCode>> = match class {
+        Some((group, _)) => Box::new(org.allocated.get(group).into_iter().flatten()),
+        None => Box::new(org.stores.keys()),
+    };
+    candidates.filter(move |code| {
+        org.stores.get(*code).is_some_and(|store| {
+            org.is_open(store) == is_open
+                && store.group.clone().map(|group| (group, store.observe)) == *class
+        })
+    })
+}
+
+/// The access that an allocation gives.
 struct Access<'a> {
     org: &'a OrgState,
     group: Option<&'a Arc<Group>>,
@@ -226,50 +305,49 @@ impl<'a> Access<'a> {
 
     /// Returns whether a call is permitted. An open endpoint is permitted to everybody, even in
     /// closed stores. A group that observes permits every call that anybody could get permitted.
-    fn permits(&self, called: Option<&crate::decide::evaluate::MatchedEndpoint<'_>>) -> bool {
-        called.filter(|_| self.org.org.active).is_some_and(|called| {
-            let by_group = |group: &Arc<Group>| {
-                self.observes
-                    || called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
-            };
-            called.routes().is_some_and(|routes| routes.open)
-                || (!called.is_unmapped(self.org) && self.group.is_some_and(by_group))
-        })
+    fn permits(&self, called: Option<&MatchedEndpoint<'_>>) -> bool {
+        let Some(called) = called.filter(|_| self.org.org.active) else { return false };
+        if called.routes().is_some_and(|routes| routes.open) {
+            return true;
+        }
+
+        let Some(group) = self.group else { return false };
+        if called.is_unmapped(self.org) {
+            return false;
+        }
+        self.observes
+            || called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
+    }
+
+    /// Returns the levels of a cell. A cell without endpoints has no effect, and counts as empty.
+    fn levels(&self, resource: &ResourceId, class: Class) -> Levels {
+        let Some(group) = self.group else { return Levels::empty() };
+
+        let ids = self.org.resource_endpoints.get(resource).into_iter().flatten();
+        let mut endpoints = ids.filter_map(|id| self.org.endpoints.get(id));
+        let has_endpoints = endpoints.any(|endpoint| endpoint.class == class);
+        if has_endpoints { group.levels(resource, class) } else { Levels::empty() }
     }
 }
 
 type Cells = Vec<(ResourceId, Class, Levels)>;
 
-/// Returns the cells that are gained and lost. Only resources with endpoints count: other cells
-/// have no effect.
-fn cells(
-    old: &OrgState,
-    new: &OrgState,
-    before: Option<&Arc<Group>>,
-    after: Option<&Arc<Group>>,
-) -> (Cells, Cells) {
-    let levels =
-        |org: &OrgState, group: Option<&Arc<Group>>, resource: &ResourceId, class: Class| {
-            let mut endpoints = org
-                .resource_endpoints
-                .get(resource)
-                .into_iter()
-                .flatten()
-                .filter_map(|id| org.endpoints.get(id));
-            group
-                .filter(|_| endpoints.any(|endpoint| endpoint.class == class))
-                .map_or(Levels::empty(), |group| group.levels(resource, class))
-        };
-    let (mut gained, mut lost) = (Vec::new(), Vec::new());
-    for resource in old.resources.keys().chain(new.resources.keys()).collect::<BTreeSet<_>>() {
+/// Returns the cells that are gained, and those that are lost.
+fn changed_cells(old: &Access<'_>, new: &Access<'_>) -> (Cells, Cells) {
+    let resources = BTreeSet::from_iter(old.org.resources.keys().chain(new.org.resources.keys()));
+
+    let mut gained = Cells::new();
+    let mut lost = Cells::new();
+    for resource in resources {
         for class in Class::ALL {
-            let (was, is) =
-                (levels(old, before, resource, class), levels(new, after, resource, class));
-            gained.push((resource.clone(), class, is - was));
-            lost.push((resource.clone(), class, was - is));
+            let had = old.levels(resource, class);
+            let has = new.levels(resource, class);
+            gained.push((resource.clone(), class, has - had));
+            lost.push((resource.clone(), class, had - has));
         }
     }
-    let some =
-        |cells: Cells| cells.into_iter().filter(|(_, _, levels)| !levels.is_empty()).collect();
-    (some(gained), some(lost))
+
+    gained.retain(|(_, _, levels)| !levels.is_empty());
+    lost.retain(|(_, _, levels)| !levels.is_empty());
+    (gained, lost)
 }

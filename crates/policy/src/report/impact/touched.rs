@@ -1,4 +1,4 @@
-//! Finds the users and applications whose entitlements changed objects can affect.
+//! Finds the users and applications whose entitlements depend on a changed object.
 
 use std::collections::BTreeSet;
 
@@ -34,11 +34,12 @@ impl Touched {
         // At another time, the same assignments can grant something else.
         let is_same_time = before.state.clock == after.state.clock;
         for change in changes.iter().filter(|change| !(is_same_time && change.is_relabelling())) {
-            if let Some(object) = change.after.as_ref().or(change.before.as_ref()) {
+            if let Some(object) = change.object() {
                 touched.add(before, after, object);
             }
         }
 
+        // A changed endpoint that scopes, permissions or privileges admit can affect anybody.
         let changed = calls.iter().filter(|call| !call.is_same());
         let mut called = changed.flat_map(|call| [call.before, call.after]).flatten();
         let is_everybody = touched.is_everybody || called.any(is_for_people);
@@ -46,6 +47,7 @@ impl Touched {
             return touched;
         }
 
+        // Any other endpoint is called only by owners, and by applications with an access group.
         for org in [before.org, after.org] {
             if is_everybody {
                 touched.users.extend(org.users.keys().cloned());
@@ -66,6 +68,7 @@ impl Touched {
         let new = after.org;
         let members =
             |group: &UserGroupId| [old, new].map(|org| org.members_of(group)).into_iter().flatten();
+
         match object {
             Stored::User(user) => self.users.extend([user.id.clone()]),
             Stored::UserGroup(group) => self.users.extend(members(&group.id)),
@@ -103,7 +106,7 @@ impl Touched {
             Stored::Group(group) => self
                 .applications
                 .extend(holders([&old.group_applications, &new.group_applications], &group.id)),
-            // With these, an application is let in without a key, or no longer.
+            // The issuers decide whether an application can authenticate without a key.
             Stored::Settings(_)
                 if old.tokens_name_applications() != new.tokens_name_applications() =>
             {
@@ -133,8 +136,8 @@ impl Touched {
     }
 }
 
-/// If an endpoint has no other routes than its resource, only owners and holders of access groups
-/// can call it.
+/// Whether an endpoint has other routes than its resource. Without those, only owners and holders
+/// of access groups can call it.
 fn is_for_people(called: MatchedEndpoint<'_>) -> bool {
     matches!(called, MatchedEndpoint::Platform(_)) || called.routes().is_some()
 }

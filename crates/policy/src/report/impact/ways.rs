@@ -1,5 +1,6 @@
 //! The ways in which an action is permitted on one side of a change, and which of them a subject
-//! holds.
+//! holds. A *way* is one alternative of the action (a rule, a row of its table, or the standard
+//! action), held either for all instances or only for the subject's own.
 //!
 //! Comparing conditions is expensive, but depends only on which ways are held. Each combination is
 //! therefore compared once, whoever holds it, at whichever place and by whichever scope.
