@@ -10,8 +10,8 @@ use crate::decide::evaluate::people::{CUSTOMER_PII, named_place, store_or_till};
 use crate::decide::index::{Touched, gate};
 use crate::decide::request::{Ask, Subject};
 use crate::decide::target::Asked;
-use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
-use crate::model::object::{Store, UserType};
+use crate::model::ids::{ApplicationId, GroupId, StoreCode, TillCode, UserId};
+use crate::model::object::{Store, Till, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::state::{OrgState, State};
@@ -37,150 +37,149 @@ impl Affected {
         Self { is_everyone: true, ..Self::default() }
     }
 
-    /// The subjects that are affected by the changes that lead from one state to another.
+    /// Finds the subjects that are affected by the changes that lead from one state to another.
     pub fn from_changes(
         changes: &[Delta],
         [old, new]: [&State; 2],
         request: &Sought<'_>,
         kind: Option<SubjectKind>,
     ) -> Self {
-        let (Some(before), Some(org)) = (old.orgs.get(request.org), new.orgs.get(request.org))
+        let (Some(old_org), Some(new_org)) = (old.orgs.get(request.org), new.orgs.get(request.org))
         else {
             return Self::everyone();
         };
-        let target = request.target(new);
-        let place = target.context().place;
 
         // The old state has the same requests, unless everyone is affected anyway.
+        let target = request.target(new);
         let asks: Vec<Ask<'_>> = target.alternatives().into_iter().map(|(ask, _)| ask).collect();
-        let old_relevance = Relevance::new(old, before, asks.clone());
-        let relevance = Relevance::new(new, org, asks);
+        let old_relevance = Relevance::new(old, old_org, asks.clone());
+        let relevance = Relevance::new(new, new_org, asks);
+        let entry =
+            Entry { changes, old, new, old_org, new_org, request, place: target.context().place };
 
         let starts_or_ends = |period: Bounds| period.hold(old.clock) != period.hold(new.clock);
-        if relevance.rules().any(|rule| starts_or_ends(rule.terms.bounds)) {
+        if relevance.rules().any(|rule| starts_or_ends(rule.terms.bounds))
+            || changes.iter().any(|change| entry.affects_everyone(change))
+        {
             return Self::everyone();
         }
 
         let mut affected = Self::default();
-        let touched = changes
-            .iter()
-            .filter(|change| relevance.is_altered_by(change, &old_relevance))
-            .flat_map(Touched::by)
-            .chain(Touched::by_clock(new, old.clock, new.clock));
-        for (_, touched) in touched.filter(|(of, _)| of.as_str() == request.org) {
-            touched.users(org, &mut affected.users);
-            touched.applications(org, &mut affected.applications);
-        }
-
-        let is_call = matches!(request.asked, Asked::Plain(Ask::Endpoint { .. }));
-        let (mut moved, mut has_endpoints) = (Vec::new(), false);
+        let relevant =
+            changes.iter().filter(|change| relevance.is_altered_by(change, &old_relevance));
+        affected.add_holders(&entry, relevant);
         for change in changes {
-            match change.object() {
-                Some(Stored::Platform(_)) => return Self::everyone(),
-                // Only calls depend on the default access group.
-                Some(Stored::Org(_)) if is_call || before.org.active != org.org.active => {
-                    return Self::everyone();
-                }
-                // The entities decide which action table applies.
-                Some(Stored::Entity(_)) if matches!(request.asked, Asked::Action(_)) => {
-                    return Self::everyone();
-                }
-                Some(Stored::Rule(_)) if alters_action(change, request) => return Self::everyone(),
-                Some(Stored::Zone(zone)) if alters_tree(change) => {
-                    moved.push(Place::Zone(zone.code.clone()));
-                }
-                Some(Stored::Concept(concept)) if alters_tree(change) => {
-                    moved.push(Place::Concept(concept.code.clone()));
-                }
-                Some(Stored::Store(store)) => {
-                    affected.stores.insert(store.code.clone());
-                    if placement(before.stores.get(&store.code).map(|it| &**it))
-                        != placement(org.stores.get(&store.code).map(|it| &**it))
-                    {
-                        moved.push(Place::Store(store.code.clone()));
-                    }
-                }
-                Some(Stored::Override(it)) => _ = affected.stores.insert(it.store.clone()),
-                Some(Stored::Till(till)) => {
-                    let id = format!("{}/{}", till.store, till.code);
-                    affected.is_everyone |=
-                        place.and_then(store_or_till) == Some(Subject::Till(&id));
-                    affected.tills.insert((till.store.clone(), till.code.clone()));
-                }
-                Some(Stored::Resource(_) | Stored::Endpoint(_)) => has_endpoints = true,
-                Some(Stored::Group(group)) if is_call => {
-                    let has_it = |store: &&Store| {
-                        store.group.as_ref().or(org.org.default_group.as_ref()) == Some(&group.id)
-                    };
-                    let stores = org.stores.values().map(|store| &**store).filter(has_it);
-                    affected.stores.extend(stores.map(|store| store.code.clone()));
-                    affected.applications.extend(
-                        org.group_applications.get(&group.id).into_iter().flatten().cloned(),
-                    );
-                }
-                Some(Stored::Attachment(_)) => {
-                    for grants in change.changed_grants() {
-                        affected.add_attached(grants, org, request);
-                    }
-                }
-                // Issuers decide whether an application needs a key.
-                Some(Stored::Settings(_)) => {
-                    affected.applications.extend(org.applications.keys().cloned())
-                }
-                // A search over a period has no time of day, so `store is open` stays a condition.
-                Some(Stored::Hours(_)) => {}
-                Some(
-                    Stored::Org(_)
-                    | Stored::Rule(_)
-                    | Stored::Zone(_)
-                    | Stored::Concept(_)
-                    | Stored::User(_)
-                    | Stored::Credential(_)
-                    | Stored::Scope(_)
-                    | Stored::Entity(_)
-                    | Stored::Control(_)
-                    | Stored::UserGroup(_)
-                    | Stored::Set(_)
-                    | Stored::Role(_)
-                    | Stored::Application(_)
-                    | Stored::Clock(_)
-                    | Stored::Group(_)
-                    | Stored::Cluster(_)
-                    | Stored::Proposal(_)
-                    | Stored::Tombstone(_)
-                    | Stored::Record(_)
-                    | Stored::Erasure(_)
-                    | Stored::AuditRetention(_),
-                )
-                | None => {}
+            affected.add_change(&entry, change);
+        }
+        affected.is_everyone |= entry.alters_matched_endpoint();
+        affected.with_moves(&entry, kind, &relevance)
+    }
+
+    /// Adds the users and applications whose assignments are altered by the `relevant` changes, or
+    /// by the passing of time.
+    fn add_holders<'c>(&mut self, entry: &Entry<'_>, relevant: impl Iterator<Item = &'c Delta>) {
+        let by_clock = Touched::by_clock(entry.new, entry.old.clock, entry.new.clock);
+        for (org, touched) in relevant.flat_map(Touched::by).chain(by_clock) {
+            if org.as_str() == entry.request.org {
+                touched.users(entry.new_org, &mut self.users);
+                touched.applications(entry.new_org, &mut self.applications);
             }
         }
-        if let Asked::Plain(Ask::Endpoint { method, path }) = request.asked
-            && has_endpoints
-        {
-            affected.is_everyone |= MatchedEndpoint::find(&old.platform, before, method, path)
-                != MatchedEndpoint::find(&new.platform, org, method, path);
+    }
+
+    /// Adds the subjects that a change affects other than through their assignments.
+    fn add_change(&mut self, entry: &Entry<'_>, change: &Delta) {
+        let org = entry.new_org;
+        match change.object() {
+            Some(Stored::Store(store)) => _ = self.stores.insert(store.code.clone()),
+            Some(Stored::Override(it)) => _ = self.stores.insert(it.store.clone()),
+            Some(Stored::Till(till)) => {
+                self.is_everyone |= entry.is_at_till(till);
+                self.tills.insert((till.store.clone(), till.code.clone()));
+            }
+            Some(Stored::Group(group)) if entry.is_call() => self.add_access_group(org, &group.id),
+            Some(Stored::Attachment(_)) => {
+                for grants in change.changed_grants() {
+                    self.add_attached(grants, org, entry.request);
+                }
+            }
+            // Issuers decide whether an application needs a key.
+            Some(Stored::Settings(_)) => self.applications.extend(org.applications.keys().cloned()),
+            // A search over a period has no time of day, so `store is open` stays a condition.
+            Some(Stored::Hours(_)) => {}
+            // The other steps of `from_changes` cover these, or they alter no answer.
+            Some(
+                Stored::Platform(_)
+                | Stored::Resource(_)
+                | Stored::Endpoint(_)
+                | Stored::Org(_)
+                | Stored::Rule(_)
+                | Stored::Zone(_)
+                | Stored::Concept(_)
+                | Stored::User(_)
+                | Stored::Credential(_)
+                | Stored::Scope(_)
+                | Stored::Entity(_)
+                | Stored::Control(_)
+                | Stored::UserGroup(_)
+                | Stored::Set(_)
+                | Stored::Role(_)
+                | Stored::Application(_)
+                | Stored::Clock(_)
+                | Stored::Group(_)
+                | Stored::Cluster(_)
+                | Stored::Proposal(_)
+                | Stored::Tombstone(_)
+                | Stored::Record(_)
+                | Stored::Erasure(_)
+                | Stored::AuditRetention(_),
+            )
+            | None => {}
+        }
+    }
+
+    /// Adds the stores and applications that have an access group.
+    fn add_access_group(&mut self, org: &OrgState, group: &GroupId) {
+        for store in org.stores.values() {
+            if store.group.as_ref().or(org.org.default_group.as_ref()) == Some(group) {
+                self.stores.insert(store.code.clone());
+            }
+        }
+        self.applications.extend(org.group_applications.get(group).into_iter().flatten().cloned());
+    }
+
+    /// Adds the subjects that are affected because places are created, removed, moved, suspended
+    /// or resumed.
+    fn with_moves(
+        mut self,
+        entry: &Entry<'_>,
+        kind: Option<SubjectKind>,
+        relevance: &Relevance<'_>,
+    ) -> Self {
+        let Entry { old_org, new_org, place, .. } = *entry;
+        let moved = Vec::from_iter(entry.changes.iter().filter_map(|it| entry.moved_place(it)));
+        if moved.is_empty() {
+            return self;
         }
 
-        if moved.is_empty() {
-            return affected;
-        }
-        let within = match (requested_place(before, place), requested_place(org, place)) {
+        // If the requested place itself appears, disappears or moves, any answer can change.
+        let within = match (requested_place(old_org, place), requested_place(new_org, place)) {
             (Some(_), Some(within)) => within,
             (Some(_), None) | (None, Some(_)) => return Self::everyone(),
-            (None, None) => return affected,
+            (None, None) => return self,
         };
-        let moves = Moves([PlaceSet::new(before, &moved), PlaceSet::new(org, &moved)]);
+        let moves = Moves([PlaceSet::new(old_org, &moved), PlaceSet::new(new_org, &moved)]);
         if moves.cover(&within) {
             return Self::everyone();
         }
-        if is_call {
-            affected.stores.extend(moved.iter().flat_map(|place| org.stores_in(place)));
+
+        if entry.is_call() {
+            self.stores.extend(moved.iter().flat_map(|place| new_org.stores_in(place)));
         }
         if kind.is_none_or(|kind| kind == SubjectKind::User) && moves.may_meet(&within) {
-            affected.add_moved_users(&moves, org, &within, &relevance);
+            self.add_moved_users(&moves, new_org, &within, relevance);
         }
-        affected
+        self
     }
 
     /// Adds the users whose answer within a place depends on where the moved places lie.
@@ -226,7 +225,8 @@ impl Affected {
         }
     }
 
-    /// The subjects. For everyone, those are the ones that the request may permit in the state.
+    /// Lists the subjects. If everyone is affected, those are all that the request may permit in
+    /// the state.
     pub fn subjects(
         &self,
         state: &State,
@@ -239,30 +239,91 @@ impl Affected {
         let store = |code: &StoreCode| (SubjectKind::Store, code.to_string());
         let till =
             |store: &StoreCode, code: &TillCode| (SubjectKind::Till, format!("{store}/{code}"));
+
         let mut all = Vec::new();
         if self.is_everyone {
             let users = candidate_users(state, org, &request.target(state), Bound::Unbounded);
             all.extend(users.map(|it| user(&it.id)));
             all.extend(org.applications.keys().map(application));
             if has_stores {
-                all.extend(
-                    org.stores
-                        .keys()
-                        .map(store)
-                        .chain(org.tills.keys().map(|it| till(&it.0, &it.1))),
-                );
+                all.extend(org.stores.keys().map(store));
+                all.extend(org.tills.keys().map(|(store, code)| till(store, code)));
             }
             return all;
         }
-        all.extend(self.users.iter().map(user).chain(self.applications.iter().map(application)));
+
+        all.extend(self.users.iter().map(user));
+        all.extend(self.applications.iter().map(application));
         if has_stores {
-            all.extend(
-                self.stores.iter().map(store).chain(self.tills.iter().map(|it| till(&it.0, &it.1))),
-            );
+            all.extend(self.stores.iter().map(store));
+            all.extend(self.tills.iter().map(|(store, code)| till(store, code)));
             let tills = self.stores.iter().flat_map(|code| org.tills_of(code));
             all.extend(tills.map(|it| till(&it.store, &it.code)));
         }
         all
+    }
+}
+
+/// An audit log entry, with the request whose answers it may change.
+struct Entry<'a> {
+    changes: &'a [Delta],
+    old: &'a State,
+    new: &'a State,
+    old_org: &'a OrgState,
+    new_org: &'a OrgState,
+    request: &'a Sought<'a>,
+    /// The place that the request names.
+    place: Option<&'a str>,
+}
+
+impl Entry<'_> {
+    fn is_call(&self) -> bool {
+        matches!(self.request.asked, Asked::Plain(Ask::Endpoint { .. }))
+    }
+
+    fn is_at_till(&self, till: &Till) -> bool {
+        let id = format!("{}/{}", till.store, till.code);
+        self.place.and_then(store_or_till) == Some(Subject::Till(&id))
+    }
+
+    fn affects_everyone(&self, change: &Delta) -> bool {
+        match change.object() {
+            Some(Stored::Platform(_)) => true,
+            // Only calls depend on the default access group.
+            Some(Stored::Org(_)) => {
+                self.is_call() || self.old_org.org.active != self.new_org.org.active
+            }
+            // The entities decide which action table applies.
+            Some(Stored::Entity(_)) => matches!(self.request.asked, Asked::Action(_)),
+            Some(Stored::Rule(_)) => alters_action(change, self.request),
+            _other => false,
+        }
+    }
+
+    /// Whether the requested call matches another endpoint than before, or an edited one.
+    fn alters_matched_endpoint(&self) -> bool {
+        let Asked::Plain(Ask::Endpoint { method, path }) = self.request.asked else { return false };
+        let mut objects = self.changes.iter().filter_map(Delta::object);
+
+        objects.any(|object| matches!(object, Stored::Resource(_) | Stored::Endpoint(_)))
+            && MatchedEndpoint::find(&self.old.platform, self.old_org, method, path)
+                != MatchedEndpoint::find(&self.new.platform, self.new_org, method, path)
+    }
+
+    /// Returns the place that a change creates, removes, moves, suspends or resumes.
+    fn moved_place(&self, change: &Delta) -> Option<Place> {
+        match change.object()? {
+            Stored::Zone(zone) if alters_tree(change) => Some(Place::Zone(zone.code.clone())),
+            Stored::Concept(concept) if alters_tree(change) => {
+                Some(Place::Concept(concept.code.clone()))
+            }
+            Stored::Store(store) => {
+                let old = self.old_org.stores.get(&store.code).map(|it| &**it);
+                let new = self.new_org.stores.get(&store.code).map(|it| &**it);
+                (placement(old) != placement(new)).then(|| Place::Store(store.code.clone()))
+            }
+            _other => None,
+        }
     }
 }
 
@@ -303,6 +364,7 @@ pub(super) fn is_relevant(change: &Delta, request: &Sought<'_>, kind: Option<Sub
     let Asked::Plain(ask) = request.asked else { return true };
     let has_people = kind.is_none_or(|kind| kind < SubjectKind::Store);
     let is_call = matches!(ask, Ask::Endpoint { .. });
+
     change.before.iter().chain(&change.after).any(|object| match (object, ask) {
         (Stored::Set(set), Ask::Module { module, .. }) => {
             set.grants.iter().any(|it| [module, CUSTOMER_PII].contains(&it.module.as_str()))
