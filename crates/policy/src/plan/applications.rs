@@ -375,7 +375,11 @@ fn validate_new_grant(org: Transition<'_>, grant: &RoleGrant) -> Result<(), Reje
 }
 
 /// Checks that a removed application has no valid keys.
-pub(super) fn unkeyed(new: &State, org: &OrgState, id: &ApplicationId) -> Result<(), Rejection> {
+pub(super) fn check_no_keys(
+    new: &State,
+    org: &OrgState,
+    id: &ApplicationId,
+) -> Result<(), Rejection> {
     let keys = new
         .credentials_of(ObjectId::Application(org.org.org.clone(), id.clone()))
         .filter(|key| !key.revoked);

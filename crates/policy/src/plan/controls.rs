@@ -171,7 +171,7 @@ fn groups_with<'a>(org: &'a OrgState, id: &ControlId) -> impl Iterator<Item = &'
 }
 
 /// Checks that no user group has a control.
-pub(super) fn unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection> {
+pub(super) fn check_unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection> {
     let groups = org.control_groups.get(id).into_iter().flatten();
     let message = format!(
         "access control `{id}` is assigned: remove it from these user groups first, or force the \

@@ -157,7 +157,7 @@ fn warn_of_token_access(draft: &mut Draft<'_>, revoked: &Credential) {
 ///
 /// The inviter may also have redeemed it already, so warnings name the credentials of the promoted
 /// users, and of the admins who will approve each other's changes.
-pub(super) fn end_invitations(draft: &mut Draft<'_>) {
+pub(super) fn revoke_outdated_invitations(draft: &mut Draft<'_>) {
     let state = draft.state;
     let mut affected = BTreeSet::new();
     let mut more_trusted = BTreeSet::new();
@@ -207,7 +207,7 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
 /// Revokes the invitations whose issuers lose trust, because an issuer who kept a code could sign
 /// in as the invited user. A warning names the other valid credentials that they issued, such as
 /// the keys of applications. Both are limited to the credentials that the actor sees.
-pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
+pub(super) fn revoke_invitations_by_distrusted(draft: &mut Draft<'_>, actor: &Actor) {
     let state = draft.state;
     let distrusted = Distrusted::new(state, draft.changes());
     if distrusted.holders.is_empty() {

@@ -137,7 +137,7 @@ pub(super) fn reactivate(
 }
 
 /// Checks that a removed group was a custom one that no store has (AG-12, AG-27).
-pub(super) fn removable(org: &OrgState, group: &Group) -> Result<(), Rejection> {
+pub(super) fn check_removable(org: &OrgState, group: &Group) -> Result<(), Rejection> {
     if group.kind == GroupKind::BuiltIn {
         return Err(Rejection::new(
             RejectionCode::BuiltinImmutable,

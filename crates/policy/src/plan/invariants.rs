@@ -395,12 +395,12 @@ impl<'a> Transition<'a> {
             Stored::Concept(o) => removals::concept_unused(new, &o.code),
             Stored::Store(o) => removals::store_unused(new, &o.code),
             Stored::Resource(o) => removals::resource_unused(new, &o.id),
-            Stored::Group(o) => groups::removable(new, o),
+            Stored::Group(o) => groups::check_removable(new, o),
             Stored::Set(o) => sets::unassigned(new, o),
-            Stored::Control(o) => controls::unassigned(new, &o.id),
+            Stored::Control(o) => controls::check_unassigned(new, &o.id),
             Stored::UserGroup(o) => user_groups::unused(new, &o.id),
             Stored::Role(o) => roles::unassigned(new, &o.id),
-            Stored::Application(o) => applications::unkeyed(self.after, new, &o.id),
+            Stored::Application(o) => applications::check_no_keys(self.after, new, &o.id),
             // `check` looks for the references to these once, for the whole plan.
             Stored::User(_) | Stored::Scope(_) | Stored::Entity(_) => Ok(()),
             Stored::Tombstone(_)

@@ -317,10 +317,11 @@ fn complete(
     attachments::remove_with_targets(draft);
     attachments::warn_of_effects(draft);
 
-    credentials::end_invitations(draft);
+    credentials::revoke_outdated_invitations(draft);
     // A directory sees no credentials, but a leaver's invitations must be revoked all the same.
     let is_provision = matches!(mutation, Mutation::Provision { .. });
-    credentials::end_invitations_by(draft, if is_provision { &Actor::System } else { actor });
+    let viewer = if is_provision { &Actor::System } else { actor };
+    credentials::revoke_invitations_by_distrusted(draft, viewer);
     credentials::warn_of_open_invitations(draft, actor);
 
     catalogue::warn_of_cells(draft);
