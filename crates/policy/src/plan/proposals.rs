@@ -24,8 +24,9 @@ use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentValue, Stored};
 
 /// How to recover if no owner of an organisation can use their credentials.
-const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, revoke those \
-                         so that an operator can invite an owner without approval";
+const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, \
+                                     revoke those so that an operator can invite an owner without \
+                                     approval";
 
 /// The most objects in a proposal that is planned once for each admin who might approve it.
 const CHECKED_OBJECTS_MAX: usize = 100;
@@ -40,29 +41,34 @@ pub(super) fn check_approval_not_required(
     if !org.approval_required() || approval == Approval::Exempt {
         return Ok(());
     }
-    let is_operator = || {
-        Viewer::of_actor(state, submission.actor)
-            .is_some_and(|actor| actor.principal == Principal::Operator)
-    };
+
     let mut message = format!(
         "organisation `{}` requires approval for `{name}`: submit the change as a proposal",
         org.org.org
     );
-    if restores_owner_access(org, submission.mutation) && is_operator() {
+    if restores_owner_access(org, submission.mutation) && is_operator(state, submission.actor) {
         // Nobody is left who could approve it.
         if state.owners_who_sign_in(org).next().is_none() {
-            return match submission.reason {
-                Some(reason) if !reason.trim().is_empty() => Ok(()),
-                Some(_) | None => Err(Rejection::new(
-                    RejectionCode::ReasonRequired,
-                    "no owner can sign in, so this change needs no approval, but it requires a \
-                     reason",
-                )),
-            };
+            return require_reason(
+                submission,
+                "no owner can sign in, so this change needs no approval, but it requires a reason",
+            );
         }
         message = format!("{message}; {LOST_CREDENTIALS_HINT}");
     }
     Err(Rejection::new(RejectionCode::ApprovalRequired, message))
+}
+
+fn is_operator(state: &State, actor: &Actor) -> bool {
+    Viewer::of_actor(state, actor).is_some_and(|viewer| viewer.principal == Principal::Operator)
+}
+
+/// Refuses a submission whose reason is missing or blank.
+fn require_reason(submission: Submission<'_>, message: &'static str) -> Result<(), Rejection> {
+    if submission.reason.is_none_or(|reason| reason.trim().is_empty()) {
+        return Err(Rejection::new(RejectionCode::ReasonRequired, message));
+    }
+    Ok(())
 }
 
 /// Whether a command resumes the organisation or an owner, or invites an owner.
@@ -91,18 +97,24 @@ pub(super) fn warn_of_too_few_approvers(
         other if !other.suspended().is_empty() => other.operation().org?,
         _other => return None,
     };
-    let [before, left] = [state, after].map(|state| {
-        state.orgs.get(code).map_or(0, |org| state.owners_who_sign_in(org).take(2).count())
-    });
-    let warns = after.orgs.get(code)?.approval_required() && before > left;
-    let who = if left == 0 { "no owner" } else { "only one owner" };
-    warns.then(|| {
-        format!(
-            "{who} of organisation `{code}` can sign in now, but changes there require a second \
-             person's approval"
-        )
-        .into()
-    })
+
+    let owners_before = count_approvers(state, code);
+    let owners_left = count_approvers(after, code);
+    if !after.orgs.get(code)?.approval_required() || owners_left >= owners_before {
+        return None;
+    }
+
+    let who = if owners_left == 0 { "no owner" } else { "only one owner" };
+    let warning = format!(
+        "{who} of organisation `{code}` can sign in now, but changes there require a second \
+         person's approval"
+    );
+    Some(warning.into())
+}
+
+/// Counts the owners who can sign in, up to the two that approval needs.
+fn count_approvers(state: &State, org: &OrgCode) -> usize {
+    state.orgs.get(org).map_or(0, |org| state.owners_who_sign_in(org).take(2).count())
 }
 
 /// Checks that at least two owners can sign in, so that they can approve each other's changes.
@@ -121,7 +133,7 @@ pub(super) fn check_two_approvers(state: &State, org: &OrgState) -> Result<(), R
     Err(Rejection::new(RejectionCode::ApproversRequired, message))
 }
 
-/// Plans a command, and keeps it if it would change anything.
+/// Plans a command, and stores it as a proposal if it would change anything.
 pub(super) fn propose(
     draft: &mut Draft<'_>,
     submission: Submission<'_>,
@@ -131,23 +143,19 @@ pub(super) fn propose(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let lasts_ms = lasts_ms.unwrap_or(PROPOSAL_MS);
-    if lasts_ms == 0 || lasts_ms > PROPOSAL_MS_MAX {
-        let days = PROPOSAL_MS_MAX / (24 * 60 * 60 * 1_000);
-        return Err(Rejection::new(
-            RejectionCode::LifetimeInvalid,
-            format!("invalid proposal lifetime: it must be positive and at most {days} days"),
-        ));
-    }
+    check_lifetime(lasts_ms)?;
+
+    // A request has no plan, because its proposer may not make the change.
     let plan = match outcome(draft.state, submission, org, &proposed.mutation, draft.now()) {
         Err(refusal) if requests::is_possible(draft.state, proposed, &refusal) => None,
         planned => Some(planned?),
     };
-    let maker = Viewer::of_actor(draft.state, submission.actor)
+    let is_request = plan.is_none();
+
+    let proposer = Viewer::of_actor(draft.state, submission.actor)
         .ok_or_else(|| not_found::proposal(submission.request_id))?;
-    let alike = state.proposals.values();
-    let alike = alike.filter(|it| Pending::Proposal(it).is_request(draft.state) == plan.is_none());
-    let quota = if plan.is_some() { quotas::PROPOSALS } else { quotas::REQUESTS };
-    quota.check(draft.state, state, &maker, alike.map(|it| it.is_made_by(&maker.principal)))?;
+    check_quota(draft.state, state, &proposer, is_request)?;
+
     let intent = match &plan {
         None => requests::intent(draft, &proposed.mutation),
         Some(plan) if plan.changes.is_empty() => {
@@ -160,11 +168,12 @@ pub(super) fn propose(
             None => deferred::intent(draft.state, &proposed.mutation, plan),
         },
     };
+
     let mut proposal = Proposal {
         org: org.clone(),
         id: submission.request_id,
-        user: maker.user().cloned(),
-        maker: maker.credential,
+        user: proposer.user().cloned(),
+        maker: proposer.credential,
         until: draft.later(lasts_ms),
         planned_at: draft.state.revision,
         reason: submission.reason.cloned(),
@@ -175,10 +184,38 @@ pub(super) fn propose(
         draft.depend_on(plan.reads, plan.warnings);
         proposal = patch::attach(draft.state, proposal, &proposed.mutation, plan.changes)?;
     }
+
     let id = Pending::Proposal(&proposal).id();
     draft.put(Stored::Proposal(Arc::new(proposal)));
     draft.attach(org, id, AttachmentValue::Intent(intent));
     Ok(())
+}
+
+fn check_lifetime(lasts_ms: u64) -> Result<(), Rejection> {
+    if lasts_ms == 0 || lasts_ms > PROPOSAL_MS_MAX {
+        let days = PROPOSAL_MS_MAX / (24 * 60 * 60 * 1_000);
+        return Err(Rejection::new(
+            RejectionCode::LifetimeInvalid,
+            format!("invalid proposal lifetime: it must be positive and at most {days} days"),
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that there is room for another proposal. Requests have a quota of their own.
+fn check_quota(
+    state: &State,
+    org: &OrgState,
+    proposer: &Viewer,
+    is_request: bool,
+) -> Result<(), Rejection> {
+    let quota = if is_request { quotas::REQUESTS } else { quotas::PROPOSALS };
+    let are_own = org
+        .proposals
+        .values()
+        .filter(|proposal| Pending::Proposal(proposal).is_request(state) == is_request)
+        .map(|proposal| proposal.is_made_by(&proposer.principal));
+    quota.check(state, org, proposer, are_own)
 }
 
 /// What a proposed mutation would do if it were approved. Mutations that need no approval can be
@@ -186,7 +223,7 @@ pub(super) fn propose(
 pub(super) fn outcome(
     state: &State,
     submission: Submission<'_>,
-    own: &OrgCode,
+    proposal_org: &OrgCode,
     proposed: &Mutation,
     now: Tick,
 ) -> Result<Plan, Rejection> {
@@ -194,7 +231,7 @@ pub(super) fn outcome(
     let why = match org {
         _ if nesting < Nesting::Proposal => "submit it directly",
         None => "it does not belong to an organisation",
-        Some(org) if org != own => return Err(not_found::org(org)),
+        Some(org) if org != proposal_org => return Err(not_found::org(org)),
         Some(_) => return planned(state, submission.nested(proposed), now, Origin::NewProposal),
     };
     Err(Rejection::new(RejectionCode::WrongKind, format!("`{name}` cannot be proposed: {why}")))
@@ -213,37 +250,49 @@ pub(super) fn approve(
         return Err(self_approval(&proposal, "ask someone else to approve it, or withdraw it"));
     }
     check_is_person(draft.state, &reviewer)?;
-    let (state, work) = (draft.state, Pending::Proposal(&proposal));
-    if work.is_request(state) {
+
+    let state = draft.state;
+    let pending = Pending::Proposal(&proposal);
+    if pending.is_request(state) {
         requests::grant(draft, submission, &proposal)?;
-        draft.remove(&work.id());
+        draft.remove(&pending.id());
         return Ok(());
     }
-    // The approver must be allowed to run the command too, and sees no more in its warnings than
-    // they may.
-    let Plan { warnings, .. } = work.plan_as(state, submission.actor, draft.now())?;
-    let plan = work.plan(state, draft.now()).map_err(|rejection| {
-        let by = &proposal.meta.created_by;
-        let is_revoked = rejection.code == RejectionCode::CredentialRefused
-            && state.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
-        let message = if is_revoked {
-            format!(
-                "`{by}` proposed this change with credential `{}`, which has since been revoked: \
-                 propose it again",
-                proposal.maker
-            )
-        } else {
-            format!("the proposer `{by}` can no longer make this change: {}", rejection.message)
-        };
-        Rejection { message: message.into(), ..rejection }
-    })?;
+
+    // The approver must be allowed to run the command too. The warnings come from that plan, so
+    // that they name nothing that the approver may not see.
+    let Plan { warnings, .. } = pending.plan_as(state, submission.actor, draft.now())?;
+
+    // The changes come from a plan with the proposer's current rights.
+    let plan = pending
+        .plan(state, draft.now())
+        .map_err(|rejection| explain_proposer_refusal(state, &proposal, rejection))?;
     if plan.changes.is_empty() {
         draft.warn("the proposed change has no effect on the current policy");
     }
+
     draft.take(Plan { warnings, ..plan });
     schedules::record_approval(draft, submission, &proposal, &reviewer.credential)?;
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
+}
+
+/// Rewords a rejection of the proposer, so that the approver does not take it for their own.
+fn explain_proposer_refusal(state: &State, proposal: &Proposal, rejection: Rejection) -> Rejection {
+    let proposer = &proposal.meta.created_by;
+    let is_revoked = rejection.code == RejectionCode::CredentialRefused
+        && state.credentials.get(&proposal.maker).is_some_and(|credential| credential.revoked);
+
+    let message = if is_revoked {
+        format!(
+            "`{proposer}` proposed this change with credential `{}`, which has since been revoked: \
+             propose it again",
+            proposal.maker
+        )
+    } else {
+        format!("the proposer `{proposer}` can no longer make this change: {}", rejection.message)
+    };
+    Rejection { message: message.into(), ..rejection }
 }
 
 /// Declines another person's proposal. The reason is shown to the proposer.
@@ -258,16 +307,13 @@ pub(super) fn decline(
         return Err(self_approval(&proposal, "withdraw it instead"));
     }
     check_is_person(draft.state, &reviewer)?;
+
     // A proposal that this build cannot decode can still be declined.
     let mutation = Mutation::from(&*proposal);
     authorize::authorize(draft.state, submission.nested(&mutation))?;
     check_may_decline(draft, submission.actor, &reviewer, &proposal)?;
-    if submission.reason.is_none_or(|reason| reason.trim().is_empty()) {
-        return Err(Rejection::new(
-            RejectionCode::ReasonRequired,
-            "declining a proposal requires a reason",
-        ));
-    }
+    require_reason(submission, "declining a proposal requires a reason")?;
+
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
 }
@@ -281,12 +327,14 @@ fn check_may_decline(
     proposal: &Proposal,
 ) -> Result<(), Rejection> {
     let state = draft.state;
-    let work = Pending::Proposal(proposal);
-    let Err(refusal) = work.plan_as(state, actor, draft.now()) else { return Ok(()) };
+    let pending = Pending::Proposal(proposal);
+    let Err(refusal) = pending.plan_as(state, actor, draft.now()) else { return Ok(()) };
 
-    if !work.is_request(state) {
-        return if work.plan(state, draft.now()).is_ok() { Err(refusal) } else { Ok(()) };
+    if !pending.is_request(state) {
+        let can_take_effect = pending.plan(state, draft.now()).is_ok();
+        return if can_take_effect { Err(refusal) } else { Ok(()) };
     }
+
     if reviewer.sees_all(state, proposal.org.as_str()) {
         return Ok(());
     }
@@ -297,12 +345,13 @@ fn check_may_decline(
     Err(Rejection::new(refusal.code, message))
 }
 
-/// Whether a user who sees a proposal should be asked to decide on it. Owners always are, since they
-/// can at least decline it.
+/// Whether a user who sees a proposal should be asked to decide on it. Owners always are, since
+/// they can at least decline it.
 pub(crate) fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) -> bool {
-    let work = Pending::Proposal(proposal);
-    let is_large = work.intent(state).is_some_and(|it| it.objects.len() > CHECKED_OBJECTS_MAX);
-    if user.user_type == UserType::Owner || (is_large && !work.is_request(state)) {
+    let pending = Pending::Proposal(proposal);
+    let is_large =
+        pending.intent(state).is_some_and(|intent| intent.objects.len() > CHECKED_OBJECTS_MAX);
+    if user.user_type == UserType::Owner || (is_large && !pending.is_request(state)) {
         return true;
     }
 
@@ -312,7 +361,7 @@ pub(crate) fn could_decide(state: &State, proposal: &Proposal, user: &User, now:
     let mut signed_in = state.clone();
     signed_in.put(&Stored::Credential(Arc::new(credential)));
 
-    work.plan_as(&signed_in, &actor, now).is_ok()
+    pending.plan_as(&signed_in, &actor, now).is_ok()
 }
 
 /// A credential with which to plan as a user. It is never stored.
@@ -348,7 +397,7 @@ pub(super) fn withdraw(
     Ok(())
 }
 
-/// Returns a proposal, if it exists and the actor sees it.
+/// Returns a proposal and the actor's view of the policy. A hidden proposal is reported as missing.
 fn find_visible(
     state: &State,
     actor: &Actor,
@@ -361,6 +410,7 @@ fn find_visible(
     proposal.zip(viewer).ok_or_else(|| not_found::proposal(id))
 }
 
+/// Refuses a service account as the second person.
 fn check_is_person(state: &State, reviewer: &Viewer) -> Result<(), Rejection> {
     let Principal::User { org, user } = &reviewer.principal else { return Ok(()) };
     if !org_of(state, org)?.attachments.is_service_account(org, user) {
@@ -376,7 +426,8 @@ fn self_approval(proposal: &Proposal, remedy: &str) -> Rejection {
     if proposal.user.is_none() {
         let message = format!(
             "a platform operator proposed `{}`, and all operators count as one person: an owner \
-             of the organisation must decide on it, or an operator can withdraw it; {LOST_CREDENTIALS_HINT}",
+             of the organisation must decide on it, or an operator can withdraw it; \
+             {LOST_CREDENTIALS_HINT}",
             proposal.id
         );
         return Rejection::new(RejectionCode::SelfApproval, message);

@@ -1,5 +1,5 @@
-//! The limits that the users of an organisation share. Each has a part per user, so that nobody can
-//! keep the others from working.
+//! The limits that the users of an organisation share. Each also limits single users, so that
+//! nobody can keep the others from working.
 
 use crate::authority::visibility::Viewer;
 use crate::limits::*;
@@ -9,7 +9,8 @@ use crate::model::version::ClusterVersion;
 
 pub(super) struct Quota {
     of_org: usize,
-    /// The part of a user who is not an owner. An owner's is half, and so is that of all operators.
+    /// The limit of a user who is not an owner. Each owner may use half of `of_org`, and so may all
+    /// operators together.
     of_user: usize,
     items: &'static str,
     remedy: &'static str,
@@ -53,16 +54,23 @@ impl Quota {
         are_own: impl Iterator<Item = bool>,
     ) -> Result<(), Rejection> {
         let Self { of_org, of_user, items, remedy } = *self;
-        let (all, own) = are_own.fold((0, 0), |(all, own), is| (all + 1, own + usize::from(is)));
-        let part = match author.sees_all(state, org.org.org.as_str()) {
+        let mut all = 0;
+        let mut own = 0;
+        for is_own in are_own {
+            all += 1;
+            own += usize::from(is_own);
+        }
+
+        let author_limit = match author.sees_all(state, org.org.org.as_str()) {
             true if state.cluster_version < ClusterVersion::V2 => of_org,
             true => of_org / 2,
             false => of_user,
         };
+
         let message = if all >= of_org {
             format!("organisation `{}` already has {of_org} {items}: {remedy}", org.org.org)
-        } else if own >= part {
-            format!("you already have {part} {items}: {remedy}")
+        } else if own >= author_limit {
+            format!("you already have {author_limit} {items}: {remedy}")
         } else {
             return Ok(());
         };

@@ -93,20 +93,17 @@ pub(super) fn grant(
     let requested =
         Deferred { sent: request.requested().clone(), mutation: Box::new(request.into()) };
     let nested = submission.nested(&requested.mutation);
+
     let outcome = if proposals::check_approval_not_required(draft.state, nested).is_ok() {
         draft.take(plan);
         "it is made with your rights"
     } else {
         let reason = submission.reason.or(request.reason.as_ref());
-        proposals::propose(
-            draft,
-            Submission { reason, ..submission },
-            &request.org,
-            &requested,
-            None,
-        )?;
+        let submission = Submission { reason, ..submission };
+        proposals::propose(draft, submission, &request.org, &requested, None)?;
         "it becomes your proposal, which a second person must approve"
     };
+
     draft.warn(format!("`{}` may not make this change, so {outcome}", request.meta.created_by));
     Ok(())
 }

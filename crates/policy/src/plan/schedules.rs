@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::deferred::{self, Pending};
 use super::draft::Draft;
-use super::objects::list_names;
+use super::objects::list_items;
 use super::{Origin, Plan, org as org_of, patch, planned, quotas};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{
@@ -42,17 +42,22 @@ pub(super) fn outcome(
     let differences = intent.map_or(&[][..], |intent| &intent.differences);
     let origin = Origin::Scheduled(differences, patch::Source::of(intent));
     let plan = planned(state, scheduled, due, origin)?;
-    let obstacle = |change: &Delta| match (&change.before, &change.after) {
-        (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
-        (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
-        _ => change.changes_record().then_some("it is not a change of the policy"),
-    };
-    match plan.changes.iter().find_map(obstacle) {
+
+    match plan.changes.iter().find_map(why_not_schedulable) {
         Some(why) => Err(not_schedulable(scheduled.mutation.operation().name, why)),
         None => Ok(plan),
     }
 }
 
+fn why_not_schedulable(change: &Delta) -> Option<&'static str> {
+    match (&change.before, &change.after) {
+        (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
+        (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
+        _ => change.changes_record().then_some("it is not a change of the policy"),
+    }
+}
+
+/// Plans a command for its due time, and stores it as a pending schedule.
 pub(super) fn create(
     draft: &mut Draft<'_>,
     submission: Submission<'_>,
@@ -62,45 +67,36 @@ pub(super) fn create(
     due: Tick,
     time_zone: Option<&Arc<str>>,
 ) -> Result<(), Rejection> {
-    let (state, org) = (draft.state, org_of(draft.state, code)?);
-    let approved = matches!(origin, Origin::Pending(_));
+    let state = draft.state;
+    let org = org_of(state, code)?;
     let author = Viewer::of_actor(state, submission.actor).ok_or_else(|| not_found::org(code))?;
     check_schedulable(code, scheduled)?;
     check_time(due, time_zone, draft.now())?;
-    let nested = submission.nested(&scheduled.mutation);
-    let proposed = match origin {
+
+    // An approved schedule keeps the intent that was recorded when it was proposed.
+    let proposed_intent = match origin {
         Origin::Pending(proposal) => Pending::Proposal(proposal).intent(state),
         Origin::Direct | Origin::NewProposal | Origin::Scheduled(..) | Origin::Part => None,
     };
-    let plan = outcome(state, nested, due, proposed)?;
+    let nested = submission.nested(&scheduled.mutation);
+    let plan = outcome(state, nested, due, proposed_intent)?;
+
     let open = schedules(org).filter(|schedule| schedule.status.is_open());
-    quotas::SCHEDULES.check(
-        state,
-        org,
-        &author,
-        open.map(|it| it.is_made_by(&author.principal)),
-    )?;
-    let intent = match proposed {
+    let are_own = open.map(|schedule| schedule.is_made_by(&author.principal));
+    quotas::SCHEDULES.check(state, org, &author, are_own)?;
+
+    let intent = match proposed_intent {
         Some(intent) => intent.clone(),
         None => Intent {
             differences: intended_differences(draft, org, nested, due, &plan, None)?,
             ..deferred::intent(state, &scheduled.mutation, &plan)
         },
     };
-    if !intent.differences.is_empty() && intent.differences.iter().all(Vec::is_empty) {
-        draft.warn(
-            "the change would have no effect on the current policy, so its run will change nothing: \
-             to reverse another change, make or schedule that one first",
-        );
-    } else if plan.changes.is_empty() && intent.differences.is_empty() {
-        draft.warn("the change would have no effect on the current policy");
-    }
+    warn_of_no_effect(draft, &intent, &plan);
     draft.depend_on(plan.reads, plan.warnings);
-    let finished: Vec<ScheduleId> =
-        schedules(org).filter(|it| !it.status.is_open()).map(|it| it.id).collect();
-    for id in finished.iter().rev().skip(SCHEDULES_FINISHED_MAX) {
-        draft.remove(&RecordId::Schedule(*id).object_id(code));
-    }
+
+    prune_finished(draft, code, org);
+
     let schedule = Schedule {
         id: ScheduleId(draft.new_meta().revision.0),
         due,
@@ -109,7 +105,7 @@ pub(super) fn create(
         user: author.user().cloned(),
         credential: author.credential,
         reason: submission.reason.cloned(),
-        approved,
+        approved: matches!(origin, Origin::Pending(_)),
         status: ScheduleStatus::Pending,
         failure: None,
     };
@@ -117,6 +113,27 @@ pub(super) fn create(
     put(draft, code, schedule);
     draft.attach(code, id, AttachmentValue::Intent(intent));
     Ok(())
+}
+
+fn warn_of_no_effect(draft: &mut Draft<'_>, intent: &Intent, plan: &Plan) {
+    let is_limited = !intent.differences.is_empty();
+    if is_limited && intent.differences.iter().all(Vec::is_empty) {
+        draft.warn(
+            "the change would have no effect on the current policy, so its run will change \
+             nothing: to reverse another change, make or schedule that one first",
+        );
+    } else if !is_limited && plan.changes.is_empty() {
+        draft.warn("the change would have no effect on the current policy");
+    }
+}
+
+/// Removes all but the newest finished schedules.
+fn prune_finished(draft: &mut Draft<'_>, code: &OrgCode, org: &OrgState) {
+    let finished: Vec<ScheduleId> =
+        schedules(org).filter(|it| !it.status.is_open()).map(|it| it.id).collect();
+    for id in finished.iter().rev().skip(SCHEDULES_FINISHED_MAX) {
+        draft.remove(&RecordId::Schedule(*id).object_id(code));
+    }
 }
 
 /// If an approval has created a schedule, records its approver, and limits its run to what they
@@ -146,8 +163,8 @@ pub(super) fn record_approval(
     Ok(())
 }
 
-/// The changes that the run of a new schedule is limited to. `plan` is its current outcome. They
-/// stay within those of `proposed`.
+/// Returns the differences that limit the run of a new schedule, or none if it is not limited.
+/// `plan` is the schedule's current outcome. The differences stay within those of `proposed`.
 ///
 /// A schedule often reverses an earlier one, such as an allocation for the holidays, so it also
 /// covers what it would change after the earlier schedules. A revocation is not limited: it removes
@@ -168,10 +185,12 @@ fn intended_differences(
     {
         return Ok(Vec::new());
     }
+
     let mut differences = vec![patch::storable(plan.changes.clone())?];
     if let Cow::Owned(later) = after_earlier_schedules(draft, org, due)
         && let Ok(Plan { mut changes, .. }) = outcome(&later, scheduled, due, proposed)
     {
+        // The first difference already covers the objects that no earlier schedule changes.
         changes.retain(|change| change.id().is_some_and(|id| state.get(&id) != change.before));
         warn_of_reversal(draft, scheduled, &changes);
         differences.push(patch::storable(changes)?);
@@ -182,24 +201,37 @@ fn intended_differences(
     Ok(differences)
 }
 
-/// The state after the pending schedules that are due by a time.
-fn after_earlier_schedules<'a>(draft: &mut Draft<'a>, org: &OrgState, by: Tick) -> Cow<'a, State> {
-    let due = |work: &Pending<'_>| match work {
-        Pending::Schedule(_, schedule) => Some(schedule.due),
-        Pending::Proposal(_) => None,
-    };
+/// Returns the state after the pending schedules that are due by `time`. Those that would fail
+/// are skipped.
+fn after_earlier_schedules<'a>(
+    draft: &mut Draft<'a>,
+    org: &OrgState,
+    time: Tick,
+) -> Cow<'a, State> {
     let mut earlier: Vec<_> =
-        Pending::all(org).filter(|work| due(work).is_some_and(|due| due <= by)).collect();
-    earlier.sort_by_key(due);
+        Pending::all(org).filter(|work| due_time(work).is_some_and(|due| due <= time)).collect();
+    earlier.sort_by_key(due_time);
     if deferred::limit_replanning(draft.state, &mut earlier) > 0 {
         draft.warn(
             "too many earlier schedules to take all into account: the run may leave an object \
              unchanged if it has the scheduled value now",
         );
     }
-    earlier.into_iter().fold(Cow::Borrowed(draft.state), |state, work| {
-        work.plan(&state, draft.now()).ok().and_then(|plan| plan.after).map_or(state, Cow::Owned)
-    })
+
+    let mut state = Cow::Borrowed(draft.state);
+    for schedule in earlier {
+        if let Ok(Plan { after: Some(after), .. }) = schedule.plan(&state, draft.now()) {
+            state = Cow::Owned(after);
+        }
+    }
+    state
+}
+
+fn due_time(work: &Pending<'_>) -> Option<Tick> {
+    match work {
+        Pending::Schedule(_, schedule) => Some(schedule.due),
+        Pending::Proposal(_) => None,
+    }
 }
 
 /// Warns if the run would conflict with what the earlier schedules leave.
@@ -219,13 +251,20 @@ fn warn_of_conflict(
     }
 }
 
+/// Warns that the run can reverse earlier schedules. Names only objects that the actor sees.
 fn warn_of_reversal(draft: &mut Draft<'_>, scheduled: Submission<'_>, changes: &[Delta]) {
-    let (state, viewer) = (draft.state, Viewer::of_actor(draft.state, scheduled.actor));
-    let ids = changes.iter().filter_map(Delta::id).map(ObjectId::subject);
-    let seen = ids.filter(|id| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id)));
-    let names: BTreeSet<String> = seen.map(|id| id.to_string()).collect();
+    let state = draft.state;
+    let Some(viewer) = Viewer::of_actor(state, scheduled.actor) else { return };
+    let names: BTreeSet<String> = changes
+        .iter()
+        .filter_map(Delta::id)
+        .map(ObjectId::subject)
+        .filter(|id| visible(&viewer, state, id))
+        .map(|id| id.to_string())
+        .collect();
+
     if !names.is_empty() {
-        let names = list_names(&Vec::from_iter(names.iter().map(String::as_str)));
+        let names = list_items(names);
         draft.warn(format!("the change can also reverse what earlier schedules do to {names}"));
     }
 }
@@ -239,25 +278,23 @@ pub(super) fn cancel(
     code: &OrgCode,
     id: ScheduleId,
 ) -> Result<(), Rejection> {
-    let (state, org) = (draft.state, org_of(draft.state, code)?);
+    let state = draft.state;
+    let org = org_of(state, code)?;
+    let (_, schedule) = org.records.schedule(id).ok_or_else(|| unknown(id))?;
+
+    // A schedule that the actor doesn't see is reported as missing.
     let object = RecordId::Schedule(id).object_id(code);
-    let viewer = Viewer::of_actor(state, submission.actor).filter(|it| visible(it, state, &object));
-    let ((_, schedule), viewer) =
-        org.records.schedule(id).zip(viewer).ok_or_else(|| unknown(id))?;
+    let viewer = Viewer::of_actor(state, submission.actor)
+        .filter(|viewer| visible(viewer, state, &object))
+        .ok_or_else(|| unknown(id))?;
+
     if !schedule.is_made_by(&viewer.principal) && !viewer.sees_all(state, code.as_str()) {
-        let scheduled = Mutation::from(&*schedule.command);
-        outcome(state, submission.nested(&scheduled), draft.now(), None).map_err(|why| {
-            let message = format!(
-                "only the author, an owner, or someone who can make the change can cancel \
-                 schedule {id}: {}",
-                why.message
-            );
-            Rejection::new(RejectionCode::Forbidden, message)
-        })?;
+        check_could_make_change(draft, submission, schedule)?;
     }
     if schedule.status == ScheduleStatus::Done {
-        return Err(finished(org, schedule));
+        return Err(not_pending(org, schedule));
     }
+
     if schedule.approved
         && schedule.status == ScheduleStatus::Pending
         && org.approval_required()
@@ -269,12 +306,34 @@ pub(super) fn cancel(
         );
         return Err(Rejection::new(RejectionCode::ApprovalRequired, message));
     }
+
     put(draft, code, Schedule { status: ScheduleStatus::Cancelled, ..schedule.clone() });
     Ok(())
 }
 
+/// Refuses a cancellation by an actor who could not make the scheduled change now.
+fn check_could_make_change(
+    draft: &Draft<'_>,
+    submission: Submission<'_>,
+    schedule: &Schedule,
+) -> Result<(), Rejection> {
+    let scheduled = Mutation::from(&*schedule.command);
+    let Err(refusal) = outcome(draft.state, submission.nested(&scheduled), draft.now(), None)
+    else {
+        return Ok(());
+    };
+
+    let message = format!(
+        "only the author, an owner, or someone who can make the change can cancel schedule {}: {}",
+        schedule.id, refusal.message
+    );
+    Err(Rejection::new(RejectionCode::Forbidden, message))
+}
+
+/// Makes the change of a due schedule, with its author's current rights.
 pub(super) fn run(draft: &mut Draft<'_>, code: &OrgCode, id: ScheduleId) -> Result<(), Rejection> {
-    let schedule = pending(org_of(draft.state, code)?, id)?;
+    let schedule = find_pending(org_of(draft.state, code)?, id)?;
+
     // Time limits take effect first, because one of them may end the author's rights.
     if draft.now() < schedule.due || draft.state.flipping(draft.now()).next().is_some() {
         return Err(Rejection::new(
@@ -282,32 +341,40 @@ pub(super) fn run(draft: &mut Draft<'_>, code: &OrgCode, id: ScheduleId) -> Resu
             format!("schedule {id} is not due yet"),
         ));
     }
+
     draft.take(Pending::Schedule(code, schedule).plan(draft.state, draft.now())?);
     put(draft, code, Schedule { status: ScheduleStatus::Done, ..schedule.clone() });
     Ok(())
 }
 
+/// Records why a schedule could not run.
 pub(super) fn fail(
     draft: &mut Draft<'_>,
     code: &OrgCode,
     id: ScheduleId,
     failure: &Failure,
 ) -> Result<(), Rejection> {
-    let schedule = pending(org_of(draft.state, code)?, id)?;
+    let schedule = find_pending(org_of(draft.state, code)?, id)?;
     let message = failure.message.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
     put_failed(draft, code, schedule, Failure { code: failure.code.clone(), message });
     Ok(())
 }
 
-pub(super) fn put_failed(draft: &mut Draft<'_>, org: &OrgCode, it: &Schedule, failure: Failure) {
-    let failed = Schedule { status: ScheduleStatus::Failed, failure: Some(failure), ..it.clone() };
+pub(super) fn put_failed(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    schedule: &Schedule,
+    failure: Failure,
+) {
+    let failed =
+        Schedule { status: ScheduleStatus::Failed, failure: Some(failure), ..schedule.clone() };
     put(draft, org, failed);
 }
 
-fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejection> {
+fn check_schedulable(schedule_org: &OrgCode, scheduled: &Deferred) -> Result<(), Rejection> {
     let Operation { name, org, nesting, .. } = scheduled.mutation.operation();
     match (org, nesting) {
-        (Some(org), _) if org != own => return Err(not_found::org(org)),
+        (Some(org), _) if org != schedule_org => return Err(not_found::org(org)),
         (None, _) | (_, Nesting::Nothing) => {
             return Err(not_schedulable(name, "it is not a change of the policy"));
         }
@@ -316,11 +383,13 @@ fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejectio
         }
         (_, Nesting::Schedule | Nesting::Compound) => {}
     }
+
     if derives_rights_unchecked(&scheduled.mutation) {
         let message = "a move, copy or transfer cannot be scheduled together with a removal: \
                        schedule them separately";
         return Err(Rejection::new(RejectionCode::WrongKind, message));
     }
+
     let bytes = serde_json::to_vec(&scheduled.sent).map_or(usize::MAX, |json| json.len());
     if bytes > SCHEDULE_BYTES_MAX {
         let message = format!(
@@ -346,6 +415,7 @@ fn check_time(due: Tick, time_zone: Option<&Arc<str>>, now: Tick) -> Result<(), 
             format!("invalid time zone `{}`: use a name such as `Europe/London`", abbreviate(zone));
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
+
     let latest = Tick(now.0.saturating_add(SCHEDULE_AHEAD_MS_MAX));
     if now < due && due <= latest {
         return Ok(());
@@ -363,20 +433,20 @@ fn schedules(org: &OrgState) -> impl Iterator<Item = &Schedule> {
     org.records.schedules().map(|(_, schedule)| schedule)
 }
 
-fn pending(org: &OrgState, id: ScheduleId) -> Result<&Schedule, Rejection> {
+fn find_pending(org: &OrgState, id: ScheduleId) -> Result<&Schedule, Rejection> {
     let (_, schedule) = org.records.schedule(id).ok_or_else(|| unknown(id))?;
     if schedule.status == ScheduleStatus::Pending {
         Ok(schedule)
     } else {
-        Err(finished(org, schedule))
+        Err(not_pending(org, schedule))
     }
 }
 
 /// Stores a schedule. Its intent is needed only while it is pending.
 fn put(draft: &mut Draft<'_>, org: &OrgCode, schedule: Schedule) {
     let intent = AttachmentKind::Intent.id(org, &RecordId::Schedule(schedule.id).object_id(org));
-    let (org, value, meta) = (org.clone(), RecordValue::Schedule(schedule), draft.new_meta());
-    draft.put(Record { org, value, meta }.into());
+    let value = RecordValue::Schedule(schedule);
+    draft.put(Record { org: org.clone(), value, meta: draft.new_meta() }.into());
     draft.remove(&intent);
 }
 
@@ -384,14 +454,13 @@ fn unknown(id: ScheduleId) -> Rejection {
     Rejection::new(NewerCode::ScheduleUnknown, format!("schedule {id} not found"))
 }
 
-fn finished(org: &OrgState, schedule: &Schedule) -> Rejection {
+fn not_pending(org: &OrgState, schedule: &Schedule) -> Rejection {
     let id = schedule.id;
-    let message = match org.records.schedule(id).filter(|_| schedule.status == ScheduleStatus::Done)
-    {
-        Some((record, _)) => {
+    let message = match org.records.schedule(id) {
+        Some((record, _)) if schedule.status == ScheduleStatus::Done => {
             format!("schedule {id} has already run: undo revision {} instead", record.meta.revision)
         }
-        None => format!("schedule {id} is not pending, but {}", schedule.status.as_str()),
+        Some(_) | None => format!("schedule {id} is not pending, but {}", schedule.status.as_str()),
     };
     Rejection::new(NewerCode::ScheduleFinished, message)
 }
