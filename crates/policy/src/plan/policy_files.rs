@@ -21,7 +21,7 @@ pub(super) fn apply(
     org: &OrgCode,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
-    changes.iter().try_for_each(documented)?;
+    changes.iter().try_for_each(check_allowed_in_file)?;
     if one_org(changes)? != *org {
         return Err(Rejection::new(
             RejectionCode::WrongKind,
@@ -33,41 +33,48 @@ pub(super) fn apply(
         changes,
         "the policy has changed since the differences were computed: compute them again",
     )?;
-    // Ids of removed objects are retired, except for kinds that nothing refers to after the
-    // removal.
-    let unnamed = |gone: &Stored| {
-        matches!(
-            gone,
-            Stored::Resource(_)
-                | Stored::Endpoint(_)
-                | Stored::Group(_)
-                | Stored::Settings(_)
-                | Stored::Override(_)
-                | Stored::Attachment(_)
-                | Stored::Rule(_)
-                | Stored::Hours(_)
-        )
-    };
-    // A till that only goes to another store may come back, as after `till move`.
-    let till = |object: &Stored| {
-        if let Stored::Till(till) = object { Some(till.code.clone()) } else { None }
-    };
-    let come: BTreeSet<TillCode> = changes
-        .iter()
-        .filter(|change| change.before.is_none())
-        .filter_map(|change| till(change.after.as_ref()?))
-        .collect();
-    put(draft, changes, |gone| {
-        !unnamed(gone) && !till(gone).is_some_and(|code| come.contains(&code))
-    });
-    stores_ending_break_glass(changes)
-        .into_iter()
-        .for_each(|store| time::settle(draft, org, store));
-    let shut_out = shut_out(draft.state, changes);
-    warn_of_credentials(draft, changes, &shut_out);
+
+    let created_tills = created_tills(changes);
+    put(draft, changes, |removed| retires_id(removed, &created_tills));
+    for store in stores_ending_break_glass(changes) {
+        time::settle(draft, org, store);
+    }
+
+    let revoked = revoked_credentials(draft.state, changes);
+    warn_of_credentials(draft, changes, &revoked);
     warn_of_elapsed_bounds(draft, changes);
-    shut_out.into_iter().for_each(|credential| draft.put(Stored::Credential(credential)));
+    for credential in revoked {
+        draft.put(Stored::Credential(credential));
+    }
     Ok(())
+}
+
+fn created_tills(changes: &[Delta]) -> BTreeSet<&TillCode> {
+    changes
+        .iter()
+        .filter_map(|change| match (&change.before, &change.after) {
+            (None, Some(Stored::Till(till))) => Some(&till.code),
+            _other => None,
+        })
+        .collect()
+}
+
+/// Whether removing an object retires its ID.
+fn retires_id(removed: &Stored, created_tills: &BTreeSet<&TillCode>) -> bool {
+    match removed {
+        // Nothing refers to these after their removal.
+        Stored::Resource(_)
+        | Stored::Endpoint(_)
+        | Stored::Group(_)
+        | Stored::Settings(_)
+        | Stored::Override(_)
+        | Stored::Attachment(_)
+        | Stored::Rule(_)
+        | Stored::Hours(_) => false,
+        // A till that only moves to another store may come back, as after `till move`.
+        Stored::Till(till) => !created_tills.contains(&till.code),
+        _other => true,
+    }
 }
 
 /// Adds the invalid object to the rejection of a policy file, which can have thousands.
@@ -90,47 +97,47 @@ pub(super) fn name_object(
     }
 }
 
-/// Returns the credentials of removed users and applications, revoked. They are revoked as with any
-/// other removal. Other users and applications keep their keys, since no file contains keys.
-fn shut_out(state: &State, changes: &[Delta]) -> Vec<Arc<Credential>> {
-    let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id);
-    let let_in = gone
-        .flat_map(|holder| state.credentials_of(holder))
-        .filter(|credential| !credential.revoked);
-    let revoked = let_in.map(|credential| {
-        (&credential.id, Arc::new(Credential { revoked: true, ..(**credential).clone() }))
-    });
-    revoked.collect::<BTreeMap<_, _>>().into_values().collect()
+/// Returns the credentials of removed users and applications, revoked, in the order of their IDs.
+/// Other users and applications keep their keys, since no file contains keys.
+fn revoked_credentials(state: &State, changes: &[Delta]) -> Vec<Arc<Credential>> {
+    let mut by_id = BTreeMap::new();
+    for holder in changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id) {
+        for credential in state.credentials_of(holder).filter(|credential| !credential.revoked) {
+            let revoked = Credential { revoked: true, ..(**credential).clone() };
+            by_id.insert(&credential.id, Arc::new(revoked));
+        }
+    }
+    by_id.into_values().collect()
 }
 
 /// Adds warnings about keys and credentials, which the file itself can't mention.
-fn warn_of_credentials(draft: &mut Draft<'_>, changes: &[Delta], shut_out: &[Arc<Credential>]) {
-    if !shut_out.is_empty() {
-        let names: Vec<&str> = shut_out.iter().map(|credential| credential.id.as_str()).collect();
+fn warn_of_credentials(draft: &mut Draft<'_>, changes: &[Delta], revoked: &[Arc<Credential>]) {
+    if !revoked.is_empty() {
+        let names: Vec<&str> = revoked.iter().map(|credential| credential.id.as_str()).collect();
         let message = "this change revokes the credentials of the users and applications that it \
                        removes, and an undo does not restore them";
         draft.warn(format!("{message}; revoked: {}", list_names(&names)));
     }
-    let come = |change: &'_ Delta| match (&change.before, &change.after) {
-        (None, Some(Stored::Application(application))) => Some(application.id.to_string()),
-        (Some(_) | None, Some(_) | None) => None,
-    };
-    let come: Vec<String> = changes.iter().filter_map(come).collect();
-    if !come.is_empty() {
-        let names: Vec<&str> = come.iter().map(String::as_str).collect();
-        draft.warn(format!(
-            "policy files contain no keys: issue a new key for {}",
-            list_names(&names)
-        ));
+
+    let new_applications: Vec<&str> = changes
+        .iter()
+        .filter_map(|change| match (&change.before, &change.after) {
+            (None, Some(Stored::Application(application))) => Some(application.id.as_str()),
+            _other => None,
+        })
+        .collect();
+    if !new_applications.is_empty() {
+        let names = list_names(&new_applications);
+        draft.warn(format!("policy files contain no keys: issue a new key for {names}"));
     }
 }
 
 /// Checks that a policy file may contain a change. A file can't create or remove orgs, and contains
 /// neither credentials nor objects that end by themselves.
-fn documented(change: &Delta) -> Result<(), Rejection> {
-    let both = change.before.is_some() && change.after.is_some();
+fn check_allowed_in_file(change: &Delta) -> Result<(), Rejection> {
+    let is_edit = change.before.is_some() && change.after.is_some();
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Stored::Org(_)) if both => Ok(()),
+        Some(Stored::Org(_)) if is_edit => Ok(()),
         // The file describes the store with the group from break-glass, so the group stays and
         // break-glass ends.
         Some(Stored::Override(_)) if change.after.is_none() => Ok(()),

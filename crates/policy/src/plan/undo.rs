@@ -17,9 +17,9 @@ use crate::model::outcome::{AuditRow, Rejection, RejectionCode};
 use crate::model::stored::{Delta, Stored};
 
 /// Returns the command that undoes an entry of the audit log: its inverted changes, the last one
-/// first. For an approval these are the changes that it made; the proposal itself isn't restored,
-/// nor is an invitation that ended, nor are users who were removed beside other things. A store
-/// that was removed during break-glass comes back with the group that it had before.
+/// first. For an approval these are the changes that it made. The command doesn't restore the
+/// proposal itself, an invitation that ended, or users who were removed along with other changes.
+/// A store that was removed during break-glass comes back with the group that it had before.
 pub fn inverse(row: &AuditRow) -> Command {
     Mutation::Revert { of: row.revision, changes: inverse_changes(row) }.into_command()
 }
@@ -33,52 +33,69 @@ pub fn inverse_changes(row: &AuditRow) -> Vec<Delta> {
 /// nobody changes the same objects again.
 pub fn is_undoable(command: &Command, changes: &[Delta]) -> bool {
     let is_undo = matches!(command, Command::Revert { .. }) || approved_undo(changes).is_some();
-    inverted(changes, is_undo).iter().all(|change| undoable(Revision(0), change).is_ok())
+    inverted(changes, is_undo).iter().all(|change| check_undoable(Revision(0), change).is_ok())
 }
 
-/// Returns the changes that undo those of an entry. `is_undo` says whether that entry undid another
-/// one: then all of it is inverted, since undoing a part of it would leave what neither entry takes
-/// back.
+/// Returns the changes that undo those of an entry. `is_undo` says whether that entry is itself an
+/// undo. Its removals are then inverted too, because neither entry could take them back later.
 fn inverted(changes: &[Delta], is_undo: bool) -> Vec<Delta> {
-    // If nothing else was changed, the command has these changes, and is refused with the reason.
-    let lost = Some(lost(changes))
-        .filter(|lost| !is_undo && !changes.iter().all(|change| is_settled(change, lost)))
-        .unwrap_or_default();
-    let only_that = changes.iter().all(|change| is_settled(change, &lost));
-    let gone = changes
-        .iter()
-        .filter(|change| change.after.is_none())
-        .filter_map(|change| change.before.as_ref());
-    let stores: BTreeSet<&StoreCode> = gone
-        .clone()
-        .filter_map(|gone| if let Stored::Store(store) = gone { Some(&store.code) } else { None })
-        .collect();
-    let lent = gone.filter_map(|gone| {
-        if let Stored::Override(lent) = gone { Some((&lent.store, lent)) } else { None }
-    });
-    let lent: BTreeMap<&StoreCode, _> = lent.filter(|(store, _)| stores.contains(store)).collect();
-    let back = |change: &Delta| match (&change.before, &change.after) {
-        (Some(Stored::Override(ended)), None) if lent.contains_key(&ended.store) => None,
-        (Some(Stored::Store(store)), None) => {
-            let lent =
-                lent.get(&store.code).filter(|lent| store.group.as_ref() == Some(&lent.group));
-            let before = lent.map(|lent| {
-                lent.before.clone().map_or((None, false), |(group, observe)| (Some(group), observe))
-            });
-            let (group, observe) = before.unwrap_or_else(|| (store.group.clone(), store.observe));
-            Some(Delta {
-                before: None,
-                after: Some(Stored::Store(Arc::new(Store { group, observe, ..(**store).clone() }))),
-            })
-        }
-        _other => Some(change.inverse()),
-    };
+    let is_all_final = |lost: &BTreeSet<String>| changes.iter().all(|it| is_final(it, lost));
+
+    // An undo normally leaves out the final changes. If no others remain, it includes them, so
+    // that `revert` refuses it with the reason.
+    let mut lost = lost_principals(changes);
+    if is_undo || is_all_final(&lost) {
+        lost.clear();
+    }
+    let includes_final = is_all_final(&lost);
+
+    let break_glass = break_glass_of_removed_stores(changes);
     changes
         .iter()
         .rev()
-        .filter(|change| only_that || !is_settled(change, &lost))
-        .filter_map(back)
+        .filter(|change| includes_final || !is_final(change, &lost))
+        .filter_map(|change| invert_change(change, &break_glass))
         .collect()
+}
+
+/// Returns the break-glass allocations that ended because the changes removed their stores.
+fn break_glass_of_removed_stores(changes: &[Delta]) -> BTreeMap<&StoreCode, &Override> {
+    let mut removed_stores = BTreeSet::new();
+    let mut ended = BTreeMap::new();
+    for change in changes {
+        match (&change.before, &change.after) {
+            (Some(Stored::Store(store)), None) => {
+                removed_stores.insert(&store.code);
+            }
+            (Some(Stored::Override(allocation)), None) => {
+                ended.insert(&allocation.store, &**allocation);
+            }
+            _other => {}
+        }
+    }
+
+    ended.retain(|store, _| removed_stores.contains(store));
+    ended
+}
+
+/// Inverts one change. A removed store is restored without its break-glass allocation.
+fn invert_change(change: &Delta, break_glass: &BTreeMap<&StoreCode, &Override>) -> Option<Delta> {
+    match (&change.before, &change.after) {
+        (Some(Stored::Override(ended)), None) if break_glass.contains_key(&ended.store) => None,
+        (Some(Stored::Store(removed)), None) => {
+            let mut store = Store::clone(removed);
+            if let Some(allocation) = break_glass.get(&store.code)
+                && store.group.as_ref() == Some(&allocation.group)
+            {
+                (store.group, store.observe) = match &allocation.before {
+                    Some((group, observe)) => (Some(group.clone()), *observe),
+                    None => (None, false),
+                };
+            }
+            Some(Delta { before: None, after: Some(Stored::Store(Arc::new(store))) })
+        }
+        _other => Some(change.inverse()),
+    }
 }
 
 /// Returns the entry that another entry undoes, directly or by approving a proposed undo.
@@ -99,24 +116,27 @@ fn approved_undo(changes: &[Delta]) -> Option<Revision> {
     if let Command::Revert { of, .. } = **approved.requested() { Some(of) } else { None }
 }
 
-/// Returns the ids of those who don't come back when an entry is undone: removed users, and removed
+/// Returns the IDs of the principals that an undo doesn't restore: removed users, and removed
 /// applications whose keys were revoked.
-fn lost(changes: &[Delta]) -> BTreeSet<String> {
-    let gone: BTreeSet<ObjectId> =
+fn lost_principals(changes: &[Delta]) -> BTreeSet<String> {
+    let removed: BTreeSet<ObjectId> =
         changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id).collect();
-    let shut_out = changes.iter().filter_map(|change| match &change.after {
+    let users = removed.iter().filter(|id| matches!(id, ObjectId::User(..))).cloned();
+
+    let revoked_holders = changes.iter().filter_map(|change| match &change.after {
         Some(Stored::Credential(credential)) if credential.revoked => {
             Some(credential.kind.holder())
         }
         _other => None,
     });
-    let users = gone.iter().filter(|id| matches!(id, ObjectId::User(..))).cloned();
-    users.chain(shut_out.filter(|holder| gone.contains(holder))).map(|id| id.to_string()).collect()
+    let removed_holders = revoked_holders.filter(|holder| removed.contains(holder));
+
+    users.chain(removed_holders).map(|id| id.to_string()).collect()
 }
 
-/// Whether a change stays when its entry is undone: a proposal is settled, a record has advanced,
-/// an invitation has ended, or somebody is lost.
-fn is_settled(change: &Delta, lost: &BTreeSet<String>) -> bool {
+/// Whether a change stays when its entry is undone: it closes a proposal, advances a record, ends
+/// an invitation, or belongs to the removal of a lost principal.
+fn is_final(change: &Delta, lost: &BTreeSet<String>) -> bool {
     if change.changes_record() || change.is_internal() {
         return true;
     }
@@ -145,40 +165,39 @@ pub(super) fn revert(
     // This is checked first, so that an entry that can never be undone is reported as such,
     // whatever has changed since.
     let erasure = changes.iter().find(|change| change.marks_erasure());
-    erasure.into_iter().chain(changes).try_for_each(|change| undoable(of, change))?;
+    erasure.into_iter().chain(changes).try_for_each(|change| check_undoable(of, change))?;
+
     let org = one_org(changes)?;
-    check_unchanged(
-        draft.state,
-        changes,
-        &format!(
-            "entry {of} cannot be undone, because its objects have changed since: undo the later \
-             changes first"
-        ),
-    )?;
+    let conflict_message = format!(
+        "entry {of} cannot be undone, because its objects have changed since: undo the later \
+         changes first"
+    );
+    check_unchanged(draft.state, changes, &conflict_message)?;
+
     // A removed user still appears in the audit log as an actor, so nobody else may get that id.
     // Ids of other objects can be used again.
-    put(draft, changes, |gone| matches!(gone, Stored::User(_)));
-    stores_ending_break_glass(changes)
-        .into_iter()
-        .for_each(|store| time::settle(draft, &org, store));
+    put(draft, changes, |removed| matches!(removed, Stored::User(_)));
+    for store in stores_ending_break_glass(changes) {
+        time::settle(draft, &org, store);
+    }
+
     warn_of_unrestored(draft, &org, of, changes);
     warn_of_elapsed_bounds(draft, changes);
     Ok(())
 }
 
-/// Warns of those whom the entry removed and who stay away. The ids that it retired come back with
-/// all others.
+/// Warns of the users and applications that the entry removed and the undo doesn't restore. Theirs
+/// are the only IDs that the entry retired and that stay retired.
 fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Delta]) {
-    let state = draft.state;
-    let back: BTreeSet<ObjectId> = changes.iter().filter_map(Delta::id).collect();
-    let retired = state
-        .orgs
-        .get(org)
-        .into_iter()
-        .flat_map(|org| org.retired.values())
-        .filter(|retired| retired.meta.revision == of);
-    let lost = retired.filter(|retired| !back.contains(&retired.id()));
-    let lost: Vec<&str> = lost.map(|retired| &*retired.what).collect();
+    let Some(org) = draft.state.orgs.get(org) else { return };
+    let undone: BTreeSet<ObjectId> = changes.iter().filter_map(Delta::id).collect();
+    let lost: Vec<&str> = org
+        .retired
+        .values()
+        .filter(|retired| retired.meta.revision == of && !undone.contains(&retired.id()))
+        .map(|retired| &*retired.what)
+        .collect();
+
     if !lost.is_empty() {
         draft.warn(format!(
             "removed users and applications are not restored, nor are their credentials: create \
@@ -188,46 +207,48 @@ fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, change
     }
 }
 
-fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
-    let no = |why: &str| {
+/// Refuses an inverted change that no undo may make.
+fn check_undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
+    let refuse = |why: &str| {
         Err(Rejection::new(
             RejectionCode::NotUndoable,
             format!("entry {of} cannot be undone: {why}"),
         ))
     };
+
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Stored::Cluster(_)) => no("it changes the cluster itself"),
-        Some(Stored::Credential(_)) => {
-            no("it creates or revokes a key or credential, which is permanent; revert its other \
-                 changes manually")
-        }
-        Some(Stored::Platform(_)) => {
-            no("the platform catalogue cannot be rolled back; apply the older catalogue as a \
-                 new version")
-        }
+        Some(Stored::Cluster(_)) => refuse("it changes the cluster itself"),
+        Some(Stored::Credential(_)) => refuse(
+            "it creates or revokes a key or credential, which is permanent; revert its other \
+                 changes manually",
+        ),
+        Some(Stored::Platform(_)) => refuse(
+            "the platform catalogue cannot be rolled back; apply the older catalogue as a \
+                 new version",
+        ),
         Some(Stored::AuditRetention(_)) => {
-            no("pruned entries cannot be restored; change the period with `audit retention`")
+            refuse("pruned entries cannot be restored; change the period with `audit retention`")
         }
-        Some(Stored::Erasure(_)) => no("an erasure is permanent"),
+        Some(Stored::Erasure(_)) => refuse("an erasure is permanent"),
         Some(Stored::Record(_)) => {
-            no("it changes only a schedule or a review; use their own commands")
+            refuse("it changes only a schedule or a review; use their own commands")
         }
         Some(Stored::Attachment(_)) if change.is_internal() => {
-            no("it changes only records that the cluster keeps for itself")
+            refuse("it changes only records that the cluster keeps for itself")
         }
-        Some(Stored::Clock(_)) => no("it advances the cluster's clock"),
+        Some(Stored::Clock(_)) => refuse("it advances the cluster's clock"),
         Some(Stored::Proposal(_)) => {
-            no("it changes a proposal; withdraw the proposal or propose the change again")
+            refuse("it changes a proposal; withdraw the proposal or propose the change again")
         }
         // The inverted change has no reason, and could allocate the group for ever.
         Some(Stored::Override(_)) if change.after.is_some() => {
-            no("break-glass access requires a new reason; start it again instead")
+            refuse("break-glass access requires a new reason; start it again instead")
         }
         Some(Stored::Org(_)) if change.after.is_none() || change.before.is_none() => {
-            no("an organisation cannot be removed; suspend it instead")
+            refuse("an organisation cannot be removed; suspend it instead")
         }
         Some(Stored::User(_)) if change.before.is_none() => {
-            no("a removed user cannot be restored; create a new user")
+            refuse("a removed user cannot be restored; create a new user")
         }
         Some(
             Stored::Org(_)
