@@ -79,6 +79,7 @@ pub(super) fn storable(mut changes: Vec<Delta>) -> Result<Vec<Delta>, Rejection>
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
+
     // The later plan derives revoked invitations again, from the merged result.
     changes.retain(|change| !matches!(change.id(), Some(ObjectId::Credential(_))));
     Ok(changes)
@@ -188,8 +189,8 @@ fn check_unchanged(
     Rejection::new(RejectionCode::Conflict, message).if_any(changed.map(Stored::id))
 }
 
-/// Applies each patch to the result of the previous one. A later patch of the same object resolves a
-/// conflict, because it expects the change that caused it.
+/// Applies each patch to the result of the previous one. A later patch of the same object resolves
+/// a conflict, because it expects the change that caused it.
 fn merged_in_turn(
     draft: &Draft<'_>,
     patches: &[Patch<'_>],
@@ -211,7 +212,7 @@ fn merged_in_turn(
     result
 }
 
-/// Returns the object that the approval leaves, or `None` if it leaves none.
+/// Applies one patch to an object. Returns the object that remains, if any.
 fn merged(
     draft: &Draft<'_>,
     patch: &Patch<'_>,
@@ -230,38 +231,64 @@ fn merged(
     {
         return Ok(replanned.after.clone());
     }
+
     if let Some((AttachmentKind::TemporaryPlaces, user)) = &replanned.attachment_key() {
         return Ok(merged_temporary_places(draft, patch, user, replanned));
     }
     let temporary = match id {
-        ObjectId::User(org, user) => patch.get(&temporary_places::attachment_id(org, user)),
+        ObjectId::User(org, user) => {
+            patch.get(&temporary_places::attachment_id(org, user)).copied()
+        }
         _other => None,
     };
+
+    // An object that the patch doesn't mention stays as it is.
     let Some(proposed) = patch.get(id) else {
         // The proposal made a temporary place permanent, and that place has expired since.
-        return match temporary {
-            Some(_) if places_of(&replanned.before) != places_of(&replanned.after) => Err(Conflict),
-            _other => Ok(replanned.before.clone()),
-        };
+        if temporary.is_some() && places_of(&replanned.before) != places_of(&replanned.after) {
+            return Err(Conflict);
+        }
+        return Ok(replanned.before.clone());
     };
-    // An earlier schedule has another revision and time when it runs than when it was projected.
+
+    // An object that hasn't changed since needs no merge. Metadata is ignored, because an earlier
+    // schedule runs at another revision and time than it was projected with.
     if content(proposed.before.as_ref()) == content(replanned.before.as_ref()) {
         let was_shown = source == Source::Approval && proposed.before.is_some();
         return Ok(if was_shown { &proposed.after } else { &replanned.after }.clone());
     }
-    let sides = [&proposed.before, &proposed.after, &replanned.before];
-    if let Some(stored) = replanned.object().and_then(Stored::attachment) {
-        let [base, wanted, current] = sides.map(Option::as_ref);
-        return merged_attachment(draft, stored, Versions { base, wanted, current });
+
+    let versions = Versions {
+        base: proposed.before.as_ref(),
+        wanted: proposed.after.as_ref(),
+        current: replanned.before.as_ref(),
+    };
+    match replanned.object().and_then(Stored::attachment) {
+        Some(attachment) => merged_attachment(draft, attachment, versions),
+        None => merged_object(draft, id, versions, temporary).map(Some),
     }
+}
+
+/// Merges an object that is not an attachment. For a user, `temporary` is the proposed change of
+/// their temporary places.
+fn merged_object(
+    draft: &Draft<'_>,
+    id: &ObjectId,
+    versions: Versions<Option<&Stored>>,
+    temporary: Option<&Delta>,
+) -> Result<Stored, Conflict> {
+    let Versions { base, wanted, current } = versions;
+
     // Only permanent places are merged. The temporary ones follow from the merged result.
     if let Some(temporary) = temporary
-        && let [Some(Stored::User(base)), Some(Stored::User(wanted)), Some(current)] = sides
+        && let [Some(Stored::User(base)), Some(Stored::User(wanted)), Some(current)] =
+            [base, wanted, current]
     {
-        let [base, wanted] = [(base, &temporary.before), (wanted, &temporary.after)]
-            .map(|(user, side)| Stored::User(Arc::new(without_temporary(user, side.as_ref()))));
-        return merge::object(Versions { base: &base, wanted: &wanted, current }).map(Some);
+        let base = Stored::User(Arc::new(without_temporary(base, temporary.before.as_ref())));
+        let wanted = Stored::User(Arc::new(without_temporary(wanted, temporary.after.as_ref())));
+        return merge::object(Versions { base: &base, wanted: &wanted, current });
     }
+
     // Default settings are not stored.
     let default = match id {
         ObjectId::Settings(org) => {
@@ -269,9 +296,9 @@ fn merged(
         }
         _ => None,
     };
-    match sides.map(|side| side.as_ref().or(default.as_ref())) {
+    match [base, wanted, current].map(|version| version.or(default.as_ref())) {
         [Some(base), Some(wanted), Some(current)] => {
-            merge::object(Versions { base, wanted, current }).map(Some)
+            merge::object(Versions { base, wanted, current })
         }
         // The object has been created or removed since.
         _ => Err(Conflict),
@@ -328,6 +355,7 @@ fn merged_temporary_places(
     let Some(Delta { before, after: Some(Stored::User(wanted)) }) = patch.get(user).copied() else {
         return replanned.before.clone();
     };
+
     // A place that the proposal adds is permanent, although the user may have it temporarily now.
     let is_added =
         |place: &Place| wanted.more().places.contains(place) && !places_of(before).contains(place);

@@ -32,7 +32,7 @@ pub(super) struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// The users, user groups and applications whose assignments the run must not change as it does.
+    /// The users, user groups and applications whose assignments would change in an unintended way.
     pub(super) fn conflicting_holders(&self) -> BTreeSet<ObjectId> {
         let mut holders: BTreeSet<ObjectId> =
             self.merged.keys().cloned().map(ObjectId::subject).collect();
@@ -55,12 +55,16 @@ impl Run<'_> {
 
         let [in_current, in_merged, in_replanned, in_reviewed] =
             [&current, &merged, &replanned, &reviewed].map(|all| Coverage::new(org, all, self.now));
-        let mut added = in_current.uncovered(&merged);
-        let mut removed = in_merged.uncovered(&current);
 
-        // A merge can also strand a later temporary place, which the command itself would keep.
-        added.any(|one| !in_reviewed.covers(one) || !in_replanned.covers(one))
-            || removed.any(|one| in_replanned.covers(one))
+        let adds_unintended = in_current
+            .uncovered(&merged)
+            .any(|added| !in_reviewed.covers(added) || !in_replanned.covers(added));
+        if adds_unintended {
+            return true;
+        }
+
+        // A merge can also drop a later temporary place, which the command itself would keep.
+        in_merged.uncovered(&current).any(|removed| in_replanned.covers(removed))
     }
 
     fn assignments_after(&self, changes: &Patch<'_>, holder: &ObjectId) -> Vec<Assignment> {
@@ -115,7 +119,7 @@ struct Assignment {
     period: Bounds,
 }
 
-/// Assignments, indexed for the question whether they include another one.
+/// Assignments, indexed for testing whether they include another one.
 struct Coverage<'a> {
     now: Tick,
     by_bundle: BTreeMap<&'a Bundle, Vec<(Bounds, PlaceSet<'a>)>>,

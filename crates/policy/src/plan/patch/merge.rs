@@ -62,8 +62,9 @@ pub(super) fn object(versions: Versions<&Stored>) -> Result<Stored, Conflict> {
 /// Whether a proposed access group and observe mode apply. A change of the mode alone was meant for
 /// the group that was allocated then.
 pub(super) fn applies_allocation(versions: Versions<(&Option<GroupId>, bool)>) -> bool {
-    let Versions { base, wanted, current } = versions;
-    base.0 != wanted.0 || (base.1 != wanted.1 && base.0 == current.0)
+    let Versions { base, wanted, current } = versions.map(|(group, _)| group);
+    let observe = versions.map(|(_, observe)| observe);
+    base != wanted || (observe.base != observe.wanted && base == current)
 }
 
 impl<T> Versions<T> {
@@ -145,34 +146,26 @@ fn org(orgs: Versions<&Org>) -> Result<Org, Conflict> {
 }
 
 fn zone(zones: Versions<&Zone>) -> Result<Zone, Conflict> {
-    let (name, parent) = (zones.value(|it| &it.name), zones.value(|it| &it.parent));
-    Ok(Zone { name, parent, suspended: zones.value(|it| &it.suspended), ..zones.current.clone() })
+    Ok(Zone {
+        name: zones.value(|it| &it.name),
+        parent: zones.value(|it| &it.parent),
+        suspended: zones.value(|it| &it.suspended),
+        ..zones.current.clone()
+    })
 }
 
 fn concept(concepts: Versions<&Concept>) -> Result<Concept, Conflict> {
-    let (name, parent) = (concepts.value(|it| &it.name), concepts.value(|it| &it.parent));
-    let suspended = concepts.value(|it| &it.suspended);
-    Ok(Concept { name, parent, suspended, ..concepts.current.clone() })
+    Ok(Concept {
+        name: concepts.value(|it| &it.name),
+        parent: concepts.value(|it| &it.parent),
+        suspended: concepts.value(|it| &it.suspended),
+        ..concepts.current.clone()
+    })
 }
 
 fn store(stores: Versions<&Store>) -> Result<Store, Conflict> {
     let blank = StoreDetails::default();
-    let details = stores.map(|it| it.details.as_deref().unwrap_or(&blank));
-    // External IDs are stored in the order in which they were given.
-    let mut external_ids = details.items(|it| &it.external_ids);
-    let given = || details.wanted.external_ids.iter().chain(&details.current.external_ids);
-    external_ids.sort_by_cached_key(|id| given().position(|other| other == id));
-    if details.base.external_ids == details.wanted.external_ids {
-        external_ids.clone_from(&details.current.external_ids);
-    }
-    let details = StoreDetails {
-        external_ids,
-        latitude_e7: details.value(|it| &it.latitude_e7),
-        longitude_e7: details.value(|it| &it.longitude_e7),
-        time_zone: details.value(|it| &it.time_zone),
-        language: details.value(|it| &it.language),
-        currency: details.value(|it| &it.currency),
-    };
+    let details = store_details(stores.map(|it| it.details.as_deref().unwrap_or(&blank)));
     let (group, observe) = allocation(stores.map(|it| (&it.group, it.observe)));
     Ok(Store {
         name: stores.value(|it| &it.name),
@@ -186,9 +179,31 @@ fn store(stores: Versions<&Store>) -> Result<Store, Conflict> {
     })
 }
 
+fn store_details(details: Versions<&StoreDetails>) -> StoreDetails {
+    // External IDs are stored in the order in which they were given.
+    let mut external_ids = details.items(|it| &it.external_ids);
+    let given = || details.wanted.external_ids.iter().chain(&details.current.external_ids);
+    external_ids.sort_by_cached_key(|id| given().position(|other| other == id));
+    if details.base.external_ids == details.wanted.external_ids {
+        external_ids.clone_from(&details.current.external_ids);
+    }
+
+    StoreDetails {
+        external_ids,
+        latitude_e7: details.value(|it| &it.latitude_e7),
+        longitude_e7: details.value(|it| &it.longitude_e7),
+        time_zone: details.value(|it| &it.time_zone),
+        language: details.value(|it| &it.language),
+        currency: details.value(|it| &it.currency),
+    }
+}
+
 fn till(tills: Versions<&Till>) -> Result<Till, Conflict> {
-    let (name, active) = (tills.value(|it| &it.name), tills.value(|it| &it.active));
-    Ok(Till { name, active, ..tills.current.clone() })
+    Ok(Till {
+        name: tills.value(|it| &it.name),
+        active: tills.value(|it| &it.active),
+        ..tills.current.clone()
+    })
 }
 
 fn endpoint(endpoints: Versions<&Endpoint>) -> Result<Endpoint, Conflict> {
@@ -202,6 +217,7 @@ fn endpoint(endpoints: Versions<&Endpoint>) -> Result<Endpoint, Conflict> {
         permissions: routes.items(|it| &it.permissions),
         instance: routes.value(|it| &it.instance),
     };
+
     Ok(Endpoint {
         template,
         matchable: endpoints.value(|it| &it.matchable),
@@ -234,10 +250,12 @@ fn cell(cells: Versions<Option<&Grant>>) -> Result<Option<Grant>, Conflict> {
     if levels.is_empty() {
         return Ok(None);
     }
+
     let (Some(_), Some(current)) = (cells.wanted, cells.current) else {
         // An absent cell has no narrowing to merge, so the remaining levels keep their own.
         return Ok(cells.current.or(cells.wanted).map(|cell| Grant { levels, ..cell.clone() }));
     };
+
     let narrow = match narrowing(cells.map(|cell| cell.and_then(|cell| cell.narrow.as_ref())))? {
         Some(Narrow::Only(endpoints)) if endpoints.is_empty() => return Ok(None),
         Some(Narrow::Except(endpoints)) if endpoints.is_empty() => None,
@@ -255,6 +273,7 @@ fn narrowing(versions: Versions<Option<&Narrow>>) -> Result<Option<Narrow>, Conf
     if current == base || current == wanted {
         return Ok(wanted.cloned());
     }
+
     let lists = versions.map(|narrow| narrow.map_or(&[][..], Narrow::endpoints));
     let endpoints = lists.as_ref().items(|list| list);
     match [base, wanted, current] {
@@ -270,6 +289,7 @@ fn user(users: Versions<&User>) -> Result<User, Conflict> {
     let more = users.map(User::more);
     let profile = more.map(|it| &it.profile);
     check_replaced_places(more.map(|it| it.places.iter().collect()))?;
+
     let more = UserMore {
         email: more.value(|it| &it.email),
         audience: more.value(|it| &it.audience),
@@ -286,12 +306,15 @@ fn user(users: Versions<&User>) -> Result<User, Conflict> {
             mobile: profile.value(|it| &it.mobile),
         },
     };
-    let (name, user_type) = (users.value(|it| &it.name), users.value(|it| &it.user_type));
+
+    let name = users.value(|it| &it.name);
+    let user_type = users.value(|it| &it.user_type);
+    let active = users.value(|it| &it.active);
+
     // Each side may have removed other places. No command leaves a user without any.
     if more.places.is_empty() && user_type != UserType::Owner {
         return Err(Conflict);
     }
-    let active = users.value(|it| &it.active);
     Ok(User { name, user_type, active, ..users.current.with_more(more) })
 }
 
@@ -309,36 +332,41 @@ pub(super) fn set_grants(versions: Versions<&[SetGrant]>) -> Result<Vec<SetGrant
     if versions.base == versions.wanted {
         return Ok(versions.current.to_vec());
     }
-    for set in versions.wanted.iter().map(|grant| &grant.set).collect::<BTreeSet<_>>() {
-        check_replaced_places(versions.map(|grants| {
-            grants
-                .iter()
-                .filter(|grant| grant.set == *set)
-                .flat_map(|grant| &grant.places)
-                .collect()
-        }))?;
+
+    let wanted_sets: BTreeSet<&SetId> = versions.wanted.iter().map(|grant| &grant.set).collect();
+    for set in wanted_sets {
+        check_replaced_places(versions.map(|grants| places_of_set(grants, set)))?;
     }
-    let periods = versions.map(|grants| {
-        let mut periods: BTreeMap<(&SetId, &Place), BTreeSet<Bounds>> = BTreeMap::new();
-        for grant in grants {
-            for place in &grant.places {
-                periods.entry((&grant.set, place)).or_default().insert(grant.bounds);
-            }
-        }
-        periods
-    });
+
+    // Merge the periods of each set at each place, then group the places by period again.
+    let periods = versions.map(periods_by_place);
     let mut places: BTreeMap<(&SetId, Bounds), Vec<Place>> = BTreeMap::new();
     for (&(set, place), versions) in by_key(&periods) {
         for bounds in entry(versions)?.into_iter().flatten() {
             places.entry((set, *bounds)).or_default().push(place.clone());
         }
     }
+
     let mut grants: Vec<SetGrant> = places
         .into_iter()
         .map(|((set, bounds), places)| SetGrant { set: set.clone(), places, bounds })
         .collect();
     grants.sort();
     Ok(grants)
+}
+
+fn places_of_set<'a>(grants: &'a [SetGrant], set: &SetId) -> BTreeSet<&'a Place> {
+    grants.iter().filter(|grant| grant.set == *set).flat_map(|grant| &grant.places).collect()
+}
+
+fn periods_by_place(grants: &[SetGrant]) -> BTreeMap<(&SetId, &Place), BTreeSet<Bounds>> {
+    let mut periods: BTreeMap<_, BTreeSet<Bounds>> = BTreeMap::new();
+    for grant in grants {
+        for place in &grant.places {
+            periods.entry((&grant.set, place)).or_default().insert(grant.bounds);
+        }
+    }
+    periods
 }
 
 fn control(controls: Versions<&Control>) -> Result<Control, Conflict> {
