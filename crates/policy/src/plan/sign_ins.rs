@@ -18,6 +18,9 @@ use crate::model::sign_in::*;
 use crate::model::state::State;
 use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
+/// The credential of a sign-in, with its record.
+type StoredSignIn<'a> = (&'a Arc<Credential>, &'a SignInRecord);
+
 pub(super) fn plan(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -28,17 +31,13 @@ pub(super) fn plan(
         SignInCommand::Start { id, secret, token } => start(draft, org, id, secret, token, session),
         SignInCommand::Refresh { secret, token } => refresh(draft, org, secret, token, session),
         SignInCommand::End { secret } => {
-            let state = draft.state;
-            if let Some(own) = state.credential_with(secret)
-                && state.sign_in_of(own).is_some()
-            {
-                put_credential(draft, Credential { revoked: true, ..Credential::clone(own) });
-            }
+            end(draft, secret);
             Ok(())
         }
     }
 }
 
+/// Exchanges an ID token for a credential with the given secret.
 fn start(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -48,52 +47,90 @@ fn start(
     session: ProviderSession,
 ) -> Result<(), Rejection> {
     let state = draft.state;
-    let (mut record, bounds) = accept(draft, org, token)?;
+    let (mut record, bounds) = accept_token(draft, org, token)?;
     let kind = CredentialKind::User { org: org.clone(), user: token.user.clone() };
-    let existing: Vec<(&Arc<Credential>, &SignInRecord)> = state
+    let existing: Vec<StoredSignIn<'_>> = state
         .credentials_of(kind.holder())
         .filter_map(|credential| Some((credential, state.sign_in_of(credential)?)))
         .collect();
+
     // The client repeats its request if the reply was lost.
     if existing.iter().any(|(own, _)| own.secret == *secret && state.is_refreshable(own)) {
         return Ok(());
     }
-    // The newest issue time stands for every token that the user has presented.
-    if existing.iter().any(|(_, earlier)| earlier.issued_at >= token.issued_at) {
-        let message = "the ID token was already used, or is not newer than the last one that was: \
-                       sign in again";
-        return Err(Rejection::new(NewerCode::IdTokenUsed, message));
-    }
-    let sessions = sessions_of(state, &kind);
-    if sessions.is_revoked(session) || sessions.predates_revocation(session, token.issued_at) {
-        let message = "a sign-in of this user was revoked after the session at the identity \
-                       provider began: sign out there, and sign in again";
-        return Err(Rejection::new(NewerCode::SessionRevoked, message));
-    }
+
+    check_token_unused(&existing, token)?;
+    check_session_not_revoked(state, &kind, session, token)?;
     credentials::check_new(state, id, secret)?;
-    // Credentials are never removed, because the audit log refers to them. One is reused instead.
-    let reused = existing
-        .iter()
-        .min_by_key(|(own, _)| (state.is_refreshable(own), own.bounds.not_after))
-        .filter(|_| existing.len() >= SIGN_INS_OF_USER_MAX);
-    if let Some((own, earlier)) = reused
-        && state.is_refreshable(own)
+
+    let reused = sign_in_to_reuse(state, &existing);
+    if let Some((credential, earlier)) = reused
+        && state.is_refreshable(credential)
     {
         record.since = earlier.since;
     }
-    let id = reused.map_or(id, |(own, _)| &own.id).clone();
+    let id = reused.map_or(id, |(credential, _)| &credential.id).clone();
     let label = format!("Single sign-on: {}", token.issuer).parse::<Name>().map_err(|error| {
         Rejection::new(RejectionCode::IssuerInvalid, format!("issuer `{}`: {error}", token.issuer))
     })?;
+
     put_session(draft, org, &kind, &id, session.id);
-    let (secret, meta) = (secret.clone(), draft.new_meta());
-    let credential =
-        Credential { id: id.clone(), label, kind, secret, revoked: false, meta, bounds };
+    let credential = Credential {
+        id: id.clone(),
+        label,
+        kind,
+        secret: secret.clone(),
+        revoked: false,
+        meta: draft.new_meta(),
+        bounds,
+    };
     put_credential(draft, credential);
     put_record(draft, org, id, record);
     Ok(())
 }
 
+/// Prevents replay. Tokens are not stored, so each must be newer than all that the user has used.
+fn check_token_unused(
+    existing: &[StoredSignIn<'_>],
+    token: &VerifiedToken,
+) -> Result<(), Rejection> {
+    if existing.iter().any(|(_, earlier)| earlier.issued_at >= token.issued_at) {
+        let message = "the ID token was already used, or is not newer than the last one that was: \
+                       sign in again";
+        return Err(Rejection::new(NewerCode::IdTokenUsed, message));
+    }
+    Ok(())
+}
+
+/// Keeps the holder of a revoked sign-in from starting another with the same provider session.
+fn check_session_not_revoked(
+    state: &State,
+    user: &CredentialKind,
+    session: ProviderSession,
+    token: &VerifiedToken,
+) -> Result<(), Rejection> {
+    let sessions = sessions_of(state, user);
+    if sessions.is_revoked(session) || sessions.predates_revocation(session, token.issued_at) {
+        let message = "a sign-in of this user was revoked after the session at the identity \
+                       provider began: sign out there, and sign in again";
+        return Err(Rejection::new(NewerCode::SessionRevoked, message));
+    }
+    Ok(())
+}
+
+/// Chooses the sign-in to replace once a user has the maximum number: an ended one if possible, and
+/// then the first to expire. Credentials are never removed, because the audit log refers to them.
+fn sign_in_to_reuse<'a>(state: &State, existing: &[StoredSignIn<'a>]) -> Option<StoredSignIn<'a>> {
+    if existing.len() < SIGN_INS_OF_USER_MAX {
+        return None;
+    }
+    existing
+        .iter()
+        .copied()
+        .min_by_key(|(own, _)| (state.is_refreshable(own), own.bounds.not_after))
+}
+
+/// Extends a sign-in with a newer ID token of the same user and issuer.
 fn refresh(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -102,8 +139,9 @@ fn refresh(
     session: ProviderSession,
 ) -> Result<(), Rejection> {
     let state = draft.state;
-    let (latest, mut bounds) = accept(draft, org, token)?;
+    let (latest, mut bounds) = accept_token(draft, org, token)?;
     let kind = CredentialKind::User { org: org.clone(), user: token.user.clone() };
+
     let (credential, record) = state
         .credential_with(secret)
         .filter(|own| own.kind == kind && state.is_refreshable(own))
@@ -113,14 +151,17 @@ fn refresh(
         .ok_or_else(|| {
             Rejection::new(NewerCode::SignInEnded, "the sign-in was revoked or replaced")
         })?;
+
     // Only a newer token shows that the provider still accepts the user.
     if token.issued_at <= record.issued_at {
         return Ok(());
     }
+
     bounds.not_after = bounds.not_after.max(credential.bounds.not_after);
     put_credential(draft, Credential { bounds, ..Credential::clone(credential) });
     let record = SignInRecord { issued_at: latest.issued_at, ..record.clone() };
     put_record(draft, org, credential.id.clone(), record);
+
     // The sign-in may have started before cluster version 3.
     if session.id.is_some() {
         put_session(draft, org, &kind, &credential.id, session.id);
@@ -128,8 +169,18 @@ fn refresh(
     Ok(())
 }
 
+/// Revokes the sign-in with this secret, if there is one. Other credentials are never affected.
+fn end(draft: &mut Draft<'_>, secret: &Secret) {
+    let state = draft.state;
+    if let Some(credential) = state.credential_with(secret)
+        && state.sign_in_of(credential).is_some()
+    {
+        put_credential(draft, Credential { revoked: true, ..Credential::clone(credential) });
+    }
+}
+
 /// Checks a token against the current state. Returns the record and the lifetime that it gives.
-fn accept(
+fn accept_token(
     draft: &Draft<'_>,
     org: &OrgCode,
     token: &VerifiedToken,
@@ -139,12 +190,14 @@ fn accept(
         .sign_in_issuers()
         .find(|(issuer, _)| issuer.id == token.issuer)
         .ok_or_else(|| not_found::issuer(&token.issuer))?;
+
     let user = org.users.get(&token.user).ok_or_else(|| not_found::user(&token.user))?;
     users::check_can_sign_in(user)?;
     if !user.active {
         let message = format!("`user:{}` is suspended: ask an owner to resume the user", user.id);
         return Err(Rejection::new(RejectionCode::CredentialRefused, message));
     }
+
     // An issue time in the future would block the user's other sign-ins until then.
     let latest_issue = draft.later(u64::from(LEEWAY_S_MAX) * 1_000);
     if token.expires_at <= draft.later(0) || token.issued_at > latest_issue {
@@ -152,6 +205,7 @@ fn accept(
                        the clocks of the nodes and the identity provider";
         return Err(Rejection::new(RejectionCode::LifetimeInvalid, message));
     }
+
     let until: Tick = token.expires_at.min(draft.later(SIGN_IN_MS_MAX));
     let record = SignInRecord {
         issuer: issuer.id.clone(),
@@ -171,6 +225,7 @@ fn put_record(draft: &mut Draft<'_>, org: &OrgCode, id: CredentialId, record: Si
     draft.attach(org, ObjectId::Credential(id), AttachmentValue::SignIn(record));
 }
 
+/// Records which provider session a credential belongs to, or that it belongs to none.
 fn put_session(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -197,9 +252,11 @@ fn sessions_of(state: &State, user: &CredentialKind) -> ProviderSessions {
 
 /// Locks out the provider session of a sign-in that is being revoked, even after a logout.
 pub(super) fn revoke_session(draft: &mut Draft<'_>, credential: &Credential) {
-    let (state, user) = (draft.state, credential.kind.holder());
+    let state = draft.state;
+    let user = credential.kind.holder();
     let is_sign_in = state.sign_in_of(credential).is_some() && state.get(&user).is_some();
     let Some(org) = credential.kind.org().filter(|_| is_sign_in) else { return };
+
     let mut sessions = sessions_of(state, &credential.kind);
     sessions.revoke(&credential.id, draft.now());
     draft.attach(org, user, AttachmentValue::ProviderSessions(sessions));
@@ -217,8 +274,8 @@ pub(super) fn check_records_unchanged(draft: &Draft<'_>) -> Result<(), Rejection
     Rejection::new(RejectionCode::Forbidden, message).if_any(targets.map(|(_, target)| target))
 }
 
-/// A sign-in must end when the provider stops accepting its user. Any other credential of the same
-/// user could outlive it, if only by creating a third one.
+/// Keeps a sign-in from creating a credential for its own user. That credential, or one created
+/// with it, would keep working after the provider stops accepting the user.
 pub(super) fn check_no_own_credential(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rejection> {
     let Some(own) = sign_in_of_actor(draft.state, actor) else { return Ok(()) };
     let holder = own.kind.holder();
@@ -229,6 +286,7 @@ pub(super) fn check_no_own_credential(draft: &Draft<'_>, actor: &Actor) -> Resul
     if !draft.changes().iter().any(is_for_holder) {
         return Ok(());
     }
+
     let message = "a sign-in through an identity provider cannot create a credential or an \
                    invitation for its own user: ask another owner, or use a service account";
     Err(Rejection::new(RejectionCode::Forbidden, message))
@@ -244,23 +302,34 @@ pub(super) fn warn_of_own_end(state: &State, after: &State, actor: &Actor) -> Op
 /// The side effects of ending a sign-in. They replace the usual warnings, which name objects that
 /// the user may not see.
 pub(super) fn warnings(state: &State, command: &SignInCommand, changes: &[Delta]) -> Vec<Arc<str>> {
-    let (SignInCommand::End { secret }, [_, others @ ..]) = (command, changes) else {
-        return Vec::new();
-    };
+    let SignInCommand::End { secret } = command else { return Vec::new() };
+    let [_sign_in, invitations @ ..] = changes else { return Vec::new() };
     let Some(own) = state.credential_with(secret) else { return Vec::new() };
-    let work = own
-        .kind
-        .org()
-        .and_then(|org| state.orgs.get(org))
+
+    let org = own.kind.org().and_then(|org| state.orgs.get(org));
+    let voided_proposals = org
         .into_iter()
-        .flat_map(|org| Pending::all(org));
-    let pending = work.filter(|it| *it.author() == own.id && it.ends_with_logout(state)).count();
+        .flat_map(|org| Pending::all(org))
+        .filter(|work| *work.author() == own.id && work.ends_with_logout(state))
+        .count();
+
     let effects = [
-        (pending, "proposals from this sign-in can no longer be approved", "propose them again"),
-        (others.len(), "unused invitations that you made are revoked", "invite the users again"),
+        (
+            voided_proposals,
+            "proposals from this sign-in can no longer be approved",
+            "propose them again",
+        ),
+        (
+            invitations.len(),
+            "unused invitations that you made are revoked",
+            "invite the users again",
+        ),
     ];
-    let effects = effects.into_iter().filter(|(count, ..)| *count > 0);
-    effects.map(|(count, what, remedy)| format!("{what} ({count}): {remedy}").into()).collect()
+    effects
+        .into_iter()
+        .filter(|(count, ..)| *count > 0)
+        .map(|(count, what, remedy)| format!("{what} ({count}): {remedy}").into())
+        .collect()
 }
 
 fn sign_in_of_actor<'a>(state: &'a State, actor: &Actor) -> Option<&'a Arc<Credential>> {
