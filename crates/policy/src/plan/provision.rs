@@ -30,17 +30,20 @@ pub(super) fn plan(
 ) -> Result<(), Rejection> {
     let state = draft.state;
     let org = org_of(state, code)?;
-    let acting = acting_directory(state, actor).filter(|(of, ..)| *of == code);
+    let acting =
+        acting_directory(state, actor).filter(|(directory_org, ..)| *directory_org == code);
     let Some((_, id, settings)) = acting else {
         let message = "only a directory's own key can provision users and groups";
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     };
     let directory = Provisioner { org, code, id, settings };
+
     match provision {
         Provision::CreateUser { id, user } => directory.create_user(draft, id, user),
         Provision::EditUser { id, before, user } => directory.edit_user(draft, id, before, user),
         Provision::RemoveUser { id } => {
-            directory.check_not_last_owner(draft, directory.user(id)?.0)?;
+            let (user, _) = directory.user(id)?;
+            directory.check_not_last_owner(draft, user)?;
             removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)
         }
         Provision::CreateGroup { group, members } => {
@@ -96,6 +99,7 @@ impl<'a> Provisioner<'a> {
             let message = format!("user `{id}` already exists: choose another ID");
             return Err(Rejection::new(RejectionCode::UserExists, message));
         }
+
         let user = User {
             org: self.code.clone(),
             id: id.clone(),
@@ -106,6 +110,7 @@ impl<'a> Provisioner<'a> {
             more: None,
         };
         let more = UserMore { places: self.settings.places.clone(), ..UserMore::default() };
+
         if attributes.active {
             self.release_address(draft, attributes.email.as_deref());
         }
@@ -124,12 +129,14 @@ impl<'a> Provisioner<'a> {
             let message = format!("`user:{id}` has changed since it was read: read it again");
             return Err(Rejection::new(RejectionCode::Conflict, message));
         }
+
         if can_administer(draft.state, self.org, user) {
             check_identity_kept(user, before, attributes)?;
         }
         if !attributes.active {
             self.check_not_last_owner(draft, user)?;
         }
+
         self.put_user(draft, user, link.suspended, attributes)
     }
 
@@ -150,9 +157,15 @@ impl<'a> Provisioner<'a> {
             active_unassigned: attributes.active_unassigned,
             email_secondary: attributes.email_secondary,
         };
-        let (email, profile) = (attributes.email.clone(), attributes.profile.clone());
+
+        let more = UserMore {
+            email: attributes.email.clone(),
+            profile: attributes.profile.clone(),
+            ..user.more().clone()
+        };
         let user = User { name: name_of(attributes)?, active: link.is_active(), ..user.clone() }
-            .with_more(UserMore { email, profile, ..user.more().clone() });
+            .with_more(more);
+
         let object = Stored::User(Arc::new(user));
         let target = object.id();
         draft.put(object);
@@ -175,7 +188,7 @@ impl<'a> Provisioner<'a> {
         }
     }
 
-    /// An owner who cannot sign in could not repair the damage, so they do not count.
+    /// Refuses to deactivate or remove an active owner unless another owner can sign in.
     fn check_not_last_owner(&self, draft: &Draft<'_>, user: &User) -> Result<(), Rejection> {
         if user.user_type != UserType::Owner
             || !user.active
@@ -213,6 +226,7 @@ impl<'a> Provisioner<'a> {
             );
             return Err(Rejection::new(RejectionCode::TooMany, message));
         }
+
         for id in add {
             let (user, _) = self.user(id)?;
             // A directory cannot wait for a correction, so its other members are still added.
@@ -232,6 +246,7 @@ impl<'a> Provisioner<'a> {
         if all.is_empty() {
             return false;
         }
+
         let mut more = user.more().clone();
         more.groups.push(Membership { group: group.clone(), bounds: Bounds::ALWAYS });
         let member = user.with_more(more);
@@ -271,11 +286,11 @@ fn check_identity_kept(
     before: &DirectoryUser,
     after: &DirectoryUser,
 ) -> Result<(), Rejection> {
-    let email = |of: &DirectoryUser| of.email.as_deref().map(fold);
-    let keeps_email = email(before) == email(after);
+    let keeps_email = before.email.as_deref().map(fold) == after.email.as_deref().map(fold);
     if keeps_email && before.external_id == after.external_id {
         return Ok(());
     }
+
     let attribute = if keeps_email { "external ID" } else { "email address" };
     let message = format!(
         "a directory cannot change the {attribute} of a user with administrative rights: an owner \

@@ -20,6 +20,7 @@ use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
 
+/// Creates, edits or imports users. Either all rows are applied, or none.
 pub(super) fn put(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -28,10 +29,9 @@ pub(super) fn put(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     rows::bounded(rows.len())?;
-    rows::reject(&rows::refused(
-        draft.state,
-        &Command::PutUsers { org: org.clone(), mode, rows: rows.to_vec() },
-    ))?;
+    let command = Command::PutUsers { org: org.clone(), mode, rows: rows.to_vec() };
+    rows::reject(&rows::refused(draft.state, &command))?;
+
     let mut done = BTreeSet::new();
     for row in rows.iter().filter(|row| done.insert(row.id.clone())) {
         let present = state.users.get(&row.id);
@@ -42,6 +42,7 @@ pub(super) fn put(
             // The check of the rows has refused this row.
             (None, None) => continue,
         };
+
         let active = present.is_none_or(|user| user.active);
         let blank = User {
             org: org.clone(),
@@ -54,6 +55,7 @@ pub(super) fn put(
         };
         draft.put(Stored::User(Arc::new(blank.with_more(more))));
     }
+
     temporary_places::apply_rows(draft, state, mode, rows);
     Ok(())
 }
@@ -101,11 +103,9 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserId) -> Resul
     if !state.users.contains_key(id) {
         return Err(not_found::user(id));
     }
+
     for credential in draft.state.credentials_of(ObjectId::User(org.clone(), id.clone())) {
-        draft.put(Stored::Credential(Arc::new(Credential {
-            revoked: true,
-            ..(**credential).clone()
-        })));
+        revoke(draft, credential);
     }
     Ok(())
 }
@@ -117,13 +117,14 @@ pub(super) fn shut_out(
     users: &BTreeSet<&UserId>,
 ) -> Result<(), Rejection> {
     let Some(id) = users.first() else { return Ok(()) };
-    let theirs = users
+    let valid: BTreeSet<&CredentialId> = users
         .iter()
-        .flat_map(|user| new.credentials_of(ObjectId::User(org.clone(), (*user).clone())));
-    let lets_in = theirs.filter(|credential| {
-        !credential.revoked && credential.bounds.not_after.is_none_or(|until| new.clock < until)
-    });
-    let lets_in: BTreeSet<&CredentialId> = lets_in.map(|credential| &credential.id).collect();
+        .flat_map(|user| new.credentials_of(ObjectId::User(org.clone(), (*user).clone())))
+        .filter(|credential| !credential.revoked)
+        .filter(|credential| credential.bounds.not_after.is_none_or(|until| new.clock < until))
+        .map(|credential| &credential.id)
+        .collect();
+
     let whose = if users.len() == 1 {
         format!("`user:{id}` has")
     } else {
@@ -131,10 +132,10 @@ pub(super) fn shut_out(
     };
     let message =
         format!("{whose} credentials: revoke them first, or remove the user, which revokes them");
-    Rejection::new(RejectionCode::NotUndoable, message).if_any(lets_in)
+    Rejection::new(RejectionCode::NotUndoable, message).if_any(valid)
 }
 
-/// A place that the org has.
+/// Checks that the org has a place.
 pub(super) fn place_known(org: &OrgState, place: &Place) -> Result<(), Rejection> {
     if place.is_known(org) { Ok(()) } else { Err(not_found::place(place)) }
 }
@@ -200,90 +201,126 @@ pub(super) fn validate_bounds(bounds: Bounds) -> Result<(), Rejection> {
 /// Checks that a user only has what users of this type may have, at existing places. What the user
 /// had before may stay.
 pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection> {
-    let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
-    let (state, new) = (org.after, org.new);
-    let old = org.old.users.get(&user.id);
+    let old = org.old.users.get(&user.id).map(|old| &**old);
     let blank = UserMore::default();
-    let (had, more) = (old.map_or(&blank, |old| old.more()), user.more());
+    let had = old.map_or(&blank, User::more);
+    let more = user.more();
+
     rows::users::validate_texts(user)
         .map_err(|(code, why)| Rejection::new(code, format!("`user:{}`: {why}", user.id)))?;
     if old.is_some_and(|old| old.audience() != more.audience) {
-        return no(
-            RejectionCode::AudienceImmutable,
-            format!("the audience of `user:{}` cannot be changed: create a new user", user.id),
-        );
+        let message =
+            format!("the audience of `user:{}` cannot be changed: create a new user", user.id);
+        return Err(Rejection::new(RejectionCode::AudienceImmutable, message));
     }
-    new_places_known(new, &had.places, &more.places)?;
+
+    new_places_known(org.new, &had.places, &more.places)?;
     check_place_count(&format!("user:{}", user.id), had.places_named(), more.places_named())?;
-    if more.audience == Audience::Customer
-        && (user.user_type != UserType::Standard || !more.sets.is_empty() || !more.roles.is_empty())
-    {
-        let message = format!(
-            "`user:{}` is a customer: only employees can have permission sets, roles or \
-             administrative rights",
-            user.id
-        );
-        return no(RejectionCode::AudienceMismatch, message);
-    }
-    validate_place_levels(
-        more.designation.as_ref(),
-        &user.id,
-        more.sets.iter().flat_map(|grant| &grant.places),
-    )?;
-    for grant in &more.sets {
-        let stays = had.sets.contains(grant);
-        // The platform may have put more into a set that somebody had.
-        if !stays || old.is_none_or(|old| old.user_type != user.user_type) {
-            super::sets::may_hold(state, new, user.user_type, &grant.set)?;
-        }
-        if stays {
-            continue;
-        }
-        if !new.sets.contains_key(&grant.set)
-            && state.platform.set(grant.set.as_str()).is_none()
-            && !had.sets.iter().any(|had| had.set == grant.set)
-        {
-            return Err(not_found::set(&grant.set));
-        }
-        if grant.places.is_empty() {
-            return no(
-                RejectionCode::PlaceRequired,
-                format!("permission set `{}` must be assigned at a place", grant.set),
-            );
-        }
-        new_places_known(
-            new,
-            had.sets.iter().filter(|had| had.set == grant.set).flat_map(|had| &had.places),
-            &grant.places,
-        )?;
-        validate_bounds(grant.bounds)?;
-    }
-    // Whoever has more already may go on with fewer.
+    check_customer_rights(user)?;
+
+    let is_new_type = old.is_none_or(|old| old.user_type != user.user_type);
+    validate_sets(org, user, had, is_new_type)?;
+
+    // A user who is already above a limit may keep that many.
     if more.roles.len() > had.roles.len() {
         super::roles::check_count("roles", more.roles.len())?;
     }
     if more.groups.len() > had.groups.len() {
         super::roles::check_count("user groups", more.groups.len())?;
     }
-    if !more.groups.is_sorted_by(|a, b| a.group < b.group) {
-        return no(
-            RejectionCode::KeyRepeated,
-            format!("the user groups of `user:{}` must be sorted and unique", user.id),
+
+    validate_memberships(org.new, user, had)?;
+    validate_roles(org.after, user, had)
+}
+
+/// Checks that a customer has none of the rights that are for employees.
+fn check_customer_rights(user: &User) -> Result<(), Rejection> {
+    let more = user.more();
+    let has_employee_rights =
+        user.user_type != UserType::Standard || !more.sets.is_empty() || !more.roles.is_empty();
+    if more.audience == Audience::Customer && has_employee_rights {
+        let message = format!(
+            "`user:{}` is a customer: only employees can have permission sets, roles or \
+             administrative rights",
+            user.id
         );
+        return Err(Rejection::new(RejectionCode::AudienceMismatch, message));
     }
-    for membership in
-        more.groups.iter().filter(|membership| had.groups.binary_search(membership).is_err())
-    {
-        validate_membership(new, user, &membership.group, membership.bounds)?;
+    Ok(())
+}
+
+/// Checks a user's permission sets. `had` is the user before the change.
+fn validate_sets(
+    org: Transition<'_>,
+    user: &User,
+    had: &UserMore,
+    is_new_type: bool,
+) -> Result<(), Rejection> {
+    let more = user.more();
+    let places = more.sets.iter().flat_map(|grant| &grant.places);
+    validate_place_levels(more.designation.as_ref(), &user.id, places)?;
+
+    for grant in &more.sets {
+        let is_new_grant = !had.sets.contains(grant);
+        // An existing grant stays valid if the platform adds reserved permissions to its set.
+        if is_new_grant || is_new_type {
+            super::sets::may_hold(org.after, org.new, user.user_type, &grant.set)?;
+        }
+        if is_new_grant {
+            validate_new_set_grant(org, grant, had)?;
+        }
     }
-    for grant in more.roles.iter().filter(|grant| !had.roles.contains(grant)) {
+    Ok(())
+}
+
+/// Checks a new or changed grant. It may name a removed set or place that the user had already.
+fn validate_new_set_grant(
+    org: Transition<'_>,
+    grant: &SetGrant,
+    had: &UserMore,
+) -> Result<(), Rejection> {
+    let exists = org.new.sets.contains_key(&grant.set)
+        || org.after.platform.set(grant.set.as_str()).is_some();
+    if !exists && !had.sets.iter().any(|old| old.set == grant.set) {
+        return Err(not_found::set(&grant.set));
+    }
+
+    if grant.places.is_empty() {
+        let message = format!("permission set `{}` must be assigned at a place", grant.set);
+        return Err(Rejection::new(RejectionCode::PlaceRequired, message));
+    }
+    let old_places = had.sets.iter().filter(|old| old.set == grant.set).flat_map(|old| &old.places);
+    new_places_known(org.new, old_places, &grant.places)?;
+
+    validate_bounds(grant.bounds)
+}
+
+/// Checks the order of a user's ordinary memberships, and each one that is new or changed.
+fn validate_memberships(org: &OrgState, user: &User, had: &UserMore) -> Result<(), Rejection> {
+    let memberships = &user.more().groups;
+    if !memberships.is_sorted_by(|a, b| a.group < b.group) {
+        let message = format!("the user groups of `user:{}` must be sorted and unique", user.id);
+        return Err(Rejection::new(RejectionCode::KeyRepeated, message));
+    }
+
+    for membership in memberships {
+        if had.groups.binary_search(membership).is_err() {
+            validate_membership(org, user, &membership.group, membership.bounds)?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks that each new or changed role of a user is a predefined internal one.
+fn validate_roles(state: &State, user: &User, had: &UserMore) -> Result<(), Rejection> {
+    for grant in user.more().roles.iter().filter(|grant| !had.roles.contains(grant)) {
         if !state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
             let message = format!(
                 "role `{}` is for applications: a user can have only predefined internal roles, \
                  such as `csAgent`",
                 grant.role
             );
-            return no(RejectionCode::ApplicationOnlyPrivilege, message);
+            return Err(Rejection::new(RejectionCode::ApplicationOnlyPrivilege, message));
         }
         validate_bounds(grant.bounds)?;
     }
@@ -351,6 +388,7 @@ pub(super) fn invite(
             format!("invalid invitation lifetime: it must be positive and at most {days} days"),
         ));
     }
+
     if !record.active {
         draft.warn(format!(
             "`user:{user}` is suspended: the invitation works only after the user is resumed"
@@ -363,15 +401,16 @@ pub(super) fn invite(
         );
     }
     credentials::warn_of_requester_access(draft, state, user);
-    let bounds = Bounds { not_before: None, not_after: Some(draft.later(lasts_ms)) };
     let kind = CredentialKind::Invitation { org: org.clone(), user: user.clone() };
     credentials::warn_of_credentials(draft, BTreeSet::from([kind.holder()]));
-    for earlier in
-        draft.state.credentials_of(kind.holder()).filter(|one| credentials::is_open_invitation(one))
-    {
-        draft
-            .put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**earlier).clone() })));
+
+    for earlier in draft.state.credentials_of(kind.holder()) {
+        if credentials::is_open_invitation(earlier) {
+            revoke(draft, earlier);
+        }
     }
+
+    let bounds = Bounds { not_before: None, not_after: Some(draft.later(lasts_ms)) };
     credentials::put(draft, id, &record.name, &kind, secret, bounds)
 }
 
@@ -395,20 +434,25 @@ pub(super) fn redeem(
     secret: &Secret,
     actor: &Actor,
 ) -> Result<(), Rejection> {
-    let invitation = match actor {
+    let credential = match actor {
         Actor::System => None,
         Actor::Credential(id) => draft.state.credentials.get(id),
     };
-    let not_one = || {
-        Rejection::new(
-            RejectionCode::Forbidden,
-            "only an invitation can be exchanged for a credential",
-        )
+    let not_an_invitation = || {
+        let message = "only an invitation can be exchanged for a credential";
+        Rejection::new(RejectionCode::Forbidden, message)
     };
-    let invitation = invitation.ok_or_else(not_one)?;
-    let CredentialKind::Invitation { org, user } = &invitation.kind else { return Err(not_one()) };
+    let invitation = credential.ok_or_else(not_an_invitation)?;
+    let CredentialKind::Invitation { org, user } = &invitation.kind else {
+        return Err(not_an_invitation());
+    };
+
     let kind = CredentialKind::User { org: org.clone(), user: user.clone() };
     credentials::put(draft, id, label, &kind, secret, Bounds::ALWAYS)?;
-    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**invitation).clone() })));
+    revoke(draft, invitation);
     Ok(())
+}
+
+fn revoke(draft: &mut Draft<'_>, credential: &Credential) {
+    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..credential.clone() })));
 }
