@@ -14,7 +14,8 @@ pub(super) fn is_current(draft: &Draft<'_>, period: Bounds) -> bool {
 /// Warns that the period of `what` is replaced, unless it has expired or stays the same.
 pub(super) fn warn_of_replaced(draft: &mut Draft<'_>, what: &str, old: Bounds, new: Bounds) {
     if old != new && is_current(draft, old) {
-        let (old, new) = (describe(old), describe(new));
+        let old = describe(old);
+        let new = describe(new);
         draft.warn(format!("this replaces the period of {what}: {new} instead of {old}"));
     }
 }

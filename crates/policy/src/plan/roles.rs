@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::{org as org_of, periods};
+use super::{org as org_of, periods, user_groups};
 use crate::limits::HELD_MAX;
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
@@ -42,16 +42,19 @@ pub(super) fn find<'a>(
     reference: &Reference,
 ) -> Result<Known<'a>, Rejection> {
     let text = &*reference.0;
-    let named = || {
-        let own = org.named(ROLE, text).and_then(|id| org.roles.get(&**id)).map(Known::Own);
-        let folded = fold(text);
-        own.or_else(|| {
-            platform.roles.iter().find(|role| *role.name.folded() == *folded).map(Known::Predefined)
-        })
-    };
-    let by_id =
-        org.roles.get(text).map(Known::Own).or_else(|| platform.role(text).map(Known::Predefined));
-    by_id.or_else(named).ok_or_else(|| not_found::role(text))
+    if let Some(role) = org.roles.get(text) {
+        return Ok(Known::Own(role));
+    }
+    if let Some(role) = platform.role(text) {
+        return Ok(Known::Predefined(role));
+    }
+
+    if let Some(role) = org.named(ROLE, text).and_then(|id| org.roles.get(&**id)) {
+        return Ok(Known::Own(role));
+    }
+    let folded = fold(text);
+    let predefined = platform.roles.iter().find(|role| *role.name.folded() == *folded);
+    predefined.map(Known::Predefined).ok_or_else(|| not_found::role(text))
 }
 
 /// Returns the id of a role that exists, or that is held although it no longer exists.
@@ -63,12 +66,12 @@ pub(super) fn held_or_found(
 ) -> Result<RoleId, Rejection> {
     match find(platform, org, reference) {
         Ok(known) => Ok(known.id().clone()),
-        Err(no) => held
+        Err(unknown) => held
             .iter()
             .map(|grant| &grant.role)
             .find(|id| id.as_str() == &*reference.0)
             .cloned()
-            .ok_or(no),
+            .ok_or(unknown),
     }
 }
 
@@ -88,6 +91,7 @@ pub(super) fn assigned(
         ));
     }
     check_count("roles", roles.len())?;
+
     let platform = &draft.state.platform;
     let mut grants: Vec<RoleGrant> = match verb {
         Verb::Set => Vec::new(),
@@ -101,22 +105,28 @@ pub(super) fn assigned(
             );
             return Err(Rejection::new(RejectionCode::PlaceForbidden, message));
         }
-        let role = match verb {
-            Verb::Remove => held_or_found(platform, org, held, &assign.bundle)?,
-            Verb::Set | Verb::Add => find(platform, org, &assign.bundle)?.id().clone(),
-        };
-        if let Some(old) = held.iter().find(|old| verb == Verb::Add && old.role == role) {
-            periods::warn_of_replaced(draft, &format!("role `{role}`"), old.bounds, assign.bounds);
-        }
-        grants.retain(|grant| grant.role != role);
+
         match verb {
-            Verb::Remove => super::user_groups::reject_bounds_on_removal("roles", assign.bounds)?,
+            Verb::Remove => {
+                let role = held_or_found(platform, org, held, &assign.bundle)?;
+                user_groups::reject_bounds_on_removal("roles", assign.bounds)?;
+                grants.retain(|grant| grant.role != role);
+            }
             Verb::Set | Verb::Add => {
-                super::user_groups::check_future_bounds(draft, assign.bounds)?;
+                let role = find(platform, org, &assign.bundle)?.id().clone();
+                if verb == Verb::Add
+                    && let Some(old) = held.iter().find(|old| old.role == role)
+                {
+                    let what = format!("role `{role}`");
+                    periods::warn_of_replaced(draft, &what, old.bounds, assign.bounds);
+                }
+                user_groups::check_future_bounds(draft, assign.bounds)?;
+                grants.retain(|grant| grant.role != role);
                 grants.push(RoleGrant { role, bounds: assign.bounds });
             }
         }
     }
+
     grants.sort();
     Ok(grants)
 }
@@ -152,7 +162,7 @@ pub(super) fn assign_to_user(
     Ok(())
 }
 
-/// A custom role (APP-10).
+/// Creates a custom role (APP-10).
 pub(super) fn create(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -169,12 +179,13 @@ pub(super) fn create(
             format!("role `{id}` already exists: choose another ID"),
         ));
     }
+
     let role = Role {
         org: org.clone(),
         id: id.clone(),
         name: name.clone(),
         description: description.clone(),
-        rights: Arc::new(in_order(rights)),
+        rights: Arc::new(sorted_unique(rights)),
         meta: draft.new_meta(),
     };
     draft.put(Stored::Role(Arc::new(role)));
@@ -196,6 +207,7 @@ pub(super) fn edit(
     let mut role = (**own(platform, state, reference)?).clone();
     role.name = name.unwrap_or(&role.name).clone();
     role.description = description.unwrap_or(&role.description).clone();
+
     if !rights.is_empty() || verb == Verb::Set {
         let is_known = |right: &PrivilegeId| platform.privilege(right.as_str()).is_some();
         let kept = role.rights.iter().filter(|right| is_known(right)).cloned();
@@ -203,12 +215,13 @@ pub(super) fn edit(
             Verb::Set => rights.to_vec(),
             Verb::Add => kept.chain(rights.iter().cloned()).collect(),
             Verb::Remove => {
-                rights_known(platform, rights.iter().filter(|right| !role.rights.contains(right)))?;
+                check_rights(platform, rights.iter().filter(|right| !role.rights.contains(right)))?;
                 kept.filter(|right| !rights.contains(right)).collect()
             }
         };
-        role.rights = Arc::new(in_order(&all));
+        role.rights = Arc::new(sorted_unique(&all));
     }
+
     draft.put(Stored::Role(Arc::new(role)));
     Ok(())
 }
@@ -237,9 +250,10 @@ pub(super) fn no_endpoint_privilege(
     org: &OrgCode,
     id: &PrivilegeId,
 ) -> Rejection {
-    if let Err(no) = org_of(draft.state, org) {
-        return no;
+    if let Err(unknown_org) = org_of(draft.state, org) {
+        return unknown_org;
     }
+
     let known = draft
         .state
         .platform
@@ -252,14 +266,14 @@ pub(super) fn no_endpoint_privilege(
         .with_examples(known.map(|privilege| &privilege.id))
 }
 
-fn in_order(rights: &[PrivilegeId]) -> Vec<PrivilegeId> {
+fn sorted_unique(rights: &[PrivilegeId]) -> Vec<PrivilegeId> {
     let all: BTreeSet<PrivilegeId> = rights.iter().cloned().collect();
     all.into_iter().collect()
 }
 
 /// Checks that rights exist and are for applications: functional privileges and endpoint
 /// privileges, but not those of people (APP-11).
-fn rights_known<'a>(
+fn check_rights<'a>(
     platform: &Platform,
     rights: impl Iterator<Item = &'a PrivilegeId> + Clone,
 ) -> Result<(), Rejection> {
@@ -268,34 +282,26 @@ fn rights_known<'a>(
     match unknown.as_slice() {
         [] => {}
         [one] => {
-            return Err(Rejection::new(
-                RejectionCode::RightUnknown,
-                format!("privilege `{one}` not found"),
-            ));
+            let message = format!("privilege `{one}` not found");
+            return Err(Rejection::new(RejectionCode::RightUnknown, message));
         }
         several => {
-            return Err(Rejection::new(
-                RejectionCode::RightUnknown,
-                format!("{} privileges not found", several.len()),
-            )
-            .with_examples(several));
+            let message = format!("{} privileges not found", several.len());
+            return Err(Rejection::new(RejectionCode::RightUnknown, message).with_examples(several));
         }
     }
-    let internal = |right: &&PrivilegeId| {
-        platform
-            .privilege(right.as_str())
-            .is_some_and(|privilege| privilege.kind == PrivilegeKind::Internal)
-    };
-    match rights.clone().find(internal) {
-        None => Ok(()),
-        Some(right) => {
+
+    for right in rights {
+        let privilege = platform.privilege(right.as_str());
+        if privilege.is_some_and(|privilege| privilege.kind == PrivilegeKind::Internal) {
             let message = format!(
                 "privilege `{right}` is for users: a custom role can contain only application \
                  privileges"
             );
-            Err(Rejection::new(RejectionCode::InternalOnlyRole, message))
+            return Err(Rejection::new(RejectionCode::InternalOnlyRole, message));
         }
     }
+    Ok(())
 }
 
 /// Checks that a custom role holds existing rights for applications, without duplicates (APP-11).
@@ -303,9 +309,9 @@ fn rights_known<'a>(
 pub(super) fn validate(org: Transition<'_>, role: &Role) -> Result<(), Rejection> {
     let old = org.old.roles.get(&role.id);
     if old.is_none_or(|old| old.rights != role.rights) {
-        rights_known(&org.after.platform, role.rights.iter())?;
+        check_rights(&org.after.platform, role.rights.iter())?;
     }
-    if *role.rights != in_order(&role.rights) {
+    if *role.rights != sorted_unique(&role.rights) {
         return Err(Rejection::new(
             RejectionCode::RightUnknown,
             format!("the privileges of role `{}` must be sorted and unique", role.id),
@@ -339,36 +345,27 @@ pub(super) fn remove(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     own(&draft.state.platform, state, &Reference(id.as_str().into()))?;
-    let without = |grants: &[RoleGrant]| -> Vec<RoleGrant> {
-        grants.iter().filter(|grant| grant.role != *id).cloned().collect()
-    };
-    for application in state
-        .role_applications
-        .get(id)
-        .into_iter()
-        .flatten()
-        .filter(|_| force)
-        .filter_map(|id| state.applications.get(id))
-    {
-        let roles = Arc::new(without(&application.roles));
+    if !force {
+        return Ok(());
+    }
+
+    let applications = state.role_applications.get(id).into_iter().flatten();
+    for application in applications.filter_map(|id| state.applications.get(id)) {
         draft.put(Stored::Application(Arc::new(Application {
-            roles,
+            roles: Arc::new(without_role(&application.roles, id)),
             inert_roles: Arc::default(),
             ..(**application).clone()
         })));
     }
-    for user in state
-        .role_users
-        .get(id)
-        .into_iter()
-        .flatten()
-        .filter(|_| force)
-        .filter_map(|id| state.users.get(id))
-    {
-        let more = user.more();
-        draft.put(Stored::User(Arc::new(
-            user.with_more(UserMore { roles: without(&more.roles), ..more.clone() }),
-        )));
+
+    let users = state.role_users.get(id).into_iter().flatten();
+    for user in users.filter_map(|id| state.users.get(id)) {
+        let more = UserMore { roles: without_role(&user.more().roles, id), ..user.more().clone() };
+        draft.put(Stored::User(Arc::new(user.with_more(more))));
     }
     Ok(())
+}
+
+fn without_role(grants: &[RoleGrant], id: &RoleId) -> Vec<RoleGrant> {
+    grants.iter().filter(|grant| grant.role != *id).cloned().collect()
 }

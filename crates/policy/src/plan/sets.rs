@@ -6,10 +6,9 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
-use super::objects::list_names;
+use super::objects::list_items;
 use super::{group_sets, org as org_of, periods, user_groups, users};
 use crate::authority::rights;
-use crate::limits::ALLOCATE_STORES_MAX;
 use crate::model::bundles::grants_of_set;
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
@@ -24,6 +23,9 @@ use crate::model::state::{OrgState, SET, State};
 use crate::model::stored::Stored;
 use crate::model::temporary_places::{OutsideOwnPlaces, lasts_for};
 use crate::model::version::ClusterVersion;
+
+/// The places of a holder's assignments, by set and period.
+type AssignedPlaces = BTreeMap<(SetId, Bounds), Vec<Place>>;
 
 /// The set that a reference means: the org's own or a standard one.
 pub(super) fn find(
@@ -40,7 +42,7 @@ pub(super) fn find(
         .ok_or_else(unknown)
 }
 
-fn immutable(state: &State, org: &OrgState, id: &SetId) -> Result<(), Rejection> {
+fn check_not_standard(state: &State, org: &OrgState, id: &SetId) -> Result<(), Rejection> {
     match (org.sets.get(id), state.platform.set(id.as_str())) {
         (None, Some(standard)) => {
             let message = format!(
@@ -64,26 +66,11 @@ pub(super) fn create(
     clone_of: Option<&Reference>,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let mut base = Vec::new();
-    if let Some(reference) = clone_of {
-        let source = find(draft.state, state, reference)?;
-        for grant in grants_of_set(draft.state, state, &source) {
-            let offered = state
-                .offered(&draft.state.platform, grant.module.as_str())
-                .unwrap_or(Actions::empty());
-            let dropped = grant.actions - offered;
-            if !dropped.is_empty() {
-                draft.warn(format!(
-                    "`{}` {dropped} was not copied: the catalogue does not offer it to custom sets",
-                    grant.module
-                ));
-            }
-            base.push(ModuleGrant {
-                module: grant.module.clone(),
-                actions: grant.actions & offered,
-            });
-        }
-    }
+    let base = match clone_of {
+        Some(source) => copy_offered_grants(draft, state, source)?,
+        None => Vec::new(),
+    };
+
     let set = PermissionSet {
         org: org.clone(),
         id: Bundles::new(draft.state, state, SET).id_for(name)?,
@@ -94,6 +81,34 @@ pub(super) fn create(
     };
     draft.put(Stored::Set(Arc::new(set)));
     Ok(())
+}
+
+/// Returns the grants of a set that a custom set may have, and warns of the others.
+fn copy_offered_grants(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    source: &Reference,
+) -> Result<Vec<ModuleGrant>, Rejection> {
+    let source = find(draft.state, org, source)?;
+
+    let mut copied = Vec::new();
+    for grant in grants_of_set(draft.state, org, &source) {
+        let offered = offered_actions(draft.state, org, &grant.module);
+        let dropped = grant.actions - offered;
+        if !dropped.is_empty() {
+            draft.warn(format!(
+                "`{}` {dropped} was not copied: the catalogue does not offer it to custom sets",
+                grant.module
+            ));
+        }
+        copied.push(ModuleGrant { module: grant.module.clone(), actions: grant.actions & offered });
+    }
+    Ok(copied)
+}
+
+/// The actions of a sub-module that the catalogue offers to custom sets.
+fn offered_actions(state: &State, org: &OrgState, module: &ModuleId) -> Actions {
+    org.offered(&state.platform, module.as_str()).unwrap_or(Actions::empty())
 }
 
 /// Edits a custom set. Grants that the catalogue has dropped stay in it without effect, until their
@@ -108,8 +123,9 @@ pub(super) fn edit(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let id = find(draft.state, state, reference)?;
-    immutable(draft.state, state, &id)?;
+    check_not_standard(draft.state, state, &id)?;
     let Some(present) = state.sets.get(&id) else { return Err(not_found::set(&id)) };
+
     let mut set = (**present).clone();
     set.name = name.unwrap_or(&set.name).clone();
     set.description = description.unwrap_or(&set.description).clone();
@@ -124,6 +140,7 @@ fn merged(present: &[ModuleGrant], grants: &[ModuleGrant]) -> Vec<ModuleGrant> {
     for grant in grants {
         *named.entry(grant.module.clone()).or_default() |= grant.actions;
     }
+
     let mut all: BTreeMap<ModuleId, Actions> =
         present.iter().map(|grant| (grant.module.clone(), grant.actions)).collect();
     all.extend(named);
@@ -136,51 +153,59 @@ fn merged(present: &[ModuleGrant], grants: &[ModuleGrant]) -> Vec<ModuleGrant> {
 /// Checks that a custom set only grants what the catalogue offers (UM-13), and nothing that its
 /// users may not hold.
 pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), Rejection> {
-    let old = org.old.sets.get(&set.id);
     if org.after.platform.set(set.id.as_str()).is_some() {
-        return Err(Rejection::new(
-            RejectionCode::BuiltinImmutable,
-            format!("permission set `{}` is a standard set and cannot be changed", set.id),
-        ));
+        let message =
+            format!("permission set `{}` is a standard set and cannot be changed", set.id);
+        return Err(Rejection::new(RejectionCode::BuiltinImmutable, message));
     }
-    let new = set.grants.iter().filter(|grant| !old.is_some_and(|old| old.grants.contains(grant)));
-    let missing = |grant: &ModuleGrant| {
-        let missing = grant.actions
-            - org
-                .new
-                .offered(&org.after.platform, grant.module.as_str())
-                .unwrap_or(Actions::empty());
-        (!missing.is_empty()).then(|| format!("{} {missing}", grant.module))
-    };
-    let message = "the catalogue does not offer these permissions to custom sets";
-    Rejection::new(RejectionCode::PermissionUnavailable, message)
-        .if_any(new.filter_map(missing))?;
-    if !set.grants.iter().all(|grant| !grant.actions.is_empty())
+
+    check_new_grants_offered(org, set)?;
+    if set.grants.iter().any(|grant| grant.actions.is_empty())
         || !set.grants.is_sorted_by(|a, b| a.module < b.module)
     {
-        return Err(Rejection::new(
-            RejectionCode::PermissionUnavailable,
-            format!(
-                "the grants of permission set `{}` must be sorted, unique and not empty",
-                set.name
-            ),
-        ));
+        let message = format!(
+            "the grants of permission set `{}` must be sorted, unique and not empty",
+            set.name
+        );
+        return Err(Rejection::new(RejectionCode::PermissionUnavailable, message));
     }
-    if let Some(group) = org.new.attachments.groups_with_set(set.id.as_str()).next() {
-        group_sets::check_not_reserved(org.after, org.new, group, &set.id)?;
+
+    check_holders(org, &set.id)
+}
+
+/// Checks that the catalogue offers each new or changed grant of a set.
+fn check_new_grants_offered(org: Transition<'_>, set: &PermissionSet) -> Result<(), Rejection> {
+    let old = org.old.sets.get(&set.id);
+    let changed =
+        set.grants.iter().filter(|grant| !old.is_some_and(|old| old.grants.contains(grant)));
+
+    let mut unavailable = Vec::new();
+    for grant in changed {
+        let missing = grant.actions - offered_actions(org.after, org.new, &grant.module);
+        if !missing.is_empty() {
+            unavailable.push(format!("{} {missing}", grant.module));
+        }
     }
+
+    let message = "the catalogue does not offer these permissions to custom sets";
+    Rejection::new(RejectionCode::PermissionUnavailable, message).if_any(unavailable)
+}
+
+/// Checks that editing a set gives no reserved permission to a user group or a standard user.
+fn check_holders(org: Transition<'_>, id: &SetId) -> Result<(), Rejection> {
+    if let Some(group) = org.new.attachments.groups_with_set(id.as_str()).next() {
+        group_sets::check_not_reserved(org.after, org.new, group, id)?;
+    }
+
     // Every type of user may hold a set without reserved permissions.
-    if rights::reserved(grants_of_set(org.after, org.new, &set.id)).is_none() {
+    if rights::reserved(grants_of_set(org.after, org.new, id)).is_none() {
         return Ok(());
     }
-    let mut users = org
-        .new
-        .set_users
-        .get(&set.id)
-        .into_iter()
-        .flatten()
-        .filter_map(|user| org.new.users.get(user));
-    users.try_for_each(|user| may_hold(org.after, org.new, user.user_type, &set.id))
+    let holders = org.new.set_users.get(id).into_iter().flatten();
+    for user in holders.filter_map(|user| org.new.users.get(user)) {
+        may_hold(org.after, org.new, user.user_type, id)?;
+    }
+    Ok(())
 }
 
 /// Checks that no user or user group has a set that is removed by undoing its creation.
@@ -205,21 +230,17 @@ pub(super) fn remove(
     force: bool,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    immutable(draft.state, state, id)?;
+    check_not_standard(draft.state, state, id)?;
     if !state.sets.contains_key(id) {
         return Err(not_found::set(id));
     }
-    if force {
-        group_sets::remove_set(draft, state, id);
+    if !force {
+        return Ok(());
     }
-    for user in state
-        .set_users
-        .get(id)
-        .into_iter()
-        .flatten()
-        .filter(|_| force)
-        .filter_map(|user| state.users.get(user))
-    {
+
+    group_sets::remove_set(draft, state, id);
+    let holders = state.set_users.get(id).into_iter().flatten();
+    for user in holders.filter_map(|user| state.users.get(user)) {
         let mut more = user.more().clone();
         more.sets.retain(|grant| grant.set != *id);
         draft.put(Stored::User(Arc::new(user.with_more(more))));
@@ -243,10 +264,12 @@ pub(super) fn assign(
         return Err(Rejection::new(RejectionCode::DirectPermissionForbidden, message)
             .with_examples(permissions));
     }
+
     let record = state.users.get(user).ok_or_else(|| not_found::user(user))?;
     let holder = ObjectId::User(org.clone(), user.clone());
     let mut more = record.more().clone();
     more.sets = reassigned(draft, state, &holder, &more.sets, verb, sets)?;
+
     for assign in sets {
         match (verb, find(draft.state, state, &assign.bundle)) {
             (Verb::Set | Verb::Add, _) => warn_of_no_effect(draft, state, record, assign),
@@ -255,6 +278,7 @@ pub(super) fn assign(
             (Verb::Remove, Err(_)) => {}
         }
     }
+
     draft.put(Stored::User(Arc::new(record.with_more(more))));
     Ok(())
 }
@@ -279,7 +303,7 @@ pub(super) fn add_within_reach(
 /// assignment of a set. Removing a set at a place also removes it at the places below.
 pub(super) fn reassigned(
     draft: &mut Draft<'_>,
-    state: &OrgState,
+    org: &OrgState,
     holder: &ObjectId,
     current: &[SetGrant],
     verb: Verb,
@@ -288,79 +312,122 @@ pub(super) fn reassigned(
     if sets.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no permission sets specified"));
     }
-    if sets.iter().map(|assign| assign.places.len()).sum::<usize>() > ALLOCATE_STORES_MAX {
-        return Err(Rejection::new(
-            RejectionCode::TooMany,
-            format!(
-                "one change can have at most {ALLOCATE_STORES_MAX} places: use zones or concepts \
-                 instead of stores"
-            ),
-        ));
-    }
-    let present = match verb {
-        Verb::Set => Vec::new(),
-        Verb::Add | Verb::Remove => current.to_vec(),
+    user_groups::check_places_per_change(sets)?;
+
+    let mut assigned = match verb {
+        Verb::Set => AssignedPlaces::new(),
+        Verb::Add | Verb::Remove => from_grants(current),
     };
-    let mut all: BTreeMap<(SetId, Bounds), Vec<Place>> = BTreeMap::new();
-    for grant in present {
-        all.entry((grant.set, grant.bounds)).or_default().extend(grant.places);
-    }
-    let mut taken = Vec::new();
+    let mut removed = Vec::new();
     for assign in sets {
-        let held = current.iter().find(|grant| grant.set.as_str() == &*assign.bundle.0);
-        let id = match (verb, held) {
-            // A set that no longer exists can still be taken away.
-            (Verb::Remove, Some(held)) => held.set.clone(),
-            (Verb::Remove, None) | (Verb::Set | Verb::Add, _) => {
-                find(draft.state, state, &assign.bundle)?
-            }
-        };
-        users::places_known(state, &assign.places)?;
-        let named = PlaceSet::new(state, &assign.places);
-        let kept = match verb {
-            Verb::Add => kept_places(draft, current, &id, assign),
-            Verb::Set | Verb::Remove => BTreeSet::new(),
-        };
-        let goes = |place: &Place| match verb {
-            Verb::Remove => assign.places.is_empty() || named.covers(place),
-            Verb::Set | Verb::Add => assign.places.contains(place) && !kept.contains(place),
-        };
-        for ((_, _), places) in all.iter_mut().filter(|((set, _), _)| *set == id) {
-            places.retain(|place| !goes(place));
-        }
         match verb {
+            Verb::Set | Verb::Add => add_places(draft, org, current, verb, assign, &mut assigned)?,
             Verb::Remove => {
-                user_groups::reject_bounds_on_removal("permission sets", assign.bounds)?;
-                taken.push((id, &assign.places));
-            }
-            Verb::Set | Verb::Add => {
-                user_groups::check_future_bounds(draft, assign.bounds)?;
-                if assign.places.is_empty() {
-                    return Err(place_required(&id));
-                }
-                let added = assign.places.iter().filter(|place| !kept.contains(place));
-                all.entry((id, assign.bounds)).or_default().extend(added.cloned());
+                let id = held_or_found(draft.state, org, current, &assign.bundle)?;
+                remove_places(org, &id, assign, &mut assigned)?;
+                removed.push((id, &assign.places));
             }
         }
     }
-    for (id, places) in taken {
-        let left = all.iter().filter(|((set, bounds), _)| {
-            *set == id && bounds.not_after.is_none_or(|until| draft.later(0) < until)
-        });
-        let left: Vec<Place> = left.flat_map(|(_, places)| places).cloned().collect();
-        warn_of_wider(draft, state, holder, &id, places, &left);
+
+    for (id, places) in removed {
+        let remaining = unexpired_places(&assigned, &id, draft.later(0));
+        warn_of_wider(draft, org, holder, &id, places, &remaining);
     }
-    let mut result: Vec<SetGrant> = all
-        .into_iter()
-        .filter(|(_, places)| !places.is_empty())
-        .map(|((set, bounds), mut places)| {
-            places.sort();
-            places.dedup();
-            SetGrant { set, places, bounds }
-        })
-        .collect();
-    result.sort();
-    Ok(result)
+    Ok(into_grants(assigned))
+}
+
+/// Assigns a set at some places, for the assignment's period instead of any that they had.
+fn add_places(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    current: &[SetGrant],
+    verb: Verb,
+    assign: &Assign,
+    assigned: &mut AssignedPlaces,
+) -> Result<(), Rejection> {
+    let id = find(draft.state, org, &assign.bundle)?;
+    users::places_known(org, &assign.places)?;
+    let kept = match verb {
+        Verb::Add => kept_places(draft, current, &id, assign),
+        Verb::Set | Verb::Remove => BTreeSet::new(),
+    };
+
+    user_groups::check_future_bounds(draft, assign.bounds)?;
+    if assign.places.is_empty() {
+        return Err(place_required(&id));
+    }
+
+    drop_places(assigned, &id, |place| assign.places.contains(place) && !kept.contains(place));
+    let added = assign.places.iter().filter(|place| !kept.contains(place));
+    assigned.entry((id, assign.bounds)).or_default().extend(added.cloned());
+    Ok(())
+}
+
+/// Removes a set at some places and those below them, or everywhere if none is named.
+fn remove_places(
+    org: &OrgState,
+    id: &SetId,
+    assign: &Assign,
+    assigned: &mut AssignedPlaces,
+) -> Result<(), Rejection> {
+    users::places_known(org, &assign.places)?;
+    user_groups::reject_bounds_on_removal("permission sets", assign.bounds)?;
+
+    let named = PlaceSet::new(org, &assign.places);
+    drop_places(assigned, id, |place| assign.places.is_empty() || named.covers(place));
+    Ok(())
+}
+
+/// Finds a set to remove. A set that no longer exists can still be taken away.
+fn held_or_found(
+    state: &State,
+    org: &OrgState,
+    held: &[SetGrant],
+    reference: &Reference,
+) -> Result<SetId, Rejection> {
+    match held.iter().find(|grant| grant.set.as_str() == &*reference.0) {
+        Some(grant) => Ok(grant.set.clone()),
+        None => find(state, org, reference),
+    }
+}
+
+/// Drops places from every period of a set.
+fn drop_places(assigned: &mut AssignedPlaces, id: &SetId, is_dropped: impl Fn(&Place) -> bool) {
+    for (_, places) in assigned.iter_mut().filter(|((set, _), _)| set == id) {
+        places.retain(|place| !is_dropped(place));
+    }
+}
+
+fn unexpired_places(assigned: &AssignedPlaces, id: &SetId, now: Tick) -> Vec<Place> {
+    assigned
+        .iter()
+        .filter(|((set, bounds), _)| set == id && bounds.not_after.is_none_or(|until| now < until))
+        .flat_map(|(_, places)| places)
+        .cloned()
+        .collect()
+}
+
+fn from_grants(grants: &[SetGrant]) -> AssignedPlaces {
+    let mut assigned = AssignedPlaces::new();
+    for SetGrant { set, places, bounds } in grants {
+        assigned.entry((set.clone(), *bounds)).or_default().extend_from_slice(places);
+    }
+    assigned
+}
+
+/// Returns the stored form: sorted, without duplicates, and without grants that have no place.
+fn into_grants(assigned: AssignedPlaces) -> Vec<SetGrant> {
+    let mut grants = Vec::new();
+    for ((set, bounds), mut places) in assigned {
+        places.sort();
+        places.dedup();
+        if !places.is_empty() {
+            grants.push(SetGrant { set, places, bounds });
+        }
+    }
+    grants.sort();
+    grants
 }
 
 /// Returns the places whose period an `add` leaves as it is: if it names a further place, those at
@@ -379,14 +446,15 @@ fn kept_places<'a>(
             held.entry(grant.bounds).or_default().push(place);
         }
     }
+
     let all: BTreeSet<&Place> = held.values().flatten().copied().collect();
     let keeps = all.len() < named.len() && draft.state.cluster_version >= ClusterVersion::V2;
     let warn = if keeps { periods::warn_of_kept } else { periods::warn_of_replaced };
     for (period, places) in held {
-        let names: Vec<String> = places.iter().map(ToString::to_string).collect();
-        let names = list_names(&names.iter().map(String::as_str).collect::<Vec<_>>());
-        warn(draft, &format!("permission set `{id}` at {names}"), period, assign.bounds);
+        let what = format!("permission set `{id}` at {}", list_items(places));
+        warn(draft, &what, period, assign.bounds);
     }
+
     if keeps { all } else { BTreeSet::new() }
 }
 
@@ -396,22 +464,23 @@ fn warn_of_wider(
     org: &OrgState,
     holder: &ObjectId,
     id: &SetId,
-    taken: &[Place],
-    left: &[Place],
+    removed: &[Place],
+    remaining: &[Place],
 ) {
-    let meeting = |places: &[Place], others: &[Place]| {
-        let others = PlaceSet::new(org, others);
-        let names: Vec<String> =
-            places.iter().filter(|place| others.may_meet(place)).map(Place::to_string).collect();
-        list_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
-    };
-    let (there, here) = (meeting(left, taken), meeting(taken, left));
-    if !here.is_empty() {
+    let remaining_names = list_overlapping(org, remaining, removed);
+    let removed_names = list_overlapping(org, removed, remaining);
+    if !removed_names.is_empty() {
         draft.warn(format!(
-            "`{holder}` still has permission set `{id}` at {there}, which may include {here}: \
-             remove it there as well"
+            "`{holder}` still has permission set `{id}` at {remaining_names}, which may include \
+             {removed_names}: remove it there as well"
         ));
     }
+}
+
+/// Lists those of `places` that may overlap one of `others`.
+fn list_overlapping(org: &OrgState, places: &[Place], others: &[Place]) -> String {
+    let others = PlaceSet::new(org, others);
+    list_items(places.iter().filter(|place| others.may_meet(place)))
 }
 
 pub(super) fn place_required(id: &SetId) -> Rejection {
@@ -427,19 +496,21 @@ fn warn_of_no_effect(draft: &mut Draft<'_>, org: &OrgState, user: &User, assign:
     if user.user_type == UserType::Owner {
         return warn_of_owner(draft, user);
     }
-    let (permanent, temporary) = (org.permanent_places(user), org.temporary_places(&user.id));
+
+    let permanent = org.permanent_places(user);
+    let temporary = org.temporary_places(&user.id);
     let now = draft.later(0);
     let lasting = temporary.iter().filter(|it| lasts_for(it.bounds, assign.bounds, now));
     let always = PlaceSet::new(org, permanent.iter().chain(lasting.map(|it| &it.place)));
     let sometimes = PlaceSet::new(org, temporary.iter().map(|it| &it.place));
+
     let outside = assign.places.iter().filter(|place| !always.may_meet(place));
     let (partly, wholly): (Vec<&Place>, Vec<&Place>) =
         outside.partition(|place| sometimes.may_meet(place));
 
     for (places, is_partial) in [(wholly, false), (partly, true)] {
         if !places.is_empty() {
-            let names: Vec<String> = places.iter().map(ToString::to_string).collect();
-            let places = list_names(&names.iter().map(String::as_str).collect::<Vec<_>>());
+            let places = list_items(places);
             draft.warn(OutsideOwnPlaces { user: &user.id, places, is_partial }.to_string());
         }
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
-use super::objects::list_names;
+use super::objects::{list_items, list_names};
 use super::{controls, may_assign, org as org_of, periods, placed_memberships, rules, users};
 use crate::limits::{
     ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
@@ -19,11 +19,12 @@ use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
-use crate::model::scopes::tighter;
+use crate::model::scopes::{of_control, tighter};
 use crate::model::state::{OrgState, State, USER_GROUP};
 use crate::model::stored::Stored;
 use crate::model::version::ClusterVersion;
 
+/// Finds a user group by ID, or by name if none has that ID.
 pub(super) fn known<'a>(
     org: &'a OrgState,
     reference: &Reference,
@@ -90,31 +91,63 @@ pub(super) fn assign_controls(
             Rejection::new(RejectionCode::DirectControlForbidden, message).with_examples(direct)
         );
     }
+
     let group = known(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no access controls specified"));
     }
-    if named.iter().map(|assign| assign.places.len()).sum::<usize>() > ALLOCATE_STORES_MAX {
-        return Err(Rejection::new(
-            RejectionCode::TooMany,
-            format!(
-                "one change can have at most {ALLOCATE_STORES_MAX} places: use zones or concepts \
-                 instead of stores"
-            ),
-        ));
+    check_places_per_change(named)?;
+    let requested = requested_grants(draft, state, group, verb, named)?;
+
+    let mut grants: BTreeMap<ControlId, ControlGrant> =
+        group.controls.iter().map(|grant| (grant.control.clone(), grant.clone())).collect();
+    match verb {
+        Verb::Set => grants = requested,
+        Verb::Add => {
+            for (control, grant) in requested {
+                let grant = match grants.get(&control) {
+                    Some(had) => combine_grants(draft, state, had, grant)?,
+                    None => grant,
+                };
+                grants.insert(control, grant);
+            }
+        }
+        Verb::Remove => grants.retain(|control, _| !requested.contains_key(control)),
     }
-    let present = group.controls.iter().map(|grant| (grant.control.clone(), grant.clone()));
-    let mut all: BTreeMap<ControlId, ControlGrant> = match verb {
-        Verb::Set => BTreeMap::new(),
-        Verb::Add | Verb::Remove => present.collect(),
-    };
-    let mut given: BTreeMap<ControlId, ControlGrant> = BTreeMap::new();
+
+    let controls = Arc::new(grants.into_values().collect());
+    draft.put(Stored::UserGroup(Arc::new(UserGroup { controls, ..(**group).clone() })));
+    Ok(())
+}
+
+/// Limits the number of places that the assignments of one change name together.
+pub(super) fn check_places_per_change(assignments: &[Assign]) -> Result<(), Rejection> {
+    let places: usize = assignments.iter().map(|assign| assign.places.len()).sum();
+    if places <= ALLOCATE_STORES_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "one change can have at most {ALLOCATE_STORES_MAX} places: use zones or concepts instead \
+         of stores"
+    );
+    Err(Rejection::new(RejectionCode::TooMany, message))
+}
+
+/// Resolves the access controls that a command names. Repetitions must be identical.
+fn requested_grants(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    group: &UserGroup,
+    verb: Verb,
+    named: &[Assign],
+) -> Result<BTreeMap<ControlId, ControlGrant>, Rejection> {
+    let mut requested: BTreeMap<ControlId, ControlGrant> = BTreeMap::new();
     for assign in named {
         let grant = match verb {
-            Verb::Set | Verb::Add => granted(draft, state, group, assign)?,
-            Verb::Remove => taken(draft.state, state, group, assign)?,
+            Verb::Set | Verb::Add => grant_to_add(draft, org, group, assign)?,
+            Verb::Remove => grant_to_remove(draft.state, org, group, assign)?,
         };
-        if given.get(&grant.control).is_some_and(|other| *other != grant) {
+        if requested.get(&grant.control).is_some_and(|other| *other != grant) {
             let message = format!(
                 "access control `{}` is specified twice with different places or time limits: a \
                  user group can have it only once",
@@ -122,59 +155,30 @@ pub(super) fn assign_controls(
             );
             return Err(Rejection::new(RejectionCode::KeyRepeated, message));
         }
-        given.insert(grant.control.clone(), grant);
+        requested.insert(grant.control.clone(), grant);
     }
-    match verb {
-        Verb::Set => all = given,
-        Verb::Add => {
-            for (control, grant) in given {
-                let grant = match all.get(&control) {
-                    Some(had) => added_to(draft, state, had, grant)?,
-                    None => grant,
-                };
-                all.insert(control, grant);
-            }
-        }
-        Verb::Remove => all.retain(|control, _| !given.contains_key(control)),
-    }
-    draft.put(Stored::UserGroup(Arc::new(UserGroup {
-        controls: Arc::new(all.into_values().collect()),
-        ..(**group).clone()
-    })));
-    Ok(())
+    Ok(requested)
 }
 
-/// Returns a control with the places that it holds at already, and others. A group has a control
-/// once, so all have one time limit, which a new one at the same places replaces.
-fn added_to(
+/// Combines a group's grant of a control with a new one. A group has each control once, so all its
+/// places share one period.
+fn combine_grants(
     draft: &mut Draft<'_>,
     org: &OrgState,
     had: &ControlGrant,
     grant: ControlGrant,
 ) -> Result<ControlGrant, Rejection> {
-    // Further places must not shorten the period at the present ones.
-    let lasts = tighter(had.bounds, grant.bounds) == had.bounds;
-    let may_shorten =
-        had.places == grant.places || draft.state.cluster_version == ClusterVersion::V1;
-    let stays = match (had.places.is_empty(), grant.places.is_empty()) {
-        (true, is_whole) => is_whole,
-        (false, true) => lasts,
-        (false, false) => {
-            had.places.iter().all(|place| grant.places.contains(place)) && (lasts || may_shorten)
-        }
-    };
-    if stays || !periods::is_current(draft, had.bounds) {
+    if supersedes(&grant, had, draft.state.cluster_version)
+        || !periods::is_current(draft, had.bounds)
+    {
         let what = format!("access control `{}`", grant.control);
         periods::warn_of_replaced(draft, &what, had.bounds, grant.bounds);
         return Ok(grant);
     }
+
     if had.bounds != grant.bounds {
-        let places: Vec<String> = if had.places.is_empty() {
-            vec!["org".to_owned()]
-        } else {
-            had.places.iter().map(Place::to_string).collect()
-        };
-        let places = list_names(&places.iter().map(String::as_str).collect::<Vec<_>>());
+        let places =
+            if had.places.is_empty() { list_names(&["org"]) } else { list_items(&had.places) };
         let message = format!(
             "the user group already has access control `{}` at {places} with different time \
              limits, and can have it only once: use the same time limits, or remove it first",
@@ -182,18 +186,36 @@ fn added_to(
         );
         return Err(Rejection::new(RejectionCode::KeyRepeated, message));
     }
+
+    // A grant without places covers the whole org, and so the new places too.
     if had.places.is_empty() {
         users::places_known(org, &grant.places)?;
         return Ok(had.clone());
     }
-    Ok(ControlGrant {
-        places: whole_or_sorted(&[&had.places[..], &grant.places].concat()),
-        ..grant
-    })
+
+    let places = whole_or_sorted(&[&had.places[..], &grant.places].concat());
+    Ok(ControlGrant { places, ..grant })
+}
+
+/// Whether a new grant replaces an old one. It must include all the old places. If it adds places,
+/// it must not shorten the period at the old ones.
+fn supersedes(new: &ControlGrant, old: &ControlGrant, version: ClusterVersion) -> bool {
+    let includes_period = tighter(old.bounds, new.bounds) == old.bounds;
+    let may_shorten = old.places == new.places || version == ClusterVersion::V1;
+
+    // An empty list of places means the whole org.
+    match (old.places.is_empty(), new.places.is_empty()) {
+        (true, is_whole_org) => is_whole_org,
+        (false, true) => includes_period,
+        (false, false) => {
+            old.places.iter().all(|place| new.places.contains(place))
+                && (includes_period || may_shorten)
+        }
+    }
 }
 
 /// Returns the control to assign. Its time limit must not have ended yet.
-fn granted(
+fn grant_to_add(
     draft: &mut Draft<'_>,
     org: &OrgState,
     group: &UserGroup,
@@ -208,7 +230,7 @@ fn granted(
 }
 
 /// Returns the control to remove. It may be one that the catalogue has dropped.
-fn taken(
+fn grant_to_remove(
     state: &State,
     org: &OrgState,
     group: &UserGroup,
@@ -222,6 +244,7 @@ fn taken(
         );
         return Err(Rejection::new(RejectionCode::PlaceForbidden, message));
     }
+
     let held = group.controls.iter().find(|grant| grant.control.as_str() == &*assign.bundle.0);
     let control = match held {
         Some(grant) => grant.control.clone(),
@@ -239,8 +262,8 @@ pub(super) fn whole_or_sorted(places: &[Place]) -> Vec<Place> {
     all.into_iter().collect()
 }
 
-/// A control for one audience doesn't go to a group of the other (AC-5).
-fn for_audience(
+/// Checks that a control and a group are for the same audience (AC-5).
+fn check_audience(
     state: &State,
     org: &OrgState,
     group: &UserGroup,
@@ -259,18 +282,20 @@ fn for_audience(
     }
 }
 
-/// Bounds that end after they begin, and not before now. Refuses those that the clock by which they
-/// are judged has passed, while it is ahead of now: what they limit would never be in force, or at
-/// once.
+/// Checks that a period ends after it begins, and in the future. While the cluster's clock is ahead
+/// of now, also refuses times that it has passed, because they would take effect at once.
 pub(super) fn check_future_bounds(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection> {
     users::validate_bounds(bounds)?;
-    let (now, clock) = (draft.now(), draft.later(0));
+
+    let now = draft.now();
     if bounds.not_after.is_some_and(|until| until <= now) {
         return Err(Rejection::new(
             RejectionCode::BoundsInvalid,
             "the expiry time is in the past: specify a future time",
         ));
     }
+
+    let clock = draft.later(0);
     if bounds.moments().any(|moment| now < moment && moment <= clock) {
         let minutes = (clock.0 - now.0).div_ceil(60_000);
         let message = format!(
@@ -282,8 +307,7 @@ pub(super) fn check_future_bounds(draft: &Draft<'_>, bounds: Bounds) -> Result<(
     Ok(())
 }
 
-/// Refuses time limits on what is taken away: it would stay away after them, and be gone before
-/// them.
+/// Refuses time limits on a removal, which is always immediate and permanent.
 pub(super) fn reject_bounds_on_removal(what: &str, bounds: Bounds) -> Result<(), Rejection> {
     if bounds.is_always() {
         return Ok(());
@@ -317,34 +341,35 @@ pub(super) fn assign_members(
             Rejection::new(RejectionCode::MemberForbidden, message).with_examples(applications)
         );
     }
+
     let group = known(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
     }
     let named = known_users(state, named)?;
-    let present = || state.group_users.get(&group.id).into_iter().flatten();
-    let leave: Vec<&UserId> = match verb {
-        Verb::Set => present().filter(|user| !named.contains(user)).collect(),
+
+    let members = state.group_users.get(&group.id).into_iter().flatten();
+    let leaving: Vec<&UserId> = match verb {
+        Verb::Set => members.filter(|user| !named.contains(user)).collect(),
         Verb::Add => Vec::new(),
-        Verb::Remove => present().filter(|user| named.contains(user)).collect(),
+        Verb::Remove => members.filter(|user| named.contains(user)).collect(),
     };
-    check_batch_size(named.len() + leave.len())?;
+    check_batch_size(named.len() + leaving.len())?;
+
     match verb {
         Verb::Set | Verb::Add => {
             check_future_bounds(draft, bounds)?;
             draft.read(ObjectId::UserGroup(org.clone(), group.id.clone()));
             warn_of_memberships(draft, state, &group.id, &named, bounds);
-            named
-                .iter()
-                .filter_map(|id| state.users.get(*id))
-                .for_each(|user| join(draft, user, &group.id, bounds));
+            for user in named.iter().filter_map(|id| state.users.get(*id)) {
+                join(draft, user, &group.id, bounds);
+            }
         }
         Verb::Remove => reject_bounds_on_removal("members", bounds)?,
     }
-    leave
-        .into_iter()
-        .filter_map(|id| state.users.get(id))
-        .for_each(|user| remove_member(draft, user, &group.id));
+    for user in leaving.into_iter().filter_map(|id| state.users.get(id)) {
+        remove_member(draft, user, &group.id);
+    }
 
     match verb {
         Verb::Add => {}
@@ -406,6 +431,7 @@ fn warn_of_memberships(
             by_period.entry(old.bounds).or_default().push(user.id.as_str());
         }
     }
+
     by_period.retain(|old, _| periods::is_current(draft, *old));
     for (old, members) in by_period.into_iter().take(EXAMPLES_MAX) {
         let what = format!("the membership of {} in `{group}`", list_names(&members));
@@ -477,40 +503,32 @@ pub(super) fn unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejection> 
     Rejection::new(RejectionCode::UserGroupInUse, message).if_any(may_assign::assigners(org, id))
 }
 
-/// The scopes that the access controls of a group have together.
-fn scopes_of(platform: &Platform, org: &OrgState, group: &UserGroup) -> usize {
+/// The number of scopes that the access controls of a group have together.
+fn scope_count(platform: &Platform, org: &OrgState, group: &UserGroup) -> usize {
     group
         .controls
         .iter()
-        .filter_map(|grant| crate::model::scopes::of_control(platform, org, &grant.control))
+        .filter_map(|grant| of_control(platform, org, &grant.control))
         .map(<[ScopeId]>::len)
         .sum()
 }
 
-/// Checks that the members of all groups don't have too many scopes by these together, nor the
-/// groups too many access controls, unless they had as many already.
+/// Limits the total number of access controls in an org's groups, and of scopes that their members
+/// get from them. An org that is already above a limit may stay there, but not grow.
 pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
-    let assigned = |of: &OrgState| -> usize {
-        of.user_groups.values().map(|group| group.controls.len()).sum()
-    };
-    let controls = assigned(org.new);
-    if controls > CONTROLS_ASSIGNED_MAX && controls > assigned(org.old) {
+    let controls = total_controls(org.new);
+    if controls > CONTROLS_ASSIGNED_MAX && controls > total_controls(org.old) {
         let message = format!(
             "the user groups would have {controls} access controls in total, but the maximum is \
              {CONTROLS_ASSIGNED_MAX}: combine related scopes into one access control"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    let all = |of: &OrgState| -> usize {
-        let groups = of.user_groups.values().map(|group| (group, of.membership_count(&group.id)));
-        let each = groups
-            .filter(|(_, members)| *members > 0)
-            .map(|(group, members)| members * scopes_of(&org.after.platform, of, group));
-        each.sum()
-    };
-    let scopes = all(org.new);
+
+    let platform = &org.after.platform;
+    let scopes = total_member_scopes(platform, org.new);
     let maximum = member_scopes_max(org.after, org.new);
-    if scopes > maximum && scopes > all(org.old) {
+    if scopes > maximum && scopes > total_member_scopes(platform, org.old) {
         let message = format!(
             "the members of all user groups would have {scopes} scopes in total, but the maximum \
              is {maximum}: give each group only the scopes that its members need"
@@ -518,6 +536,20 @@ pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     Ok(())
+}
+
+fn total_controls(org: &OrgState) -> usize {
+    org.user_groups.values().map(|group| group.controls.len()).sum()
+}
+
+/// Counts the scopes of each group once for each of its members.
+fn total_member_scopes(platform: &Platform, org: &OrgState) -> usize {
+    org.user_groups
+        .values()
+        .map(|group| (group, org.membership_count(&group.id)))
+        .filter(|(_, members)| *members > 0)
+        .map(|(group, members)| members * scope_count(platform, org, group))
+        .sum()
 }
 
 /// The number of scopes that all members may hold, which grows with a large organisation.
@@ -531,10 +563,11 @@ fn member_scopes_max(state: &State, org: &OrgState) -> usize {
 /// Checks that the access controls of a group don't have too many scopes together, unless they had
 /// already.
 pub(super) fn check_scope_count(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
-    let all = |of: &OrgState, group: &UserGroup| scopes_of(&org.after.platform, of, group);
-    let scopes = all(org.new, group);
+    let platform = &org.after.platform;
+    let old = org.old.user_groups.get(&group.id);
+    let scopes = scope_count(platform, org.new, group);
     if scopes > GROUP_SCOPES_MAX
-        && scopes > org.old.user_groups.get(&group.id).map_or(0, |old| all(org.old, old))
+        && scopes > old.map_or(0, |old| scope_count(platform, org.old, old))
     {
         let message = format!(
             "the access controls of user group `{}` have {scopes} scopes in total, but the \
@@ -556,6 +589,7 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
             format!("the audience of user group `{}` cannot be changed", group.name),
         ));
     }
+
     if group.controls.len() > GROUP_CONTROLS_MAX {
         let message = format!(
             "too many access controls ({}): a user group can have at most {GROUP_CONTROLS_MAX}",
@@ -564,41 +598,48 @@ pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rej
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     check_scope_count(org, group)?;
-    let ids: BTreeSet<&ControlId> = group.controls.iter().map(|grant| &grant.control).collect();
-    let in_order = group.controls.iter().map(|grant| &grant.control).eq(ids)
-        && group.controls.iter().all(|grant| whole_or_sorted(&grant.places) == grant.places);
-    if !in_order {
-        return Err(Rejection::new(
-            RejectionCode::KeyRepeated,
-            format!("the access controls of user group `{}` must be sorted and unique", group.name),
-        ));
-    }
+    check_canonical_order(group)?;
     users::check_place_count(
         &format!("user-group:{}", group.id),
         old.map_or(0, |old| old.places_named()),
         group.places_named(),
     )?;
+
     for grant in group.controls.iter() {
-        let had = old
-            .into_iter()
-            .flat_map(|old| old.controls.iter())
-            .find(|had| had.control == grant.control);
-        if had == Some(grant) {
-            continue;
+        let had = old.and_then(|old| old.controls.iter().find(|had| had.control == grant.control));
+        if had != Some(grant) {
+            validate_grant(org, group, grant, had)?;
         }
-        if had.is_none()
-            && crate::model::scopes::of_control(&org.after.platform, org.new, &grant.control)
-                .is_none()
-        {
-            return Err(not_found::control(grant.control.as_str()));
-        }
-        for_audience(org.after, org.new, group, &grant.control)?;
-        users::new_places_known(
-            org.new,
-            had.into_iter().flat_map(|had| &had.places),
-            &grant.places,
-        )?;
-        users::validate_bounds(grant.bounds)?;
     }
     Ok(())
+}
+
+/// Checks that a group's controls, and the places of each, are sorted and unique.
+fn check_canonical_order(group: &UserGroup) -> Result<(), Rejection> {
+    let controls_sorted = group.controls.is_sorted_by(|a, b| a.control < b.control);
+    if controls_sorted
+        && group.controls.iter().all(|grant| whole_or_sorted(&grant.places) == grant.places)
+    {
+        return Ok(());
+    }
+    let message =
+        format!("the access controls of user group `{}` must be sorted and unique", group.name);
+    Err(Rejection::new(RejectionCode::KeyRepeated, message))
+}
+
+/// Checks a new or changed grant. It may name a removed control or place that `had` names too.
+fn validate_grant(
+    org: Transition<'_>,
+    group: &UserGroup,
+    grant: &ControlGrant,
+    had: Option<&ControlGrant>,
+) -> Result<(), Rejection> {
+    if had.is_none() && of_control(&org.after.platform, org.new, &grant.control).is_none() {
+        return Err(not_found::control(grant.control.as_str()));
+    }
+    check_audience(org.after, org.new, group, &grant.control)?;
+
+    let old_places = had.into_iter().flat_map(|had| &had.places);
+    users::new_places_known(org.new, old_places, &grant.places)?;
+    users::validate_bounds(grant.bounds)
 }
