@@ -15,41 +15,51 @@ use crate::model::place::Place;
 use crate::model::state::OrgState;
 use crate::model::stored::{Stored, Tombstone};
 
-/// Removes an object, if its kind can be removed.
+/// Removes an object, if its kind can be removed. Validation refuses the result if the object is
+/// still in use.
 pub(super) fn remove(
     draft: &mut Draft<'_>,
     target: &ObjectId,
     force: bool,
 ) -> Result<(), Rejection> {
+    prepare_removal(draft, target, force)?;
+
+    // The IDs of resources and endpoints can be used again.
+    if !matches!(target, ObjectId::Resource(..) | ObjectId::Endpoint(..)) {
+        retire(draft, target);
+    }
+    draft.remove(target);
+    Ok(())
+}
+
+/// Checks that an object exists and can be removed, and plans what follows for other objects.
+fn prepare_removal(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> Result<(), Rejection> {
     match target {
         ObjectId::Zone(org, code) => {
             let org = org_of(draft.state, org)?;
             if !org.zones.contains_key(code) {
-                return Err(Rejection::new(
-                    RejectionCode::ZoneUnknown,
-                    format!("zone `{code}` not found"),
-                ));
+                let message = format!("zone `{code}` not found");
+                return Err(Rejection::new(RejectionCode::ZoneUnknown, message));
             }
-            forget(draft, org, &Place::Zone(code.clone()), force);
-            retire(draft, target);
+            if force {
+                forget_place(draft, org, &Place::Zone(code.clone()));
+            }
         }
         ObjectId::Concept(org, code) => {
             let org = org_of(draft.state, org)?;
             if !org.concepts.contains_key(code) {
-                return Err(Rejection::new(
-                    RejectionCode::ConceptUnknown,
-                    format!("concept `{code}` not found"),
-                ));
+                let message = format!("concept `{code}` not found");
+                return Err(Rejection::new(RejectionCode::ConceptUnknown, message));
             }
-            forget(draft, org, &Place::Concept(code.clone()), force);
-            retire(draft, target);
+            if force {
+                forget_place(draft, org, &Place::Concept(code.clone()));
+            }
         }
-        ObjectId::Store(org, code) => remove_store(draft, org, code, force)?,
+        ObjectId::Store(org, code) => prepare_store_removal(draft, org, code, force)?,
         ObjectId::Till(org, store, code) => {
             if !org_of(draft.state, org)?.tills.contains_key(&(store.clone(), code.clone())) {
                 return Err(not_found::till(store, code));
             }
-            retire(draft, target);
         }
         ObjectId::Resource(org, id) => {
             if !org_of(draft.state, org)?.resources.contains_key(id) {
@@ -58,44 +68,18 @@ pub(super) fn remove(
         }
         ObjectId::Endpoint(org, id) => {
             if !org_of(draft.state, org)?.endpoints.contains_key(id) {
-                return Err(Rejection::new(
-                    RejectionCode::EndpointUnknown,
-                    format!("endpoint `{id}` not found"),
-                ));
+                let message = format!("endpoint `{id}` not found");
+                return Err(Rejection::new(RejectionCode::EndpointUnknown, message));
             }
         }
-        ObjectId::Role(org, id) => {
-            super::roles::remove(draft, org, id, force)?;
-            retire(draft, target);
-        }
-        ObjectId::Application(org, id) => {
-            super::applications::remove(draft, org, id)?;
-            retire(draft, target);
-        }
-        ObjectId::User(org, id) => {
-            super::users::remove(draft, org, id)?;
-            retire(draft, target);
-        }
-        ObjectId::Set(org, id) => {
-            super::sets::remove(draft, org, id, force)?;
-            retire(draft, target);
-        }
-        ObjectId::Scope(org, id) => {
-            super::scopes::remove(draft, org, id)?;
-            retire(draft, target);
-        }
-        ObjectId::Entity(org, id) => {
-            super::scopes::remove_entity(draft, org, id)?;
-            retire(draft, target);
-        }
-        ObjectId::Control(org, id) => {
-            super::controls::remove(draft, org, id, force)?;
-            retire(draft, target);
-        }
-        ObjectId::UserGroup(org, id) => {
-            super::user_groups::remove(draft, org, id, force)?;
-            retire(draft, target);
-        }
+        ObjectId::Role(org, id) => super::roles::remove(draft, org, id, force)?,
+        ObjectId::Application(org, id) => super::applications::remove(draft, org, id)?,
+        ObjectId::User(org, id) => super::users::remove(draft, org, id)?,
+        ObjectId::Set(org, id) => super::sets::remove(draft, org, id, force)?,
+        ObjectId::Scope(org, id) => super::scopes::remove(draft, org, id)?,
+        ObjectId::Entity(org, id) => super::scopes::remove_entity(draft, org, id)?,
+        ObjectId::Control(org, id) => super::controls::remove(draft, org, id, force)?,
+        ObjectId::UserGroup(org, id) => super::user_groups::remove(draft, org, id, force)?,
         ObjectId::Cluster
         | ObjectId::Org(_)
         | ObjectId::Group(..)
@@ -106,22 +90,19 @@ pub(super) fn remove(
         | ObjectId::Clock
         | ObjectId::Proposal(..)
         | ObjectId::Retired(..) => {
-            return Err(Rejection::new(
-                RejectionCode::WrongKind,
-                format!(
-                    "`{target}` cannot be removed: suspend, deactivate or revoke it instead, \
-                     where that applies"
-                ),
-            ));
+            let message = format!(
+                "`{target}` cannot be removed: suspend, deactivate or revoke it instead, where \
+                 that applies"
+            );
+            return Err(Rejection::new(RejectionCode::WrongKind, message));
         }
     }
-    draft.remove(target);
     Ok(())
 }
 
-/// Removes a store. A store with tills needs `force`, which removes the tills in the same entry
-/// (AG-37).
-fn remove_store(
+/// Ends a store's break-glass. A store with tills needs `force`, which removes the tills in the
+/// same entry (AG-37).
+fn prepare_store_removal(
     draft: &mut Draft<'_>,
     org: &OrgCode,
     code: &StoreCode,
@@ -131,24 +112,26 @@ fn remove_store(
     if !state.stores.contains_key(code) {
         return Err(not_found::store(code));
     }
-    forget(draft, state, &Place::Store(code.clone()), force);
-    draft.remove(&ObjectId::Override(org.clone(), code.clone()));
-    for till in state.tills_of(code).filter(|_| force) {
-        let id = ObjectId::Till(org.clone(), code.clone(), till.code.clone());
-        retire(draft, &id);
-        draft.remove(&id);
+
+    if force {
+        forget_place(draft, state, &Place::Store(code.clone()));
     }
-    retire(draft, &ObjectId::Store(org.clone(), code.clone()));
+    draft.remove(&ObjectId::Override(org.clone(), code.clone()));
+
+    if force {
+        for till in state.tills_of(code) {
+            let id = ObjectId::Till(org.clone(), code.clone(), till.code.clone());
+            retire(draft, &id);
+            draft.remove(&id);
+        }
+    }
     Ok(())
 }
 
-/// With `force`, removes a place from all users, assignments and rules, and removes its hours. An
-/// assignment or a rule without any places left is removed too, since an empty list would mean the
-/// whole org (AG-37).
-fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
-    if !force {
-        return;
-    }
+/// Removes a place from all users, assignments and rules, and removes its hours. An assignment or
+/// a rule without any places left is removed too, since an empty list would mean the whole org
+/// (AG-37).
+fn forget_place(draft: &mut Draft<'_>, org: &OrgState, place: &Place) {
     group_sets::remove_place(draft, org, place);
     rules::forget_place(draft, org, place);
     hours::ids_at(org, place).for_each(|id| draft.remove(&id));
@@ -165,19 +148,19 @@ fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
         more.sets.sort();
         draft.put(Stored::User(Arc::new(user.with_more(more))));
     }
+
     for group in groups {
-        let without = |grant: &ControlGrant| {
-            let places: Vec<Place> =
-                grant.places.iter().filter(|other| *other != place).cloned().collect();
-            (grant.places.is_empty() || !places.is_empty())
-                .then(|| ControlGrant { places, ..grant.clone() })
-        };
-        let controls = group.controls.iter().filter_map(without).collect();
-        draft.put(Stored::UserGroup(Arc::new(UserGroup {
-            controls: Arc::new(controls),
-            ..(**group).clone()
-        })));
+        let controls = group.controls.iter().filter_map(|grant| without_place(grant, place));
+        let controls = Arc::new(controls.collect());
+        draft.put(Stored::UserGroup(Arc::new(UserGroup { controls, ..(**group).clone() })));
     }
+}
+
+/// Returns a grant without a place, or `None` if that was its only one.
+fn without_place(grant: &ControlGrant, place: &Place) -> Option<ControlGrant> {
+    let places: Vec<Place> = grant.places.iter().filter(|other| *other != place).cloned().collect();
+    let is_whole_org = grant.places.is_empty();
+    (is_whole_org || !places.is_empty()).then(|| ControlGrant { places, ..grant.clone() })
 }
 
 /// Returns the users and user groups whose assignments name one of these places.
@@ -185,24 +168,26 @@ fn naming<'a>(
     org: &'a OrgState,
     places: &BTreeSet<Place>,
 ) -> (Vec<&'a Arc<User>>, Vec<&'a Arc<UserGroup>>) {
-    let any = |named: &[Place]| named.iter().any(|place| places.contains(place));
-    let named =
-        |more: &UserMore| any(&more.places) || more.sets.iter().any(|grant| any(&grant.places));
+    let names_any = |named: &[Place]| named.iter().any(|place| places.contains(place));
+
     let mut users = candidate_users(org, places);
-    users.retain(|user| named(user.more()));
+    users.retain(|user| {
+        let more = user.more();
+        names_any(&more.places) || more.sets.iter().any(|grant| names_any(&grant.places))
+    });
     users.sort_by(|one, other| one.id.cmp(&other.id));
     users.dedup_by(|one, other| one.id == other.id);
 
     let groups = org
         .user_groups
         .values()
-        .filter(|group| group.controls.iter().any(|grant| any(&grant.places)))
+        .filter(|group| group.controls.iter().any(|grant| names_any(&grant.places)))
         .collect();
     (users, groups)
 }
 
-/// Users, with repetitions, among whom are all that name one of these places. The places of owners
-/// and of direct permission sets are not indexed.
+/// Returns a superset of the users who name one of these places, possibly with repetitions. The
+/// places of owners and of direct permission sets are not indexed.
 fn candidate_users<'a>(org: &'a OrgState, places: &BTreeSet<Place>) -> Vec<&'a Arc<User>> {
     /// Looking a user up costs about as much as reading this many in order.
     const LOOKUP_COST: usize = 4;
@@ -221,102 +206,87 @@ fn candidate_users<'a>(org: &'a OrgState, places: &BTreeSet<Place>) -> Vec<&'a A
 /// Checks that nothing names a removed place.
 pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Rejection> {
     let Some(place) = places.first() else { return Ok(()) };
-    let (users, groups) = naming(org, places);
-    let groups: BTreeSet<&UserGroupId> = groups
-        .into_iter()
-        .map(|group| &group.id)
-        .chain(group_sets::groups_naming(org, places))
-        .collect();
-    let placed = places.iter().flat_map(|place| org.attachments.placed_at(place));
-    let users: BTreeSet<&UserId> = users.into_iter().map(|user| &user.id).chain(placed).collect();
-    let by = users
-        .iter()
-        .map(|user| format!("user:{user}"))
-        .chain(groups.iter().map(|group| format!("user-group:{group}")));
     let code = match place {
         Place::Zone(_) => RejectionCode::ZoneInUse,
         Place::Concept(_) => RejectionCode::ConceptInUse,
         Place::Store(_) | Place::Org => RejectionCode::StoreInUse,
     };
-    let where_to = if places.len() == 1 {
+    let removed = if places.len() == 1 {
         format!("`{place}`")
     } else {
         "the places being removed".to_owned()
     };
-    unused(
-        code,
-        format!(
-            "assignments refer to {where_to}: remove them first, or force the removal, which \
-             also removes the place from them"
-        ),
-        by,
-    )?;
+
+    let message = format!(
+        "assignments refer to {removed}: remove them first, or force the removal, which also \
+         removes the place from them"
+    );
+    Rejection::new(code, message).if_any(holders_at(org, places))?;
 
     let rules = rules::naming(org, places).map(|rule| AccessRule::object_id(&rule.org, &rule.id));
     let hours = places.iter().flat_map(|place| hours::ids_at(org, place));
     let message = format!(
-        "rules or opening hours refer to {where_to}: change them first, or force the removal"
+        "rules or opening hours refer to {removed}: change them first, or force the removal"
     );
-    unused(code, message, rules.chain(hours))
+    Rejection::new(code, message).if_any(rules.chain(hours))
+}
+
+/// Lists the users and user groups that name one of these places, themselves or in an attachment.
+fn holders_at(org: &OrgState, places: &BTreeSet<Place>) -> Vec<String> {
+    let (users, groups) = naming(org, places);
+    let placed = places.iter().flat_map(|place| org.attachments.placed_at(place));
+    let users: BTreeSet<&UserId> = users.into_iter().map(|user| &user.id).chain(placed).collect();
+    let groups: BTreeSet<&UserGroupId> = groups
+        .into_iter()
+        .map(|group| &group.id)
+        .chain(group_sets::groups_naming(org, places))
+        .collect();
+
+    let users = users.iter().map(|user| format!("user:{user}"));
+    users.chain(groups.iter().map(|group| format!("user-group:{group}"))).collect()
 }
 
 pub(super) fn zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejection> {
     let children = org
         .zones
         .values()
-        .filter(|z| z.parent.as_ref() == Some(code))
-        .map(|z| format!("zone:{}", z.code));
-    let stores = org.zone_stores.get(code).into_iter().flatten().map(|s| format!("store:{s}"));
-    unused(
-        RejectionCode::ZoneInUse,
-        format!("zone `{code}` contains stores or zones: move them first"),
-        children.chain(stores),
-    )
+        .filter(|zone| zone.parent.as_ref() == Some(code))
+        .map(|zone| format!("zone:{}", zone.code));
+    let stores =
+        org.zone_stores.get(code).into_iter().flatten().map(|store| format!("store:{store}"));
+
+    let message = format!("zone `{code}` contains stores or zones: move them first");
+    Rejection::new(RejectionCode::ZoneInUse, message).if_any(children.chain(stores))
 }
 
 pub(super) fn concept_unused(org: &OrgState, code: &ConceptCode) -> Result<(), Rejection> {
     let children = org
         .concepts
         .values()
-        .filter(|c| c.parent.as_ref() == Some(code))
-        .map(|c| format!("concept:{}", c.code));
-    let stores = org.concept_stores.get(code).into_iter().flatten().map(|s| format!("store:{s}"));
-    unused(
-        RejectionCode::ConceptInUse,
-        format!("concept `{code}` contains stores or concepts: move them first"),
-        children.chain(stores),
-    )
+        .filter(|concept| concept.parent.as_ref() == Some(code))
+        .map(|concept| format!("concept:{}", concept.code));
+    let stores =
+        org.concept_stores.get(code).into_iter().flatten().map(|store| format!("store:{store}"));
+
+    let message = format!("concept `{code}` contains stores or concepts: move them first");
+    Rejection::new(RejectionCode::ConceptInUse, message).if_any(children.chain(stores))
 }
 
 pub(super) fn store_unused(org: &OrgState, code: &StoreCode) -> Result<(), Rejection> {
-    let tills = org.tills_of(code).map(|t| format!("till:{code}/{}", t.code));
-    unused(
-        RejectionCode::StoreInUse,
-        format!(
-            "store `{code}` has tills: move them first, or force the removal to remove them too"
-        ),
-        tills,
-    )
+    let tills = org.tills_of(code).map(|till| format!("till:{code}/{}", till.code));
+    let message = format!(
+        "store `{code}` has tills: move them first, or force the removal to remove them too"
+    );
+    Rejection::new(RejectionCode::StoreInUse, message).if_any(tills)
 }
 
 pub(super) fn resource_unused(org: &OrgState, id: &ResourceId) -> Result<(), Rejection> {
     let endpoints = org.resource_endpoints.get(id).into_iter().flatten();
-    unused(
-        RejectionCode::ResourceInUse,
-        format!("resource `{id}` has endpoints: move or remove them first"),
-        endpoints,
-    )
+    let message = format!("resource `{id}` has endpoints: move or remove them first");
+    Rejection::new(RejectionCode::ResourceInUse, message).if_any(endpoints)
 }
 
-fn unused(
-    code: RejectionCode,
-    message: String,
-    users: impl Iterator<Item = impl ToString>,
-) -> Result<(), Rejection> {
-    Rejection::new(code, message).if_any(users)
-}
-
-/// Notes that an id is never given again.
+/// Records that an ID may never be used again.
 pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
     if let Some(org) = id.org() {
         let retired =
@@ -361,17 +331,19 @@ pub(super) fn move_till(
     if !state.stores.contains_key(to) {
         return Err(not_found::store(to));
     }
+
     if store == to {
         return Ok(());
     }
     if state.tills.contains_key(&(to.clone(), till.clone())) {
-        // Removing that one doesn't help: its id would never be given again.
+        // Removing the other till wouldn't help, because that retires its ID.
         let message = format!(
             "store `{to}` already has a till `{till}`: move that till to another store first, or \
              create a till with another code in `{to}`"
         );
         return Err(Rejection::new(RejectionCode::TillExists, message));
     }
+
     draft.read(ObjectId::Store(org.clone(), to.clone()));
     draft.remove(&ObjectId::Till(org.clone(), store.clone(), till.clone()));
     draft.put(Stored::Till(Arc::new(Till {

@@ -30,7 +30,7 @@ pub(super) fn create(
     own: bool,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    is_new(&draft.state.platform, state, id)?;
+    check_unknown(&draft.state.platform, state, id)?;
     let scope = Scope {
         org: org.clone(),
         id: id.clone(),
@@ -42,7 +42,7 @@ pub(super) fn create(
     Ok(())
 }
 
-fn is_new(platform: &Platform, org: &OrgState, id: &ScopeId) -> Result<(), Rejection> {
+fn check_unknown(platform: &Platform, org: &OrgState, id: &ScopeId) -> Result<(), Rejection> {
     match find(platform, org, &canonical(org, id)) {
         None => Ok(()),
         Some(_) => Err(Rejection::new(
@@ -78,7 +78,11 @@ pub(super) fn create_entity(
 
 /// Checks that the scopes of a new entity don't exist yet. Their names begin with the entity's id,
 /// and the part before the first dot must not be a domain of the platform (AC-13).
-fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
+fn check_entity_scopes_new(
+    platform: &Platform,
+    org: &OrgState,
+    id: &EntityId,
+) -> Result<(), Rejection> {
     let domain = id.as_str().split('.').next().unwrap_or_default();
     if platform
         .domains
@@ -90,6 +94,7 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
         );
         return Err(Rejection::new(RejectionCode::ScopeExists, message));
     }
+
     if let Some(scope) = platform.scopes.iter().find(|scope| scope.entity == *id) {
         let message = format!(
             "`{id}` is a platform entity, covered by scope `{}`: choose another ID",
@@ -97,11 +102,13 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
         );
         return Err(Rejection::new(RejectionCode::ScopeExists, message));
     }
+
     if ScopeLevel::ALL.iter().any(|level| generated(id, *level).is_none()) {
         let message =
             format!("the scope names of entity `{id}` would be too long: choose a shorter ID");
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
+
     let spellings = ScopeLevel::ALL.iter().map(|level| level.suffix()).chain(ALIASES);
     let taken = spellings.filter_map(|end| format!("{id}.{id}{end}").parse::<ScopeId>().ok());
     let taken: Vec<ScopeId> = taken
@@ -118,37 +125,39 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
 /// A scope that the platform has dropped stays in controls and applications without effect (AC-10).
 /// Creating it again would give it to all who have them.
 pub(super) fn validate_use(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
-    let scopes_of = |object: &Option<Stored>| match object {
-        Some(Stored::Scope(scope)) => vec![scope.id.clone()],
-        Some(Stored::Entity(entity)) => of_entity(&entity.id),
-        _ => Vec::new(),
-    };
-    let gone: BTreeSet<_> = changes
-        .iter()
-        .filter(|change| change.after.is_none())
-        .flat_map(|change| scopes_of(&change.before))
-        .collect();
-    let come: BTreeSet<_> = changes
-        .iter()
-        .filter(|change| change.before.is_none())
-        .flat_map(|change| scopes_of(&change.after))
-        .collect();
-    // So it is for nearly every change, and the rest reads all endpoints.
-    if gone.is_empty() && come.is_empty() {
+    let mut removed = BTreeSet::new();
+    let mut created = BTreeSet::new();
+    for change in changes {
+        match (&change.before, &change.after) {
+            (Some(object), None) => removed.extend(defined_by(object)),
+            (None, Some(object)) => created.extend(defined_by(object)),
+            (Some(_), Some(_)) | (None, None) => {}
+        }
+    }
+
+    // Few changes create or remove scopes, and the checks below read all endpoints.
+    if removed.is_empty() && created.is_empty() {
         return Ok(());
     }
-    check_no_imitation(org, &come)?;
-    super::action_tables::check_unused(org, &gone)?;
-    named_by(
-        org.new,
-        &gone,
-        "this change removes scopes that are in use: remove them from these objects first"
-            .to_owned(),
-    )?;
+    check_no_imitation(org, &created)?;
+
+    super::action_tables::check_unused(org, &removed)?;
     let message =
-        "these objects still refer to a dropped scope of the same name: remove it from them first"
-            .to_owned();
-    Rejection::new(RejectionCode::ScopeInUse, message).if_any(holders(org.old, &come))
+        "this change removes scopes that are in use: remove them from these objects first";
+    check_unreferenced(org.new, &removed, message.to_owned())?;
+
+    let message =
+        "these objects still refer to a dropped scope of the same name: remove it from them first";
+    Rejection::new(RejectionCode::ScopeInUse, message).if_any(holders(org.old, &created))
+}
+
+/// The scopes that an object defines.
+fn defined_by(object: &Stored) -> Vec<ScopeId> {
+    match object {
+        Stored::Scope(scope) => vec![scope.id.clone()],
+        Stored::Entity(entity) => of_entity(&entity.id),
+        _other => Vec::new(),
+    }
 }
 
 /// Checks that a reader cannot mistake a new scope for another one.
@@ -238,7 +247,9 @@ pub(super) fn remove(draft: &Draft<'_>, org: &OrgCode, id: &ScopeId) -> Result<(
             None => Rejection::new(RejectionCode::ScopeUnknown, format!("scope `{id}` not found")),
         });
     }
-    unused(state, id)
+
+    let message = format!("scope `{id}` is in use: remove it from these objects first");
+    check_unreferenced(state, &BTreeSet::from([id.clone()]), message)
 }
 
 /// Removes a custom entity with its four scopes, if nothing refers to these. There is no `force`,
@@ -255,28 +266,18 @@ pub(super) fn remove_entity(
             format!("entity `{id}` not found"),
         ));
     }
-    entity_unused(state, id)
+
+    let message =
+        format!("scopes of entity `{id}` are in use: remove them from these objects first");
+    check_unreferenced(state, &of_entity(id).into_iter().collect(), message)
 }
 
-/// No control, application or endpoint names a scope.
-fn unused(org: &OrgState, id: &ScopeId) -> Result<(), Rejection> {
-    named_by(
-        org,
-        &BTreeSet::from([id.clone()]),
-        format!("scope `{id}` is in use: remove it from these objects first"),
-    )
-}
-
-/// No control, application or endpoint names a scope of an entity.
-fn entity_unused(org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
-    named_by(
-        org,
-        &of_entity(id).into_iter().collect(),
-        format!("scopes of entity `{id}` are in use: remove them from these objects first"),
-    )
-}
-
-fn named_by(org: &OrgState, scopes: &BTreeSet<ScopeId>, message: String) -> Result<(), Rejection> {
+/// Checks that no control, application or endpoint names one of these scopes.
+fn check_unreferenced(
+    org: &OrgState,
+    scopes: &BTreeSet<ScopeId>,
+    message: String,
+) -> Result<(), Rejection> {
     let names = |list: &[ScopeId]| list.iter().any(|id| scopes.contains(id));
     let endpoints = org
         .endpoints
@@ -296,7 +297,7 @@ pub(super) fn validate(org: Transition<'_>, scope: &Scope) -> Result<(), Rejecti
             RejectionCode::ScopeExists,
             format!("the definition of scope `{}` cannot be changed", scope.id),
         )),
-        None => is_new(&org.after.platform, org.old, &scope.id),
+        None => check_unknown(&org.after.platform, org.old, &scope.id),
     }
 }
 
@@ -305,6 +306,6 @@ pub(super) fn validate_entity(org: Transition<'_>, entity: &Entity) -> Result<()
     if org.old.entities.contains_key(&entity.id) {
         Ok(())
     } else {
-        brings_new_scopes(&org.after.platform, org.old, &entity.id)
+        check_entity_scopes_new(&org.after.platform, org.old, &entity.id)
     }
 }
