@@ -10,120 +10,146 @@ use super::names::Bundles;
 use super::objects::list_names;
 use super::routes::never_for_applications;
 use crate::catalogue::{self, check};
-use crate::model::ids::{EndpointId, GroupId};
+use crate::model::ids::EndpointId;
 use crate::model::issuer::{KeySource, host_of};
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{CONTROL, GROUP, OrgState, ROLE, SET, State};
 use crate::model::stored::Stored;
 
-/// Replaces the catalogue, and every org's built-in groups. What bundles refer to and the catalogue
-/// no longer has stays in them without effect, until they are edited.
+/// Replaces the catalogue, and every org's built-in groups. A bundle keeps its references to what
+/// the catalogue has dropped, without effect, until it is edited.
 pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Rejection> {
     let state = draft.state;
-    let next = state.platform.version.saturating_add(1);
-    if platform.version != next {
-        let message = format!(
-            "invalid catalogue version {}: the current version is {}, so the next must be {next}",
-            platform.version, state.platform.version
-        );
-        return Err(Rejection::new(RejectionCode::CatalogueInvalid, message));
-    }
+    check_next_version(&state.platform, platform)?;
+
     let mut faults = check::faults(platform);
-    let kept = |id: &GroupId| platform.groups.iter().any(|group| group.id == *id);
-    let dropped = state.platform.groups.iter().filter(|group| !kept(&group.id));
-    // Groups are never deleted (AG-29), and every org has the built-in ones (AG-10), so stores may
-    // have them.
-    faults.extend(dropped.map(|group| {
-        format!("groups: `{}` cannot be removed, because stores may use it", group.id)
-    }));
-    let new: Vec<&EndpointId> = platform
+    faults.extend(dropped_group_faults(&state.platform, platform));
+
+    let new_endpoints: Vec<&EndpointId> = platform
         .endpoints
         .iter()
         .map(|endpoint| &endpoint.id)
         .filter(|id| state.platform.endpoint(id).is_none())
         .collect();
     for org in state.orgs.values() {
-        let replaced: Vec<&str> = new
-            .iter()
-            .filter(|id| org.endpoints.contains_key(**id))
-            .map(|id| id.as_str())
-            .collect();
-        if !replaced.is_empty() {
-            let message = format!(
-                "organisation `{}` has endpoints that override new platform endpoints, whose \
-                 privileges therefore have no effect there: {}",
-                org.org.org,
-                list_names(&replaced)
-            );
-            draft.warn(message);
+        warn_of_overridden_endpoints(draft, org, &new_endpoints);
+        warn_of_dropped_key_hosts(draft, org, platform);
+
+        for object in name_clashes(state, org, platform) {
+            faults.push(format!("organisation `{}` already has {object}", org.org.org));
         }
-        faults.extend(
-            taken(state, org, platform)
-                .map(|what| format!("organisation `{}` already has {what}", org.org.org)),
-        );
-        let takes = |id: &&EndpointId| {
-            never_for_applications(platform, id) && !never_for_applications(&state.platform, id)
-        };
-        let endpoints = org
-            .endpoints
-            .values()
-            .filter(|endpoint| endpoint.matchable)
-            .map(|endpoint| &endpoint.id)
-            .filter(takes);
-        faults.extend(endpoints.map(|id| {
-            format!(
-                "organisation `{}` has an endpoint `{id}` that would match calls that no \
-                 application may make",
-                org.org.org
-            )
-        }));
-        for issuer in org.settings.iter().flat_map(|settings| &settings.issuers) {
-            if let KeySource::Url(url) = &issuer.keys
-                && let Ok(host) = host_of(url)
-                && state.platform.allows_host(host)
-                && !platform.allows_host(host)
-            {
-                let message = format!(
-                    "organisation `{}`: tokens from issuer `{}` are no longer accepted, because \
-                     its keys are hosted at `{host}`",
-                    org.org.org, issuer.id
-                );
-                draft.warn(message);
-            }
-        }
+        faults.extend(forbidden_endpoint_faults(&state.platform, platform, org));
     }
     faults.extend(administrative_groups::catalogue_faults(state, platform));
+
     if let [first, ..] = faults.as_slice() {
         let message = format!("invalid catalogue: {first}");
         let rejection = Rejection::new(RejectionCode::CatalogueInvalid, message);
         return Err(if faults.len() > 1 { rejection.with_examples(faults) } else { rejection });
     }
-    if let Some(cluster) = &state.cluster {
-        draft.put(Stored::Cluster(Arc::new(Cluster {
-            catalogue: platform.version,
-            ..(**cluster).clone()
-        })));
+
+    put(draft, platform);
+    Ok(())
+}
+
+fn check_next_version(old: &Platform, new: &Platform) -> Result<(), Rejection> {
+    let next = old.version.saturating_add(1);
+    if new.version == next {
+        return Ok(());
     }
-    draft.put(Stored::Platform(Arc::new(Platform {
-        meta: draft.new_meta_by(catalogue::VENDOR.into()),
-        ..platform.clone()
-    })));
+    let message = format!(
+        "invalid catalogue version {}: the current version is {}, so the next must be {next}",
+        new.version, old.version
+    );
+    Err(Rejection::new(RejectionCode::CatalogueInvalid, message))
+}
+
+/// Groups are never deleted (AG-29), and every org has the built-in ones (AG-10), so stores may
+/// have them.
+fn dropped_group_faults(old: &Platform, new: &Platform) -> Vec<String> {
+    old.groups
+        .iter()
+        .filter(|group| !new.groups.iter().any(|kept| kept.id == group.id))
+        .map(|group| format!("groups: `{}` cannot be removed, because stores may use it", group.id))
+        .collect()
+}
+
+/// An org's own endpoint must not match calls that the new catalogue forbids to applications.
+fn forbidden_endpoint_faults(old: &Platform, new: &Platform, org: &OrgState) -> Vec<String> {
+    org.endpoints
+        .values()
+        .filter(|endpoint| endpoint.matchable)
+        .map(|endpoint| &endpoint.id)
+        .filter(|id| never_for_applications(new, id) && !never_for_applications(old, id))
+        .map(|id| {
+            format!(
+                "organisation `{}` has an endpoint `{id}` that would match calls that no \
+                 application may make",
+                org.org.org
+            )
+        })
+        .collect()
+}
+
+fn warn_of_overridden_endpoints(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    new_endpoints: &[&EndpointId],
+) {
+    let overridden: Vec<&str> = new_endpoints
+        .iter()
+        .filter(|id| org.endpoints.contains_key(**id))
+        .map(|id| id.as_str())
+        .collect();
+    if !overridden.is_empty() {
+        draft.warn(format!(
+            "organisation `{}` has endpoints that override new platform endpoints, whose \
+             privileges therefore have no effect there: {}",
+            org.org.org,
+            list_names(&overridden)
+        ));
+    }
+}
+
+/// Warns of issuers whose keys are at a host that the new catalogue no longer allows.
+fn warn_of_dropped_key_hosts(draft: &mut Draft<'_>, org: &OrgState, platform: &Platform) {
+    for issuer in org.settings.iter().flat_map(|settings| &settings.issuers) {
+        if let KeySource::Url(url) = &issuer.keys
+            && let Ok(host) = host_of(url)
+            && draft.state.platform.allows_host(host)
+            && !platform.allows_host(host)
+        {
+            draft.warn(format!(
+                "organisation `{}`: tokens from issuer `{}` are no longer accepted, because its \
+                 keys are hosted at `{host}`",
+                org.org.org, issuer.id
+            ));
+        }
+    }
+}
+
+/// Stores the catalogue, its version, and the built-in groups that it gives every org.
+fn put(draft: &mut Draft<'_>, platform: &Platform) {
+    let state = draft.state;
+    if let Some(cluster) = &state.cluster {
+        let cluster = Cluster { catalogue: platform.version, ..(**cluster).clone() };
+        draft.put(Stored::Cluster(Arc::new(cluster)));
+    }
+
+    let meta = draft.new_meta_by(catalogue::VENDOR.into());
+    draft.put(Stored::Platform(Arc::new(Platform { meta: meta.clone(), ..platform.clone() })));
+
     for org in state.orgs.values() {
-        for group in catalogue::groups_of(
-            platform,
-            &org.org.org,
-            &draft.new_meta_by(catalogue::VENDOR.into()),
-        ) {
+        for group in catalogue::groups_of(platform, &org.org.org, &meta) {
             draft.put(Stored::Group(Arc::new(group)));
         }
     }
-    Ok(())
 }
 
 /// Returns objects of an org that a reference to an object of the new catalogue could also mean, by
 /// id or by name. Neither may hide the other (AC-11, AC-13, UM-11).
-fn taken<'a>(
+fn name_clashes<'a>(
     state: &'a State,
     org: &'a OrgState,
     platform: &'a Platform,
@@ -133,13 +159,16 @@ fn taken<'a>(
         .iter()
         .filter(|scope| org.scopes.contains_key(&scope.id))
         .map(|scope| format!("a scope `{}`", scope.id));
-    let theirs = platform
+
+    let platform_entities = platform
         .domains
         .iter()
         .map(|domain| domain.id.as_str())
         .chain(platform.scopes.iter().map(|scope| scope.entity.as_str()));
-    let theirs: BTreeSet<&str> = theirs.filter(|id| org.entities.contains_key(*id)).collect();
-    let entities = theirs.into_iter().map(|id| format!("an entity `{id}`"));
+    let shared: BTreeSet<&str> =
+        platform_entities.filter(|id| org.entities.contains_key(*id)).collect();
+    let entities = shared.into_iter().map(|id| format!("an entity `{id}`"));
+
     let [own_controls, own_sets, own_roles, own_groups] =
         [CONTROL, SET, ROLE, GROUP].map(|kind| Bundles::new(state, org, kind));
     let controls = platform
@@ -156,6 +185,7 @@ fn taken<'a>(
         .groups
         .iter()
         .filter(move |group| own_groups.is_own(group.id.as_str(), group.name.as_str()));
+
     scopes
         .chain(entities)
         .chain(controls.map(|control| format!("an access control `{}`", control.id)))
