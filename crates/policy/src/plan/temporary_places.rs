@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::objects::list_names;
+use super::objects::list_items;
 use super::users;
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::codec::IdKind;
@@ -34,15 +34,16 @@ pub(super) fn put(draft: &mut Draft<'_>, user: &User, temporary: Vec<TemporaryPl
 /// Makes the places that rows list permanent. An edit replaces only the permanent places, so it
 /// warns of the temporary ones that remain (UM-31).
 pub(super) fn apply_rows(draft: &mut Draft<'_>, org: &OrgState, mode: PutMode, rows: &[UserRow]) {
-    let (mut done, mut kept) = (BTreeSet::new(), BTreeSet::new());
+    let mut done = BTreeSet::new();
+    let mut kept = BTreeSet::new();
     for row in rows.iter().filter(|row| done.insert(&row.id)) {
-        let (Some(user), Some(listed)) = (org.users.get(&row.id), row.places.value()) else {
-            continue;
-        };
+        let Some(user) = org.users.get(&row.id) else { continue };
+        let Some(listed) = row.places.value() else { continue };
         let mut temporary = org.temporary_places(&row.id).to_vec();
         if temporary.is_empty() {
             continue;
         }
+
         let listed = BTreeSet::from_iter(listed);
         temporary.retain(|it| !listed.contains(&it.place));
         if mode == PutMode::Edit {
@@ -50,6 +51,7 @@ pub(super) fn apply_rows(draft: &mut Draft<'_>, org: &OrgState, mode: PutMode, r
         }
         put(draft, user, temporary);
     }
+
     warn(draft, "temporary places remain until their assignments expire or are removed", &kept);
 }
 
@@ -63,11 +65,15 @@ pub(super) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
     }
     let planned: BTreeMap<ObjectId, Option<&Stored>> =
         draft.changes().iter().filter_map(|it| Some((it.id()?, it.after.as_ref()))).collect();
-    let (mut results, mut made_permanent) = (BTreeMap::new(), BTreeSet::new());
+
+    let mut results = BTreeMap::new();
+    let mut made_permanent = BTreeSet::new();
     for (code, id) in affected {
         let Some(org) = state.orgs.get(&code) else { continue };
-        let (user_id, stored_id) =
-            (ObjectId::User(code.clone(), id.clone()), attachment_id(&code, &id));
+        let user_id = ObjectId::User(code.clone(), id.clone());
+        let stored_id = attachment_id(&code, &id);
+
+        // Take the user and their temporary places from the plan, or else from the state.
         let old = org.users.get(&id);
         let user = match (planned.get(&user_id), old) {
             (Some(Some(Stored::User(user))), _) | (None, Some(user)) => user,
@@ -79,12 +85,15 @@ pub(super) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
             (None, Some(old)) => without_added_places(had, old, user, state.clock),
             (None, None) => Vec::new(),
         };
+
         // A place that the user still has is kept, so that validation refuses its removal.
         if let Some(removed) = removed.get(&code) {
             temporary.retain(|it| {
                 !removed.contains(&it.place) || user.more().places.contains(&it.place)
             });
         }
+
+        // The user's other places are the permanent ones.
         let lasting = permanent(&user.more().places, &temporary);
         if let Some(old) = old.filter(|_| lasting.is_empty()) {
             check_keeps_a_place(&org.permanent_places(old), user, &temporary)?;
@@ -96,6 +105,7 @@ pub(super) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
         results.insert(stored_id, to_stored(&user, temporary, draft.new_meta()));
         results.insert(user_id, Some(Stored::User(Arc::new(user))));
     }
+
     draft.rewrite(results);
     warn(draft, "this change makes temporary places permanent", &made_permanent);
     Ok(())
@@ -109,7 +119,8 @@ pub(super) fn due(
     to: Tick,
     users_max: usize,
 ) -> (Vec<Settled>, bool) {
-    let (mut all, mut places) = (Vec::new(), 0);
+    let mut all = Vec::new();
+    let mut places = 0;
     for id in flipping {
         let IdKind::Attachment(AttachmentKind::TemporaryPlaces, ObjectId::User(code, id)) =
             &id.classify()
@@ -118,11 +129,13 @@ pub(super) fn due(
         };
         let Some(org) = state.orgs.get(code) else { continue };
         let Some(old) = org.users.get(id) else { continue };
+
         let had = org.temporary_places(id);
         let (user, temporary) = settled(old, had, to);
         if user == **old && temporary == had {
             continue;
         }
+
         // The entry contains each object twice.
         places += 2 * (old.more().places_named() + old.more().groups.len() + had.len());
         if all.len() == users_max || (places > PLACES_REWRITTEN_MAX && !all.is_empty()) {
@@ -162,6 +175,7 @@ fn affected_users(
         };
         all.extend(user.map(|user| (org.org.org.clone(), user)));
     }
+
     for (code, places) in removed {
         let Some(org) = state.orgs.get(code) else { continue };
         for user in org.users_with_places(places).into_iter().chain(org.owners()) {
@@ -223,7 +237,6 @@ pub(super) fn describe(user: &UserId, place: &Place) -> String {
 /// Adds a warning that ends with a list, unless the list is empty.
 pub(super) fn warn(draft: &mut Draft<'_>, message: &str, items: &BTreeSet<String>) {
     if !items.is_empty() {
-        let items: Vec<&str> = items.iter().map(String::as_str).collect();
-        draft.warn(format!("{message}: {}", list_names(&items)));
+        draft.warn(format!("{message}: {}", list_items(items)));
     }
 }

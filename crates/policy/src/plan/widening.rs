@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::Draft;
-use super::objects::list_names;
+use super::objects::list_items;
 use super::{org as org_of, periods, roles, sets, temporary_places, user_groups, users};
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::command::{Assign, Reference, Verb};
@@ -21,6 +21,15 @@ use crate::model::temporary_places::{
 /// One assignment of a request, with the places that it adds.
 type Addition<'a> = (PlaceSource, Bounds, &'a [Place]);
 
+/// What a widening does besides the request, for warnings.
+#[derive(Default)]
+struct SideEffects {
+    /// The other assignments that begin to apply at the added places.
+    activated: BTreeSet<String>,
+    /// The temporary places that lose a part of their period.
+    shortened: BTreeSet<String>,
+}
+
 pub(super) fn plan(
     draft: &mut Draft<'_>,
     code: &OrgCode,
@@ -28,6 +37,7 @@ pub(super) fn plan(
 ) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
     let additions = assign(draft, org, request)?;
+
     let places = request.places();
     if places.is_empty() {
         let message = "no places specified: name the places to add to the user's own";
@@ -35,8 +45,25 @@ pub(super) fn plan(
     }
     users::places_known(org, &places)?;
     let recipients = BTreeSet::from_iter(request.users());
+    check_size(&additions, recipients.len())?;
+
+    let mut effects = SideEffects::default();
+    for user in recipients.into_iter().filter_map(|id| org.users.get(id)) {
+        // Owners act everywhere.
+        if user.user_type != UserType::Owner {
+            widen(draft, org, user, &additions, &mut effects);
+        }
+    }
+
+    let SideEffects { activated, shortened } = effects;
+    temporary_places::warn(draft, "other assignments also apply at the added places", &activated);
+    temporary_places::warn(draft, "this replaces the period of temporary places", &shortened);
+    Ok(())
+}
+
+fn check_size(additions: &[Addition<'_>], recipients: usize) -> Result<(), Rejection> {
     let per_user: usize = additions.iter().map(|(.., places)| places.len()).sum();
-    let total = per_user.saturating_mul(recipients.len());
+    let total = per_user.saturating_mul(recipients);
     if total > PLACES_REWRITTEN_MAX {
         let message = format!(
             "the change adds {total} places to users, but the maximum is {PLACES_REWRITTEN_MAX}: \
@@ -44,43 +71,51 @@ pub(super) fn plan(
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    let mut activated = BTreeSet::new();
-    let mut shortened = BTreeSet::new();
-    // Owners act everywhere.
-    let recipients = recipients.into_iter().filter_map(|id| org.users.get(id));
-    for user in recipients.filter(|user| user.user_type != UserType::Owner) {
-        let permanent = org.permanent_places(user);
-        let own = PlaceSet::new(org, &permanent);
-        let mut temporary = org.temporary_places(&user.id).to_vec();
-        for (source, bounds, places) in &additions {
-            let added: BTreeSet<&Place> = places.iter().filter(|it| !own.covers(it)).collect();
-            let area = PlaceSet::new(org, added.iter().copied());
-            let others = assignments_in(org, user, &area, *bounds, draft.later(0));
-            activated.extend(others.iter().filter(|it| *it != source).map(ToString::to_string));
-            // An admin manages the users of all their own places.
-            if user.user_type == UserType::Admin && !added.is_empty() {
-                activated.insert("user-type:admin".to_owned());
-            }
-            // Repeating a widening is the way to end a place before its assignment.
-            for old in
-                temporary.extract_if(.., |it| it.source == *source && added.contains(&it.place))
-            {
-                if !lasts_for(*bounds, old.bounds, draft.later(0)) {
-                    shortened.insert(temporary_places::describe(&user.id, &old.place));
-                }
-            }
-            temporary.extend(added.into_iter().map(|place| TemporaryPlace {
-                place: place.clone(),
-                source: source.clone(),
-                bounds: *bounds,
-            }));
-        }
-        temporary.sort();
-        temporary_places::put(draft, user, temporary);
-    }
-    temporary_places::warn(draft, "other assignments also apply at the added places", &activated);
-    temporary_places::warn(draft, "this replaces the period of temporary places", &shortened);
     Ok(())
+}
+
+/// Gives a user a temporary place for each added place that their permanent ones don't cover.
+fn widen(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &User,
+    additions: &[Addition<'_>],
+    effects: &mut SideEffects,
+) {
+    let now = draft.later(0);
+    let permanent = org.permanent_places(user);
+    let own = PlaceSet::new(org, &permanent);
+    let mut temporary = org.temporary_places(&user.id).to_vec();
+
+    for (source, bounds, places) in additions {
+        let added: BTreeSet<&Place> = places.iter().filter(|it| !own.covers(it)).collect();
+
+        let area = PlaceSet::new(org, added.iter().copied());
+        let others = assignments_in(org, user, &area, *bounds, now);
+        effects.activated.extend(others.iter().filter(|it| *it != source).map(ToString::to_string));
+        // An admin manages the users of all their own places.
+        if user.user_type == UserType::Admin && !added.is_empty() {
+            effects.activated.insert("user-type:admin".to_owned());
+        }
+
+        // Repeating a widening is the way to end a place before its assignment.
+        let replaced =
+            temporary.extract_if(.., |it| it.source == *source && added.contains(&it.place));
+        for old in replaced {
+            if !lasts_for(*bounds, old.bounds, now) {
+                effects.shortened.insert(temporary_places::describe(&user.id, &old.place));
+            }
+        }
+
+        temporary.extend(added.into_iter().map(|place| TemporaryPlace {
+            place: place.clone(),
+            source: source.clone(),
+            bounds: *bounds,
+        }));
+    }
+
+    temporary.sort();
+    temporary_places::put(draft, user, temporary);
 }
 
 /// Plans the assignment itself. It never shortens one that the user has, which may be their job.
@@ -192,9 +227,7 @@ fn by_united_period<'a, T: Clone + ToString + 'a>(
 
     let mut by_united: BTreeMap<Bounds, Vec<T>> = BTreeMap::new();
     for (present, items) in by_present {
-        let names = Vec::from_iter(items.iter().map(ToString::to_string));
-        let names = list_names(&Vec::from_iter(names.iter().map(String::as_str)));
-        let what = format!("`{source}` {preposition} {names}");
+        let what = format!("`{source}` {preposition} {}", list_items(items.iter().cloned()));
         let united = periods::unite(draft, &what, present.unwrap_or(requested), requested)?;
         by_united.entry(united).or_default().extend(items);
     }
@@ -215,6 +248,7 @@ fn assignments_in(
             && has_time_left(tighter(bounds, period), now)
             && (places.is_empty() || places.iter().any(|place| area.may_meet(place)))
     };
+
     let mut all = Vec::new();
     let sets = user.more().sets.iter().filter(|grant| applies(&grant.places, grant.bounds));
     all.extend(sets.map(|grant| PlaceSource::Set(grant.set.clone())));

@@ -76,7 +76,8 @@ impl PlacedSets {
         now: Tick,
         takes: impl Fn(&SetId, &Place) -> bool,
     ) -> (Self, Vec<PlacedSet>) {
-        let (mut kept, mut taken) = (BTreeSet::new(), Vec::new());
+        let mut kept = BTreeSet::new();
+        let mut taken = Vec::new();
         for SetGrant { set, places, bounds } in sets {
             for place in places {
                 if has_time_left(*bounds, now) && takes(set, place) {
@@ -89,6 +90,7 @@ impl PlacedSets {
         (Self(kept), taken)
     }
 
+    /// Adds a set at a place. If the holder has it there already, the longer period is kept.
     fn add(
         &mut self,
         holder: impl Display,
@@ -97,10 +99,16 @@ impl PlacedSets {
     ) -> Result<(), Rejection> {
         let right = format!("`{holder}` already has permission set `{set}` at {place}");
         let first = (set.clone(), place.clone(), Bounds::ALWAYS);
-        let held = self.0.range(first..).take_while(|it| (&it.0, &it.1) == (&set, &place));
-        for held in held.cloned().collect::<Vec<_>>() {
-            bounds = merged_period(Some(held.2), bounds, now, &right)?;
-            self.0.remove(&held);
+        let held: Vec<PlacedSet> = self
+            .0
+            .range(first..)
+            .take_while(|(other_set, other_place, _)| *other_set == set && *other_place == place)
+            .cloned()
+            .collect();
+
+        for old @ (_, _, old_bounds) in &held {
+            bounds = merged_period(Some(*old_bounds), bounds, now, &right)?;
+            self.0.remove(old);
         }
         self.0.insert((set, place, bounds));
         Ok(())

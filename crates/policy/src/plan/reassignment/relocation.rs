@@ -35,7 +35,8 @@ fn move_user(
     from: &Place,
     to: &Place,
 ) -> Result<(), Rejection> {
-    let (holder, now) = (format!("user:{}", user.id), draft.later(0));
+    let holder = format!("user:{}", user.id);
+    let now = draft.later(0);
     let mut temporary = org.temporary_places(&user.id).to_vec();
     if temporary.iter().any(|it| it.place == *from) {
         let message = format!(
@@ -43,6 +44,8 @@ fn move_user(
         );
         return Err(Rejection::new(RejectionCode::PlaceRequired, message));
     }
+
+    // Exchange the own place. An owner acts everywhere, and so gets `to` only in place of `from`.
     let mut places = org.permanent_places(user);
     let is_own = places.contains(from);
     places.retain(|place| place != from);
@@ -52,11 +55,12 @@ fn move_user(
         temporary.retain(|it| it.place != *to);
     }
 
-    // A set at a wider place applied at the user's place too.
+    // Select the sets that move. A set at a wider place applied at the user's place too.
     let is_left = |place: &Place| {
         place == from || (is_own && place.covers(org, from) && !place.covers(org, to))
     };
     let (mut sets, taken) = PlacedSets::partition(&user.more().sets, now, |_, at| is_left(at));
+
     let has_memberships = placed_memberships::replace(draft, org, &user.id, |old| {
         (old.place == *from).then(|| PlacedMembership { place: to.clone(), ..old.clone() })
     });
@@ -71,6 +75,8 @@ fn move_user(
         );
         return Err(Rejection::new(NewerCode::RightNotHeld, message));
     }
+
+    // Assign those sets at `to`. A wider assignment also stays if the user still acts within it.
     for (set, place, bounds) in taken {
         let mut own = places.iter().chain(temporary.iter().map(|it| &it.place));
         if place != *from && own.any(|own| own.may_meet(org, &place)) {
@@ -79,11 +85,12 @@ fn move_user(
         sets.add(&holder, (set, to.clone(), bounds), now)?;
     }
 
-    places.extend(
-        temporary.iter().filter(|it| it.bounds.hold(draft.state.clock)).map(|it| it.place.clone()),
-    );
+    // The stored places include the temporary ones that are in force.
+    let in_force = temporary.iter().filter(|it| it.bounds.hold(draft.state.clock));
+    places.extend(in_force.map(|it| it.place.clone()));
     places.sort();
     places.dedup();
+
     let more = UserMore { places, sets: sets.into_grants(), ..user.more().clone() };
     draft.put(Stored::User(Arc::new(user.with_more(more))));
     temporary_places::put(draft, user, temporary);

@@ -14,7 +14,7 @@ use crate::model::object::{Application, Membership, RoleGrant, SetGrant, User, U
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::reassignment::Transferable;
-use crate::model::state::OrgState;
+use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
 use crate::model::temporary_places::{PlaceSource, has_time_left};
 use crate::plan::draft::Draft;
@@ -37,15 +37,7 @@ pub(super) fn plan<'a>(
     (from, to): (&Reference, &Reference),
     named: Vec<&'a Arc<User>>,
 ) -> Result<(), Rejection> {
-    let state = draft.state;
-    let set = |it| sets::find(state, org, it);
-    let group = |it| user_groups::known(org, it).map(|it| it.id.clone());
-    let role = |it| roles::find(&state.platform, org, it).map(|it| it.id().clone());
-    let exchange = match kind {
-        Transferable::PermissionSet => Exchange::Sets(set(from)?, set(to)?),
-        Transferable::UserGroup => Exchange::Groups(group(from)?, group(to)?),
-        Transferable::Role => Exchange::Roles(role(from)?, role(to)?),
-    };
+    let exchange = Exchange::resolve(draft.state, org, kind, from, to)?;
     let [old, new] = exchange.sources();
     if old == new {
         let message = format!("`{old}` is named twice: specify another one for its holders");
@@ -58,27 +50,23 @@ pub(super) fn plan<'a>(
     } else {
         named
     };
-    let mut without = BTreeSet::new();
+    let mut non_holders = BTreeSet::new();
     for user in users {
-        let more = exchange.applied_to(user, draft.later(0))?;
-        let has_placed = exchange.transfer_placed(draft, org, &user.id);
-        if more == *user.more() && !has_placed && !is_for_all {
-            without.insert(format!("user:{}", user.id));
+        let was_holder = exchange.transfer_user(draft, org, user)?;
+        if !was_holder && !is_for_all {
+            non_holders.insert(format!("user:{}", user.id));
         }
-        draft.put(Stored::User(Arc::new(user.with_more(more))));
-        let mut temporary = org.temporary_places(&user.id).to_vec();
-        temporary.iter_mut().filter(|it| it.source == old).for_each(|it| it.source = new.clone());
-        temporary.sort();
-        temporary_places::put(draft, user, temporary);
     }
     let message = format!("`{old}` is not assigned directly to these users: leave them out");
-    Rejection::new(NewerCode::RightNotHeld, message).if_any(without)?;
+    Rejection::new(NewerCode::RightNotHeld, message).if_any(non_holders)?;
+
     if is_for_all {
         exchange.transfer_other_holders(draft, org)?;
     }
     if draft.changes().is_empty() {
         return Err(Rejection::new(NewerCode::RightNotHeld, format!("`{old}` has no holders")));
     }
+
     warn_of_exclusions(draft, org, &exchange);
     if let Exchange::Groups(from, to) = &exchange {
         warn_of_group_rights(draft, org, from, to);
@@ -122,6 +110,24 @@ fn warn_of_group_rights(
 }
 
 impl Exchange {
+    fn resolve(
+        state: &State,
+        org: &OrgState,
+        kind: Transferable,
+        from: &Reference,
+        to: &Reference,
+    ) -> Result<Self, Rejection> {
+        let set = |it| sets::find(state, org, it);
+        let group = |it| user_groups::known(org, it).map(|it| it.id.clone());
+        let role = |it| roles::find(&state.platform, org, it).map(|it| it.id().clone());
+
+        Ok(match kind {
+            Transferable::PermissionSet => Self::Sets(set(from)?, set(to)?),
+            Transferable::UserGroup => Self::Groups(group(from)?, group(to)?),
+            Transferable::Role => Self::Roles(role(from)?, role(to)?),
+        })
+    }
+
     fn sources(&self) -> [PlaceSource; 2] {
         match self {
             Self::Sets(from, to) => [from, to].map(|it| PlaceSource::Set(it.clone())),
@@ -149,6 +155,30 @@ impl Exchange {
         }
     }
 
+    /// Transfers a user's assignments and the temporary places that are tied to them. Returns
+    /// whether the user had the old bundle.
+    fn transfer_user(
+        &self,
+        draft: &mut Draft<'_>,
+        org: &OrgState,
+        user: &User,
+    ) -> Result<bool, Rejection> {
+        let more = self.applied_to(user, draft.later(0))?;
+        let has_placed = self.transfer_placed(draft, org, &user.id);
+        let was_holder = has_placed || more != *user.more();
+        draft.put(Stored::User(Arc::new(user.with_more(more))));
+
+        let [old, new] = self.sources();
+        let mut temporary = org.temporary_places(&user.id).to_vec();
+        for place in temporary.iter_mut().filter(|place| place.source == old) {
+            place.source = new.clone();
+        }
+        temporary.sort();
+        temporary_places::put(draft, user, temporary);
+
+        Ok(was_holder)
+    }
+
     /// Transfers a user's placed memberships, and returns whether there were any.
     fn transfer_placed(&self, draft: &mut Draft<'_>, org: &OrgState, user: &UserId) -> bool {
         let Self::Groups(from, to) = self else { return false };
@@ -158,7 +188,8 @@ impl Exchange {
     }
 
     fn applied_to(&self, user: &User, now: Tick) -> Result<UserMore, Rejection> {
-        let (mut more, holder) = (user.more().clone(), format!("user:{}", user.id));
+        let holder = format!("user:{}", user.id);
+        let mut more = user.more().clone();
         match self {
             Self::Sets(from, to) => {
                 more.sets = exchange_sets(&more.sets, (from, to), &holder, now)?
@@ -185,14 +216,10 @@ impl Exchange {
         match self {
             Self::Sets(from, to) => {
                 for group in org.attachments.groups_with_set(from.as_str()) {
-                    let (held, holder) =
-                        (org.attachments.group_sets(group), format!("user-group:{group}"));
-                    group_sets::put(
-                        draft,
-                        &org.org.org,
-                        group,
-                        exchange_sets(held, (from, to), &holder, now)?,
-                    );
+                    let holder = format!("user-group:{group}");
+                    let held = org.attachments.group_sets(group);
+                    let sets = exchange_sets(held, (from, to), &holder, now)?;
+                    group_sets::put(draft, &org.org.org, group, sets);
                 }
             }
             Self::Roles(from, to) => {
