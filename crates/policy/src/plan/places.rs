@@ -14,7 +14,7 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::stored::Stored;
 
 /// Checks all rows before any change is planned: either all rows are applied, or none.
-fn judged(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Rejection> {
+fn check_rows(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Rejection> {
     rows::bounded(count)?;
     rows::reject(&rows::refused(draft.state, command))
 }
@@ -38,7 +38,8 @@ pub(super) fn put_tree<R: TreeRow>(
     rows: &[R],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    judged(draft, command, rows.len())?;
+    check_rows(draft, command, rows.len())?;
+
     let mut done = BTreeSet::new();
     for row in rows.iter().filter(|row| done.insert(row.fields().0)) {
         let (code, name, _) = row.fields();
@@ -55,26 +56,17 @@ pub(super) fn put_stores(
     rows: &[StoreRow],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    judged(draft, &Command::PutStores { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
+    let command = Command::PutStores { org: org.clone(), mode, rows: rows.to_vec() };
+    check_rows(draft, &command, rows.len())?;
+
     let mut done = BTreeSet::new();
-    let mut new = 0usize;
-    for row in rows.iter().filter(|r| done.insert(r.code.clone())) {
+    let mut created = 0;
+    for row in rows.iter().filter(|row| done.insert(row.code.clone())) {
         let mut store = match state.stores.get(&row.code) {
             Some(store) => (**store).clone(),
             None => {
-                new += 1;
-                Store {
-                    org: org.clone(),
-                    code: row.code.clone(),
-                    name: name_or_code(row.name.as_ref(), row.code.as_str())?,
-                    zone: None,
-                    concept: None,
-                    active: true,
-                    group: None,
-                    details: None,
-                    meta: draft.new_meta(),
-                    observe: false,
-                }
+                created += 1;
+                new_store(draft, org, row)?
             }
         };
         if let Some(name) = &row.name {
@@ -85,21 +77,40 @@ pub(super) fn put_stores(
         put_details(&mut store, row);
         draft.put(Stored::Store(Arc::new(store)));
     }
+
     if state.org.default_group.is_none() {
-        // Several new stores need a default group first; a single one only causes a warning
-        // (AG-26).
-        match new {
-            0 => {}
-            1 => draft.warn(
-                "the organisation has no default group, so calls by the new store and its tills \
-                 are denied until a group is allocated to it",
-            ),
-            _several => {
-                return Err(Rejection::new(
-                    RejectionCode::DefaultGroupRequired,
-                    format!("{new} new stores require a default group: set one, then import again"),
-                ));
-            }
+        check_without_default_group(draft, created)?;
+    }
+    Ok(())
+}
+
+fn new_store(draft: &Draft<'_>, org: &OrgCode, row: &StoreRow) -> Result<Store, Rejection> {
+    Ok(Store {
+        org: org.clone(),
+        code: row.code.clone(),
+        name: name_or_code(row.name.as_ref(), row.code.as_str())?,
+        zone: None,
+        concept: None,
+        active: true,
+        group: None,
+        details: None,
+        meta: draft.new_meta(),
+        observe: false,
+    })
+}
+
+/// Several new stores need a default group first; a single one only causes a warning (AG-26).
+fn check_without_default_group(draft: &mut Draft<'_>, created: usize) -> Result<(), Rejection> {
+    match created {
+        0 => {}
+        1 => draft.warn(
+            "the organisation has no default group, so calls by the new store and its tills are \
+             denied until a group is allocated to it",
+        ),
+        _several => {
+            let message =
+                format!("{created} new stores require a default group: set one, then import again");
+            return Err(Rejection::new(RejectionCode::DefaultGroupRequired, message));
         }
     }
     Ok(())
@@ -115,6 +126,7 @@ fn put_details(store: &mut Store, row: &StoreRow) {
     if untouched {
         return;
     }
+
     let mut details = store.details.as_deref().cloned().unwrap_or_default();
     match &row.external_ids {
         Field::Keep => {}
@@ -126,6 +138,7 @@ fn put_details(store: &mut Store, row: &StoreRow) {
     row.time_zone.clone().apply(&mut details.time_zone);
     row.language.clone().apply(&mut details.language);
     row.currency.clone().apply(&mut details.currency);
+
     store.details = (details != StoreDetails::default()).then(|| Arc::new(details));
 }
 
@@ -136,9 +149,11 @@ pub(super) fn put_tills(
     rows: &[TillRow],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    judged(draft, &Command::PutTills { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
+    let command = Command::PutTills { org: org.clone(), mode, rows: rows.to_vec() };
+    check_rows(draft, &command, rows.len())?;
+
     let mut done = BTreeSet::new();
-    for row in rows.iter().filter(|r| done.insert((r.store.clone(), r.code.clone()))) {
+    for row in rows.iter().filter(|row| done.insert((row.store.clone(), row.code.clone()))) {
         let mut till = match state.tills.get(&(row.store.clone(), row.code.clone())) {
             Some(till) => (**till).clone(),
             None => Till {

@@ -10,7 +10,6 @@ use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::outcome::{Code, Rejection, RejectionCode};
 use crate::model::path;
-use crate::model::permission::Permission;
 use crate::model::scopes::{canonical, find};
 use crate::model::state::{OrgState, State};
 
@@ -27,6 +26,7 @@ pub fn is_instance(template: &str) -> bool {
 pub(super) fn after(org: &OrgState, endpoint: &Endpoint, row: &EndpointRow) -> Option<Arc<Routes>> {
     let by_template = Routes { instance: is_instance(&endpoint.template), ..Routes::default() };
     let mut routes = endpoint.routes.as_deref().unwrap_or(&by_template).clone();
+
     match &row.scopes {
         Field::Keep => {}
         Field::Clear => routes.scopes.clear(),
@@ -37,10 +37,12 @@ pub(super) fn after(org: &OrgState, endpoint: &Endpoint, row: &EndpointRow) -> O
         Field::Clear => routes.permissions.clear(),
         Field::To(permissions) => routes.permissions.clone_from(permissions),
     }
+
     routes.scopes.sort();
     routes.scopes.dedup();
     routes.permissions.sort();
     routes.permissions.dedup();
+
     routes.open = row.open.unwrap_or(routes.open);
     routes.all_scopes = row.all_scopes.unwrap_or(routes.all_scopes);
     routes.instance = row.instance.unwrap_or(routes.instance);
@@ -67,57 +69,51 @@ pub(super) fn faults(
 ) -> Vec<(&'static str, Code, String)> {
     let routes = present.and_then(|endpoint| endpoint.routes.as_deref());
     let mut found = Vec::new();
+
     for id in unknown_scopes(state, org, row) {
         // A scope that the endpoint lists already may have been removed since. It can be given
         // again.
         if routes.is_some_and(|routes| routes.scopes.contains(&id)) {
             continue;
         }
-        let key = ObjectId::Scope(org.org.org.clone(), id.clone());
         match mode {
-            PutMode::Create | PutMode::Edit => found.push((
-                "scopes",
-                RejectionCode::ScopeUnknown.into(),
-                format!("scope `{id}` not found: create it first"),
-            )),
+            PutMode::Create | PutMode::Edit => {
+                let cause = format!("scope `{id}` not found: create it first");
+                found.push(("scopes", RejectionCode::ScopeUnknown.into(), cause));
+            }
             PutMode::Import => {
-                if let Err(no) = super::removals::not_retired(org, &key) {
-                    found.push(("scopes", no.code, no.message.to_string()));
+                let scope = ObjectId::Scope(org.org.org.clone(), id);
+                if let Err(retired) = super::removals::not_retired(org, &scope) {
+                    found.push(("scopes", retired.code, retired.message.to_string()));
                 }
             }
         }
     }
-    let had = |permission: &&Permission| {
-        routes.is_some_and(|routes| routes.permissions.contains(permission))
-    };
-    for permission in
-        row.permissions.value().into_iter().flatten().filter(|permission| !had(permission))
-    {
-        if org.offered(&state.platform, permission.module.as_str()).is_none() {
+
+    for permission in row.permissions.value().into_iter().flatten() {
+        let is_new = routes.is_none_or(|routes| !routes.permissions.contains(permission));
+        if is_new && org.offered(&state.platform, permission.module.as_str()).is_none() {
             let cause =
                 format!("module `{}` not found in the platform catalogue", permission.module);
             found.push(("permissions", RejectionCode::PermissionUnavailable.into(), cause));
         }
     }
+
     let counts = [
         ("scopes", row.scopes.value().map_or(0, Vec::len)),
         ("permissions", row.permissions.value().map_or(0, Vec::len)),
     ];
     for (column, count) in counts.into_iter().filter(|(_, count)| *count > ENDPOINT_ROUTES_MAX) {
-        found.push((
-            column,
-            RejectionCode::TooMany.into(),
-            format!(
-                "too many {column} ({count}): an endpoint can have at most {ENDPOINT_ROUTES_MAX}"
-            ),
-        ));
+        let cause = format!(
+            "too many {column} ({count}): an endpoint can have at most {ENDPOINT_ROUTES_MAX}"
+        );
+        found.push((column, RejectionCode::TooMany.into(), cause));
     }
     found
 }
 
-/// Returns whether an endpoint of the org would get some of the calls that applications can never
-/// make, whatever they hold (APP-4). Those of an endpoint of the org are open to their access
-/// groups.
+/// Whether an org's endpoint would match calls that no application may make (APP-4). An access
+/// group could then grant those calls to applications.
 pub(super) fn never_for_applications(platform: &Platform, id: &EndpointId) -> bool {
     let own = path::method_and_parts(id.as_str());
     let mut forbidden = platform.endpoints.iter().filter(|endpoint| endpoint.by_type);
@@ -127,24 +123,11 @@ pub(super) fn never_for_applications(platform: &Platform, id: &EndpointId) -> bo
 /// Checks that an endpoint's id fits its template, and that what it refers to exists. References to
 /// removed objects may stay, but can't be added.
 pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), Rejection> {
-    let no = |message: String| Err(Rejection::new(RejectionCode::EndpointInvalid, message));
     let old = org.old.endpoints.get(&endpoint.id).map(|old| &**old);
-    match super::rows::endpoint_id(&endpoint.method, &endpoint.template) {
-        Ok((id, template)) if id == endpoint.id && template.matchable == endpoint.matchable => {}
-        // One that is older than these rules stays as it is.
-        Ok(_) | Err(_)
-            if old.is_some_and(|old| {
-                (&old.template, &old.method, old.matchable)
-                    == (&endpoint.template, &endpoint.method, endpoint.matchable)
-            }) => {}
-        Ok(_) | Err(_) => {
-            return no(format!("endpoint ID `{}` does not match its template", endpoint.id));
-        }
-    }
-    if old.is_none_or(|old| !old.matchable)
-        && endpoint.matchable
-        && never_for_applications(&org.after.platform, &endpoint.id)
-    {
+    check_id(endpoint, old)?;
+
+    let becomes_matchable = endpoint.matchable && old.is_none_or(|old| !old.matchable);
+    if becomes_matchable && never_for_applications(&org.after.platform, &endpoint.id) {
         let message = format!(
             "`{}` would match calls to a platform endpoint that no application may call: choose \
              another path",
@@ -152,6 +135,34 @@ pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), R
         );
         return Err(Rejection::new(RejectionCode::EndpointInvalid, message));
     }
+
+    validate_routes(org, endpoint, old)
+}
+
+/// Checks that an endpoint's ID and `matchable` follow from its method and template. An unchanged
+/// endpoint is accepted, because it may be older than this rule.
+fn check_id(endpoint: &Endpoint, old: Option<&Endpoint>) -> Result<(), Rejection> {
+    let is_consistent = super::rows::endpoint_id(&endpoint.method, &endpoint.template)
+        .is_ok_and(|(id, template)| id == endpoint.id && template.matchable == endpoint.matchable);
+    let is_unchanged = old.is_some_and(|old| {
+        old.template == endpoint.template
+            && old.method == endpoint.method
+            && old.matchable == endpoint.matchable
+    });
+    if is_consistent || is_unchanged {
+        return Ok(());
+    }
+
+    let message = format!("endpoint ID `{}` does not match its template", endpoint.id);
+    Err(Rejection::new(RejectionCode::EndpointInvalid, message))
+}
+
+/// Checks an endpoint's routes as if a row had set them.
+fn validate_routes(
+    org: Transition<'_>,
+    endpoint: &Endpoint,
+    old: Option<&Endpoint>,
+) -> Result<(), Rejection> {
     let Some(routes) = &endpoint.routes else { return Ok(()) };
     let blank = Endpoint { routes: None, ..endpoint.clone() };
     let row = EndpointRow {
@@ -162,12 +173,13 @@ pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), R
         instance: Some(routes.instance),
         ..EndpointRow::new(endpoint.method.clone(), endpoint.template.clone())
     };
+
     if after(org.new, &blank, &row).as_ref() != Some(routes) {
-        return no(format!(
-            "the scopes and permissions of `{}` must be sorted and unique",
-            endpoint.id
-        ));
+        let message =
+            format!("the scopes and permissions of `{}` must be sorted and unique", endpoint.id);
+        return Err(Rejection::new(RejectionCode::EndpointInvalid, message));
     }
+
     match faults(org.after, org.new, PutMode::Edit, &row, old).into_iter().next() {
         Some((_column, code, cause)) => Err(Rejection::new(code, cause)),
         None => Ok(()),

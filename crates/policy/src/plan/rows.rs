@@ -6,7 +6,6 @@ mod tree_row;
 pub(super) mod users;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 pub(super) use self::tree_row::TreeRow;
 use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
@@ -14,6 +13,7 @@ use crate::model::command::*;
 use crate::model::ids::*;
 use crate::model::mutation::Mutation;
 use crate::model::name::{Name, abbreviate, check_text, is_visible};
+use crate::model::object::Store;
 use crate::model::outcome::{Code, Rejection, RejectionCode};
 use crate::model::path;
 use crate::model::state::{OrgState, State};
@@ -38,22 +38,19 @@ pub fn faults(state: &State, sent: &Command) -> Vec<RowFault> {
         Mutation::Schedule { scheduled, .. } => &scheduled.mutation,
         other => other,
     };
+
     // Callers authorize the outermost organisation, so a wrapper must not lead into another one.
     let Some(command) = mutation.command().filter(|command| command.org() == sent.org()) else {
         return Vec::new();
     };
-    let mut faults = match (command, command.org().and_then(|org| state.orgs.get(org))) {
-        (Command::PutZones { mode, rows, .. }, Some(org)) => {
-            tree_faults(org, *mode, rows, Blame::NearestRow)
-        }
-        (Command::PutConcepts { mode, rows, .. }, Some(org)) => {
-            tree_faults(org, *mode, rows, Blame::NearestRow)
-        }
-        _ => refused(state, command),
+    let Some(org) = command.org().and_then(|org| state.orgs.get(org)) else { return Vec::new() };
+
+    let mut faults = match command {
+        Command::PutZones { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::NearestRow),
+        Command::PutConcepts { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::NearestRow),
+        _other => refused(state, command),
     };
-    if let Some(org) = command.org().and_then(|org| state.orgs.get(org)) {
-        lookalikes::add_faults(org, command, &mut faults);
-    }
+    lookalikes::add_faults(org, command, &mut faults);
     faults
 }
 
@@ -94,6 +91,7 @@ pub(super) fn reject(faults: &[RowFault]) -> Result<(), Rejection> {
     Err(Rejection::new(first.code.clone(), message).with_examples(examples))
 }
 
+/// Checks that a command has at least one row, and not too many.
 pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
     match rows {
         0 => Err(Rejection::new(RejectionCode::NothingNamed, "no rows specified")),
@@ -108,6 +106,7 @@ pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
     }
 }
 
+#[derive(Default)]
 struct Faults(Vec<RowFault>);
 
 impl Faults {
@@ -122,7 +121,7 @@ impl Faults {
     }
 
     /// Refuses a new key that a removed object had.
-    fn retired(
+    fn check_not_retired(
         &mut self,
         row: usize,
         column: &'static str,
@@ -136,74 +135,59 @@ impl Faults {
     }
 
     /// Checks that a new object has a name, and that a new name is visible (AG-9).
-    fn name(&mut self, row: usize, what: &str, given: Option<&Name>, present: Option<&Name>) {
-        match given {
-            None if present.is_none() => self.add(
-                row,
-                "name",
-                RejectionCode::NameRequired,
-                format!("{what} is new and requires a name"),
-            ),
+    fn check_name(&mut self, row: usize, what: &str, given: Option<&Name>, present: Option<&Name>) {
+        let cause = match given {
+            None if present.is_none() => format!("{what} is new and requires a name"),
             Some(name) if present != given && !is_visible(name.as_str()) => {
-                self.add(
-                    row,
-                    "name",
-                    RejectionCode::NameRequired,
-                    format!("the name of {what} cannot be blank: it has no visible characters"),
-                );
+                format!("the name of {what} cannot be blank: it has no visible characters")
             }
-            Some(_) | None => {}
-        }
+            Some(_) | None => return,
+        };
+        self.add(row, "name", RejectionCode::NameRequired, cause);
     }
 
-    /// Checks the key of a row. The key must exist or not, as the mode requires; a new object needs
-    /// a name; and a key may only occur twice with equal values.
-    fn key<K: Ord + ToString, R: PartialEq + Clone>(
+    /// Checks that a row's key exists or not, as the mode requires, and that rows with the same key
+    /// are equal. Returns whether this is the first row with the key.
+    fn check_key<K: Ord + ToString, R: PartialEq + Clone>(
         &mut self,
-        (at, row, key): (usize, &R, K),
+        (index, row, key): (usize, &R, K),
         seen: &mut BTreeMap<K, (usize, R)>,
         exists: bool,
         mode: PutMode,
-        words: &Words,
+        kind: &RowKind,
     ) -> bool {
+        let RowKind { noun, column, .. } = *kind;
         if let Some((first, other)) = seen.get(&key) {
             if other != row {
-                self.add(
-                    at,
-                    words.column,
-                    RejectionCode::KeyRepeated,
-                    format!(
-                        "{} `{}` also appears in row {} with different values",
-                        words.noun,
-                        key.to_string(),
-                        first + 1
-                    ),
+                let cause = format!(
+                    "{noun} `{}` also appears in row {} with different values",
+                    key.to_string(),
+                    first + 1
                 );
+                self.add(index, column, RejectionCode::KeyRepeated, cause);
             }
             return false;
         }
+
         match (mode, exists) {
-            (PutMode::Create, true) => self.add(
-                at,
-                words.column,
-                words.exists,
-                format!("{} `{}` already exists", words.noun, key.to_string()),
-            ),
-            (PutMode::Edit, false) => self.add(
-                at,
-                words.column,
-                words.unknown,
-                format!("{} `{}` not found", words.noun, key.to_string()),
-            ),
+            (PutMode::Create, true) => {
+                let cause = format!("{noun} `{}` already exists", key.to_string());
+                self.add(index, column, kind.exists, cause);
+            }
+            (PutMode::Edit, false) => {
+                let cause = format!("{noun} `{}` not found", key.to_string());
+                self.add(index, column, kind.unknown, cause);
+            }
             (PutMode::Create, false) | (PutMode::Edit, true) | (PutMode::Import, _) => {}
         }
-        seen.insert(key, (at, row.clone()));
+
+        seen.insert(key, (index, row.clone()));
         true
     }
 }
 
 /// How faults name a kind of row.
-pub(super) struct Words {
+pub(super) struct RowKind {
     noun: &'static str,
     column: &'static str,
     exists: RejectionCode,
@@ -216,29 +200,32 @@ fn tree_faults<R: TreeRow>(
     rows: &[R],
     blame: Blame,
 ) -> Vec<RowFault> {
-    let Words { noun, unknown, .. } = R::WORDS;
-    let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
+    let RowKind { noun, unknown, .. } = R::KIND;
+
+    let mut faults = Faults::default();
+    let mut seen = BTreeMap::new();
     let present = R::parents(org);
     let mut tree = Tree { parents: present.clone() };
-    for (at, row) in rows.iter().enumerate() {
+    for (index, row) in rows.iter().enumerate() {
         let (code, name, parent) = row.fields();
         let exists = present.contains_key(code);
-        if faults.key((at, row, code.clone()), &mut seen, exists, mode, &R::WORDS) {
-            faults.retired(at, "code", org, exists, &row.id(org));
-            faults.name(at, &format!("{noun} `{code}`"), name, row.present_name(org));
+        if faults.check_key((index, row, code.clone()), &mut seen, exists, mode, &R::KIND) {
+            faults.check_not_retired(index, "code", org, exists, &row.id(org));
+            faults.check_name(index, &format!("{noun} `{code}`"), name, row.present_name(org));
             parent.clone().apply(tree.parents.entry(code.clone()).or_default());
         }
     }
-    for (at, (code, _, parent)) in rows.iter().map(R::fields).enumerate() {
-        // Whoever sees only a part of the org doesn't see the parent of its root, and leaves it as
-        // it is.
+
+    for (index, (code, _, parent)) in rows.iter().map(R::fields).enumerate() {
+        // An unchanged parent is accepted, because a partial view of the org may not contain it.
         if let Some(parent) = parent.value()
             && !tree.parents.contains_key(parent)
             && present.get(code).and_then(Option::as_ref) != Some(parent)
         {
-            faults.add(at, "parent", unknown, missing_parent(noun, parent));
+            faults.add(index, "parent", unknown, missing_parent(noun, parent));
         }
     }
+
     tree.check(rows.iter().map(|row| row.fields().0), noun, blame, &mut faults);
     faults.0
 }
@@ -267,150 +254,156 @@ impl<K: Ord + Clone + std::fmt::Display> Tree<K> {
     ) where
         K: 'a,
     {
-        let mut first: BTreeMap<&K, usize> = BTreeMap::new();
-        for (at, code) in rows.enumerate() {
-            first.entry(code).or_insert(at);
+        let mut first_rows: BTreeMap<&K, usize> = BTreeMap::new();
+        for (index, code) in rows.enumerate() {
+            first_rows.entry(code).or_insert(index);
         }
+
         for code in self.parents.keys() {
-            let (mut at, mut levels, mut path) = (code.clone(), 1usize, vec![code.clone()]);
-            while let Some(Some(parent)) = self.parents.get(&at) {
-                // If no row takes part in the fault, it existed before.
-                let row = || {
-                    let mut rows = path.iter().filter_map(|code| first.get(code)).copied();
-                    match blame {
-                        Blame::FirstRow => rows.min(),
-                        Blame::NearestRow => rows.next(),
-                    }
-                };
-                if path.contains(parent) {
-                    if let Some(row) = row() {
-                        faults.add(
-                            row,
-                            "parent",
-                            RejectionCode::TreeCycle,
-                            format!("{noun} `{code}` would be its own ancestor"),
-                        );
-                    }
-                    break;
-                }
-                levels += 1;
-                if levels > TREE_LEVELS_MAX {
-                    if let Some(row) = row() {
-                        faults.add(
-                            row,
-                            "parent",
-                            RejectionCode::TreeTooDeep,
-                            format!(
-                                "{noun} `{code}` would be at level {levels}, but the maximum \
-                                 depth is {TREE_LEVELS_MAX}"
-                            ),
-                        );
-                    }
-                    break;
-                }
-                path.push(parent.clone());
-                at = parent.clone();
+            let Some((path, rejection_code, problem)) = self.fault_above(code) else { continue };
+            let mut involved = path.into_iter().filter_map(|code| first_rows.get(code)).copied();
+            let row = match blame {
+                Blame::FirstRow => involved.min(),
+                Blame::NearestRow => involved.next(),
+            };
+
+            // If no row takes part in the fault, it existed before.
+            if let Some(row) = row {
+                faults.add(row, "parent", rejection_code, format!("{noun} `{code}` {problem}"));
             }
         }
+    }
+
+    /// Walks from a place towards its root. On meeting a cycle or too many levels, returns the
+    /// places visited so far, with the code and description of the fault.
+    fn fault_above<'a>(&'a self, code: &'a K) -> Option<(Vec<&'a K>, RejectionCode, String)> {
+        let mut path = vec![code];
+        let mut current = code;
+        while let Some(Some(parent)) = self.parents.get(current) {
+            if path.contains(&parent) {
+                let problem = "would be its own ancestor".to_owned();
+                return Some((path, RejectionCode::TreeCycle, problem));
+            }
+
+            let level = path.len() + 1;
+            if level > TREE_LEVELS_MAX {
+                let problem = format!(
+                    "would be at level {level}, but the maximum depth is {TREE_LEVELS_MAX}"
+                );
+                return Some((path, RejectionCode::TreeTooDeep, problem));
+            }
+
+            path.push(parent);
+            current = parent;
+        }
+        None
     }
 }
 
 fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFault> {
-    let words = Words {
+    let kind = RowKind {
         noun: "store",
         column: "code",
         exists: RejectionCode::StoreExists,
         unknown: RejectionCode::StoreUnknown,
     };
-    let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    for (at, row) in rows.iter().enumerate() {
-        let exists = org.stores.contains_key(&row.code);
-        if !faults.key((at, row, row.code.clone()), &mut seen, exists, mode, &words) {
+
+    let mut faults = Faults::default();
+    let mut seen = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
+        let present = org.stores.get(&row.code).map(|store| &**store);
+        let exists = present.is_some();
+        if !faults.check_key((index, row, row.code.clone()), &mut seen, exists, mode, &kind) {
             continue;
         }
-        faults.retired(
-            at,
-            "code",
-            org,
-            exists,
-            &ObjectId::Store(org.org.org.clone(), row.code.clone()),
-        );
-        faults.name(
-            at,
-            &format!("store `{}`", row.code),
-            row.name.as_ref(),
-            org.stores.get(&row.code).map(|store| &store.name),
-        );
-        // Whoever sees only a part of the org may see a store and not its zone or concept, and
-        // leaves them as they are.
-        let present = org.stores.get(&row.code);
-        if let Some(zone) = row.zone.value()
-            && !org.zones.contains_key(zone)
-            && present.and_then(|store| store.zone.as_ref()) != Some(zone)
-        {
-            faults.add(at, "zone", RejectionCode::ZoneUnknown, format!("zone `{zone}` not found"));
-        }
-        if let Some(concept) = row.concept.value()
-            && !org.concepts.contains_key(concept)
-            && present.and_then(|store| store.concept.as_ref()) != Some(concept)
-        {
-            faults.add(
-                at,
-                "concept",
-                RejectionCode::ConceptUnknown,
-                format!("concept `{concept}` not found"),
-            );
-        }
-        for (column, degrees, limit) in [
-            ("latitude", &row.latitude_e7, 900_000_000),
-            ("longitude", &row.longitude_e7, 1_800_000_000),
-        ] {
-            if let Some(value) = degrees.value()
-                && !(-limit..=limit).contains(value)
-            {
-                faults.add(
-                    at,
-                    column,
-                    RejectionCode::TextInvalid,
-                    format!("{column} must be within ±{} degrees", limit / 10_000_000),
-                );
-            }
-        }
-        let ids: Vec<&Arc<str>> =
-            row.external_ids.value().map(|ids| ids.iter().collect()).unwrap_or_default();
-        let texts = [
-            ("time_zone", row.time_zone.value()),
-            ("language", row.language.value()),
-            ("currency", row.currency.value()),
-        ];
-        for (column, text) in
-            texts.into_iter().chain(ids.into_iter().map(|id| ("external_ids", Some(id))))
-        {
-            if let Some(text) = text
-                && let Err(why) = short_text(text)
-            {
-                faults.add(at, column, RejectionCode::TextInvalid, why);
-            }
-        }
+
+        let id = ObjectId::Store(org.org.org.clone(), row.code.clone());
+        faults.check_not_retired(index, "code", org, exists, &id);
+        let what = format!("store `{}`", row.code);
+        faults.check_name(index, &what, row.name.as_ref(), present.map(|store| &store.name));
+        check_store_parents(org, present, index, row, &mut faults);
+        check_store_details(index, row, &mut faults);
     }
     faults.0
 }
 
+/// Checks that a store's zone and concept exist. Unchanged ones are accepted, because a partial
+/// view of the org may not contain them.
+fn check_store_parents(
+    org: &OrgState,
+    present: Option<&Store>,
+    index: usize,
+    row: &StoreRow,
+    faults: &mut Faults,
+) {
+    if let Some(zone) = row.zone.value()
+        && !org.zones.contains_key(zone)
+        && present.and_then(|store| store.zone.as_ref()) != Some(zone)
+    {
+        faults.add(index, "zone", RejectionCode::ZoneUnknown, format!("zone `{zone}` not found"));
+    }
+
+    if let Some(concept) = row.concept.value()
+        && !org.concepts.contains_key(concept)
+        && present.and_then(|store| store.concept.as_ref()) != Some(concept)
+    {
+        let cause = format!("concept `{concept}` not found");
+        faults.add(index, "concept", RejectionCode::ConceptUnknown, cause);
+    }
+}
+
+fn check_store_details(index: usize, row: &StoreRow, faults: &mut Faults) {
+    let coordinates = [
+        ("latitude", &row.latitude_e7, 900_000_000),
+        ("longitude", &row.longitude_e7, 1_800_000_000),
+    ];
+    for (column, degrees, limit) in coordinates {
+        if let Some(value) = degrees.value()
+            && !(-limit..=limit).contains(value)
+        {
+            let cause = format!("{column} must be within ±{} degrees", limit / 10_000_000);
+            faults.add(index, column, RejectionCode::TextInvalid, cause);
+        }
+    }
+
+    let texts = [
+        ("time_zone", row.time_zone.value()),
+        ("language", row.language.value()),
+        ("currency", row.currency.value()),
+    ];
+    let external_ids =
+        row.external_ids.value().into_iter().flatten().map(|id| ("external_ids", Some(id)));
+    for (column, text) in texts.into_iter().chain(external_ids) {
+        if let Some(text) = text
+            && let Err(why) = short_text(text)
+        {
+            faults.add(index, column, RejectionCode::TextInvalid, why);
+        }
+    }
+}
+
 fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
-    let words = Words {
+    let kind = RowKind {
         noun: "store",
         column: "store",
         exists: RejectionCode::StoreExists,
         unknown: RejectionCode::StoreUnknown,
     };
-    let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    for (at, row) in rows.iter().enumerate() {
+
+    let mut faults = Faults::default();
+    let mut seen = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
         let exists = org.stores.contains_key(&row.store);
-        if faults.key((at, row, row.store.clone()), &mut seen, exists, PutMode::Edit, &words)
-            && let Some(group) = &row.group
-            && let Err(no) = super::groups::allocatable(org, group)
+        if faults.check_key(
+            (index, row, row.store.clone()),
+            &mut seen,
+            exists,
+            PutMode::Edit,
+            &kind,
+        ) && let Some(group) = &row.group
+            && let Err(rejection) = super::groups::allocatable(org, group)
         {
-            faults.add(at, "access_group", no.code, no.message.to_string());
+            faults.add(index, "access_group", rejection.code, rejection.message.to_string());
         }
     }
     faults.0
@@ -418,39 +411,47 @@ fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
 
 /// Checks that the trees of an org have no cycles and aren't too deep (AG-37).
 pub(super) fn validate_trees(org: &OrgState) -> Result<(), Rejection> {
-    let zones = org.zones.values().map(|z| ZoneRow {
-        code: z.code.clone(),
-        name: Some(z.name.clone()),
-        parent: z.parent.clone().map_or(Field::Clear, Field::To),
-    });
-    let concepts = org.concepts.values().map(|c| ConceptRow {
-        code: c.code.clone(),
-        name: Some(c.name.clone()),
-        parent: c.parent.clone().map_or(Field::Clear, Field::To),
-    });
-    // The faults of rows don't tell of a parent that the state already has, though it isn't there.
-    let orphan =
-        |code, noun: &str, parent: &dyn std::fmt::Display, child: &dyn std::fmt::Display| {
-            let message =
-                format!("{noun} `{parent}` does not exist, but is the parent of `{child}`");
-            Err(Rejection::new(code, message))
-        };
+    // `tree_faults` accepts a missing parent that the state already names.
     for zone in org.zones.values() {
         if let Some(parent) = zone.parent.as_ref().filter(|it| !org.zones.contains_key(*it)) {
-            return orphan(RejectionCode::ZoneUnknown, "zone", parent, &zone.code);
+            return Err(orphan(RejectionCode::ZoneUnknown, "zone", parent, &zone.code));
         }
     }
     for concept in org.concepts.values() {
         if let Some(parent) = concept.parent.as_ref().filter(|it| !org.concepts.contains_key(*it)) {
-            return orphan(RejectionCode::ConceptUnknown, "concept", parent, &concept.code);
+            return Err(orphan(RejectionCode::ConceptUnknown, "concept", parent, &concept.code));
         }
     }
+
+    let zones = org.zones.values().map(|zone| ZoneRow {
+        code: zone.code.clone(),
+        name: Some(zone.name.clone()),
+        parent: zone.parent.clone().map_or(Field::Clear, Field::To),
+    });
     reject(&tree_faults(org, PutMode::Import, &zones.collect::<Vec<_>>(), Blame::FirstRow))?;
+
+    let concepts = org.concepts.values().map(|concept| ConceptRow {
+        code: concept.code.clone(),
+        name: Some(concept.name.clone()),
+        parent: concept.parent.clone().map_or(Field::Clear, Field::To),
+    });
     reject(&tree_faults(org, PutMode::Import, &concepts.collect::<Vec<_>>(), Blame::FirstRow))
 }
 
+fn orphan<K: std::fmt::Display>(
+    code: RejectionCode,
+    noun: &str,
+    parent: &K,
+    child: &K,
+) -> Rejection {
+    Rejection::new(
+        code,
+        format!("{noun} `{parent}` does not exist, but is the parent of `{child}`"),
+    )
+}
+
 /// Checks the texts in a store's details.
-pub(super) fn validate_details(store: &crate::model::object::Store) -> Result<(), Rejection> {
+pub(super) fn validate_details(store: &Store) -> Result<(), Rejection> {
     let Some(details) = &store.details else { return Ok(()) };
     let texts = [&details.time_zone, &details.language, &details.currency]
         .into_iter()
@@ -473,39 +474,32 @@ fn short_text(text: &str) -> Result<(), String> {
 }
 
 fn till_faults(org: &OrgState, mode: PutMode, rows: &[TillRow]) -> Vec<RowFault> {
-    let words = Words {
+    let kind = RowKind {
         noun: "till",
         column: "code",
         exists: RejectionCode::TillExists,
         unknown: RejectionCode::TillUnknown,
     };
-    let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    for (at, row) in rows.iter().enumerate() {
-        let exists = org.tills.contains_key(&(row.store.clone(), row.code.clone()));
+
+    let mut faults = Faults::default();
+    let mut seen = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
+        let present = org.tills.get(&(row.store.clone(), row.code.clone()));
+        let exists = present.is_some();
         let key = TillKey(row.store.clone(), row.code.clone());
         if let Some(name) = row.name.value() {
-            let present = org
-                .tills
-                .get(&(row.store.clone(), row.code.clone()))
-                .and_then(|till| till.name.as_ref());
-            faults.name(at, &format!("till `{key}`"), Some(name), present);
+            let present_name = present.and_then(|till| till.name.as_ref());
+            faults.check_name(index, &format!("till `{key}`"), Some(name), present_name);
         }
-        faults.retired(
-            at,
-            "code",
-            org,
-            exists,
-            &ObjectId::Till(org.org.org.clone(), row.store.clone(), row.code.clone()),
-        );
-        if faults.key((at, row, key), &mut seen, exists, mode, &words)
+
+        let id = ObjectId::Till(org.org.org.clone(), row.store.clone(), row.code.clone());
+        faults.check_not_retired(index, "code", org, exists, &id);
+
+        if faults.check_key((index, row, key), &mut seen, exists, mode, &kind)
             && !org.stores.contains_key(&row.store)
         {
-            faults.add(
-                at,
-                "store",
-                RejectionCode::StoreUnknown,
-                format!("store `{}` not found", row.store),
-            );
+            let cause = format!("store `{}` not found", row.store);
+            faults.add(index, "store", RejectionCode::StoreUnknown, cause);
         }
     }
     faults.0
@@ -526,58 +520,52 @@ fn endpoint_faults(
     mode: PutMode,
     rows: &[EndpointRow],
 ) -> Vec<RowFault> {
-    let words = Words {
+    let kind = RowKind {
         noun: "endpoint",
         column: "path",
         exists: RejectionCode::EndpointExists,
         unknown: RejectionCode::EndpointUnknown,
     };
-    let (mut faults, mut seen): (_, BTreeMap<EndpointId, (usize, EndpointRow)>) =
-        (Faults(Vec::new()), BTreeMap::new());
-    for (at, row) in rows.iter().enumerate() {
+
+    let mut faults = Faults::default();
+    let mut seen = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
         let (id, _template) = match endpoint_id_in(Some(org), &row.method, &row.path) {
             Ok(found) => found,
             Err((column, cause)) => {
-                faults.add(at, column, RejectionCode::EndpointInvalid, cause);
+                faults.add(index, column, RejectionCode::EndpointInvalid, cause);
                 continue;
             }
         };
-        let exists = org.endpoints.contains_key(&id);
+        let present = org.endpoints.get(&id).map(|endpoint| &**endpoint);
+
         // Two rows for one endpoint may differ in name and spelling, but not in anything else.
         let values =
             EndpointRow { method: "".into(), path: "".into(), name: Field::Keep, ..row.clone() };
-        let present = org.endpoints.get(&id).map(|endpoint| &**endpoint);
-        if !faults.key((at, &values, id), &mut seen, exists, mode, &words) {
+        if !faults.check_key((index, &values, id), &mut seen, present.is_some(), mode, &kind) {
             continue;
         }
+
         if let Some(name) = row.name.value() {
-            faults.name(
-                at,
-                "an endpoint",
-                Some(name),
-                present.and_then(|endpoint| endpoint.name.as_ref()),
-            );
+            let present_name = present.and_then(|endpoint| endpoint.name.as_ref());
+            faults.check_name(index, "an endpoint", Some(name), present_name);
         }
         if mode != PutMode::Import
             && let Some(resource) = row.resource.value()
             && !org.resources.contains_key(resource)
         {
-            faults.add(
-                at,
-                "resource",
-                RejectionCode::ResourceUnknown,
-                format!("resource `{resource}` not found"),
-            );
+            let cause = format!("resource `{resource}` not found");
+            faults.add(index, "resource", RejectionCode::ResourceUnknown, cause);
         }
         for (column, code, cause) in super::routes::faults(state, org, mode, row, present) {
-            faults.add(at, column, code, cause);
+            faults.add(index, column, code, cause);
         }
     }
     faults.0
 }
 
-/// What lists have in place of a method: words for all of them, and keys that stand beside the
-/// methods of a path in OpenAPI.
+/// Words that imported lists have in place of a method: wildcards, and the other keys of an OpenAPI
+/// path item.
 const NO_METHODS: [&str; 6] = ["ANY", "ALL", "PARAMETERS", "SERVERS", "SUMMARY", "DESCRIPTION"];
 
 /// Returns the id of an endpoint and its normalised template, or the column that can't be read and
@@ -604,10 +592,12 @@ pub(super) fn endpoint_id_in(
             format!("invalid method `{}`: expected a word such as GET or POST", abbreviate(method)),
         ));
     }
+
     let template = path::template(path).map_err(|why| ("path", why.to_owned()))?;
     let id: EndpointId = format!("{upper} {}", template.canonical)
         .parse()
         .map_err(|e: BadId| ("path", e.to_string()))?;
+
     if NO_METHODS.contains(&upper.as_str())
         && !org.is_some_and(|org| org.endpoints.contains_key(&id))
     {

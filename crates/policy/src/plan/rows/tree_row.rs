@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use super::Words;
+use super::RowKind;
 use crate::model::command::{ConceptRow, Field, ZoneRow};
 use crate::model::ids::{ConceptCode, ObjectId, ZoneCode};
 use crate::model::name::Name;
@@ -15,7 +15,7 @@ use crate::model::stored::Stored;
 
 pub(in crate::plan) trait TreeRow: Clone + PartialEq {
     type Code: Clone + Ord + Display;
-    const WORDS: Words;
+    const KIND: RowKind;
 
     /// The parent of each place of this kind.
     fn parents(org: &OrgState) -> BTreeMap<Self::Code, Option<Self::Code>>;
@@ -36,7 +36,7 @@ macro_rules! tree_row {
     ($row:ty, $code:ty, $kind:ident, $map:ident, $noun:literal, $exists:ident, $unknown:ident) => {
         impl TreeRow for $row {
             type Code = $code;
-            const WORDS: Words = Words {
+            const KIND: RowKind = RowKind {
                 noun: $noun,
                 column: "code",
                 exists: RejectionCode::$exists,
@@ -64,7 +64,9 @@ macro_rules! tree_row {
                 let suspended = present.is_some_and(|it| it.suspended);
                 let mut parent = present.and_then(|it| it.parent.clone());
                 self.parent.clone().apply(&mut parent);
-                let (org, code) = (org.org.org.clone(), self.code.clone());
+
+                let org = org.org.org.clone();
+                let code = self.code.clone();
                 Stored::$kind(Arc::new($kind { org, code, name, parent, meta, suspended }))
             }
         }
