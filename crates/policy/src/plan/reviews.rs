@@ -47,6 +47,7 @@ pub(super) fn plan(
     let state = draft.state;
     let viewer = Viewer::of_actor(state, submission.actor).ok_or_else(|| not_found::org(code))?;
     let request = Request { state, org: org_of(state, code)?, viewer, submission };
+
     match command {
         ReviewCommand::Create { id, name, place, due } => {
             request.create(draft, id, name.as_ref(), place, *due)
@@ -72,7 +73,8 @@ pub(super) fn continue_recording(
     id: &ReviewId,
 ) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
-    if let Some((_, review)) = org.records.review(id).filter(|it| it.1.status == ReviewStatus::Open)
+    if let Some((_, review)) = org.records.review(id)
+        && review.status == ReviewStatus::Open
     {
         record_rights(draft, org, review);
     }
@@ -85,7 +87,7 @@ fn record_rights(draft: &mut Draft<'_>, org: &OrgState, review: &Review) {
     let scope = ReviewScope::new(draft.state, org, review);
     let unrecorded = org.users.values().filter(|user| scope.stored(&user.id).is_none());
     let with_items =
-        unrecorded.map(|user| (user, scope.items(&user.id))).filter(|it| !it.1.is_empty());
+        unrecorded.map(|user| (user, scope.items(&user.id))).filter(|(_, items)| !items.is_empty());
     for (user, items) in with_items.take(REVIEW_USERS_MAX) {
         let value = record(&review.id, &user.id, user.name.as_str().into(), items);
         draft.put(Record { org: user.org.clone(), value, meta: draft.new_meta() }.into());
@@ -112,14 +114,20 @@ impl<'a> Request<'a> {
             let message = format!("the due date {} has passed: choose a later one", moment(due));
             return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
         }
+
         let all = || self.org.records.reviews();
         let open = all().filter(|(_, review)| review.status == ReviewStatus::Open);
         let is_own = |(record, _): (&Record, &Review)| self.has_opened(record);
         quotas::OPEN_REVIEWS.check(self.state, self.org, &self.viewer, open.map(is_own))?;
         quotas::REVIEWS.check(self.state, self.org, &self.viewer, all().map(is_own))?;
-        let name = name.map_or(id.as_str(), Name::as_str).into();
-        let (id, place, status) = (id.clone(), place.clone(), ReviewStatus::Open);
-        let review = Review { id, name, place, due, status };
+
+        let review = Review {
+            id: id.clone(),
+            name: name.map_or(id.as_str(), Name::as_str).into(),
+            place: place.clone(),
+            due,
+            status: ReviewStatus::Open,
+        };
         if self.state.cluster_version >= ClusterVersion::V3 {
             record_rights(draft, self.org, &review);
         }
@@ -144,6 +152,7 @@ impl<'a> Request<'a> {
         Ok(())
     }
 
+    /// Records a verdict on some rights, and removes them if it is a revocation.
     fn decide(
         &self,
         draft: &mut Draft<'_>,
@@ -159,7 +168,9 @@ impl<'a> Request<'a> {
             Rejection::new(RejectionCode::TextInvalid, format!("invalid comment: {why}"))
         })?;
         let by_user = self.by_user(rights)?;
-        let scope = ReviewScope::new(self.state, self.org, self.open(id)?.1);
+        let (_, review) = self.open(id)?;
+        let scope = ReviewScope::new(self.state, self.org, review);
+
         let meta = draft.new_meta();
         let decision = Decision {
             verdict,
@@ -168,7 +179,9 @@ impl<'a> Request<'a> {
             revision: meta.revision,
             comment: comment.cloned(),
         };
-        let (mut removals, mut records) = (Vec::new(), Vec::new());
+
+        let mut removals = Vec::new();
+        let mut records = Vec::new();
         let mut remaining_memberships = BTreeMap::new();
         for (user, seen) in by_user {
             if verdict == Verdict::Revoked {
@@ -177,27 +190,16 @@ impl<'a> Request<'a> {
                 remaining_memberships.insert(id, object);
             }
 
-            let items = scope.items(&user.id);
-            let mut stored = scope.stored(&user.id).map(|it| it.rights.clone()).unwrap_or_default();
-            for seen in seen.into_values() {
-                let item = current(&items, id, seen)?;
-                if item.verdict() == Some(verdict) {
-                    continue;
-                }
-                if verdict == Verdict::Revoked {
-                    removals.push(removal(&scope, user, &item.key));
-                }
-                let (last_use, decision) = (seen.last_use, Some(decision.clone()));
-                stored.retain(|right| right.key != item.key);
-                stored.push(ReviewedRight { last_use, decision, note: None, ..item.clone() });
-            }
-            stored.sort_by(|a, b| a.key.cmp(&b.key));
-            records.push(record(id, &user.id, user.name.as_str().into(), stored));
+            let rights = decide_rights(&scope, id, user, &seen, &decision, &mut removals)?;
+            records.push(record(id, &user.id, user.name.as_str().into(), rights));
         }
+
         compound::plan_in_order(draft, self.submission, &removals)?;
         // Removing an ordinary member also ends their placed memberships outside the review.
         draft.rewrite(remaining_memberships);
-        records.into_iter().for_each(|record| self.put(draft, record));
+        for record in records {
+            self.put(draft, record);
+        }
         Ok(())
     }
 
@@ -216,7 +218,7 @@ impl<'a> Request<'a> {
         remaining
     }
 
-    /// Owners can close a review, and so can the admin who opened it.
+    /// Records the undecided rights of a batch of users. The last batch closes the review.
     fn close(
         &self,
         draft: &mut Draft<'_>,
@@ -230,53 +232,68 @@ impl<'a> Request<'a> {
         }
         let seen = by_user_id(undecided)?;
         let (stored_review, review) = self.open(id)?;
-        if let Some(rights) = self.viewer.admin_rights(self.state).filter(|it| !it.is_owner())
-            && !(self.has_opened(stored_review) && rights.reaches(&review.place))
-        {
-            let message = format!(
-                "only an owner, or the admin who opened it, can close review `{id}`: ask an owner"
-            );
-            return Err(Rejection::new(RejectionCode::OwnerOnly, message));
-        }
+        self.check_may_close(stored_review, review)?;
+
         let scope = ReviewScope::new(self.state, self.org, review);
         let users: Vec<&UserId> =
             if is_last { scope.users(None).collect() } else { seen.keys().copied().collect() };
+
         let mut written = 0;
-        let mut left: BTreeMap<&UserId, usize> = BTreeMap::new();
+        let mut undecided_counts: BTreeMap<&UserId, usize> = BTreeMap::new();
         for user in users {
             let mut items = scope.items(user);
             for item in items.iter_mut().filter(|item| item.awaits_decision()) {
-                *left.entry(user).or_default() += 1;
+                *undecided_counts.entry(user).or_default() += 1;
                 let seen = seen.get(user).and_then(|seen| seen.get(&item.key));
                 item.last_use = seen.map_or(item.last_use, |seen| seen.last_use);
             }
+
             let stored = scope.stored(user);
-            if stored.map_or(&[][..], |stored| &stored.rights) == items.as_slice() {
-                continue;
-            }
-            written += 1;
-            if written > REVIEW_USERS_MAX {
-                let message = format!(
-                    "review `{id}` has undecided or changed rights of more than \
-                     {REVIEW_USERS_MAX} users that are not recorded yet: have an owner run \
-                     `review close`, which records them in batches"
-                );
-                return Err(Rejection::new(RejectionCode::TooMany, message));
-            }
-            let name = self.org.users.get(user).map(|user| Arc::from(user.name.as_str()));
-            let name = name.or(stored.map(|stored| stored.name.clone())).unwrap_or_default();
-            if items.is_empty() {
-                self.remove(draft, &RecordId::ReviewedUser(id.clone(), user.clone()));
-            } else {
-                self.put(draft, record(id, user, name, items));
+            if stored.map_or(&[][..], |stored| &stored.rights) != items.as_slice() {
+                written += 1;
+                check_users_written(id, written)?;
+                self.replace_items(draft, id, user, stored, items);
             }
         }
+
         if is_last {
-            self.warn_of_undecided(draft, id, left);
+            self.warn_of_undecided(draft, id, undecided_counts);
             let closed = Review { status: ReviewStatus::Closed, ..review.clone() };
             self.put(draft, RecordValue::Review(closed));
         }
         Ok(())
+    }
+
+    /// Owners can close a review, and so can the admin who opened it and still reaches its place.
+    fn check_may_close(&self, record: &Record, review: &Review) -> Result<(), Rejection> {
+        if let Some(rights) = self.viewer.admin_rights(self.state).filter(|it| !it.is_owner())
+            && !(self.has_opened(record) && rights.reaches(&review.place))
+        {
+            let message = format!(
+                "only an owner, or the admin who opened it, can close review `{}`: ask an owner",
+                review.id
+            );
+            return Err(Rejection::new(RejectionCode::OwnerOnly, message));
+        }
+        Ok(())
+    }
+
+    /// Replaces a user's items in a review. A removed user keeps the name in `stored`.
+    fn replace_items(
+        &self,
+        draft: &mut Draft<'_>,
+        id: &ReviewId,
+        user: &UserId,
+        stored: Option<&ReviewedUser>,
+        items: Vec<ReviewedRight>,
+    ) {
+        if items.is_empty() {
+            return self.remove(draft, &RecordId::ReviewedUser(id.clone(), user.clone()));
+        }
+
+        let name = self.org.users.get(user).map(|user| Arc::from(user.name.as_str()));
+        let name = name.or(stored.map(|stored| stored.name.clone())).unwrap_or_default();
+        self.put(draft, record(id, user, name, items));
     }
 
     /// Says why rights stay undecided: an admin's list omits those that only others can decide.
@@ -314,16 +331,19 @@ impl<'a> Request<'a> {
         draft.warn(format!("{rights} undecided, and in force: {}", causes.join("; ")));
     }
 
+    /// Deletes the records of a batch of users, and the review itself once none is left.
     fn delete(&self, draft: &mut Draft<'_>, id: &ReviewId) -> Result<(), Rejection> {
         let (_, review) = self.find(id)?;
         if review.status == ReviewStatus::Open {
             let message = format!("review `{id}` is still open: close it first");
             return Err(Rejection::new(NewerCode::ReviewOpen, message));
         }
+
         let mut users = self.org.records.reviewed_users(id, None);
         for stored in users.by_ref().take(REVIEW_USERS_MAX) {
             self.remove(draft, &RecordId::ReviewedUser(id.clone(), stored.user.clone()));
         }
+
         if users.next().is_some() {
             let deleting = Review { status: ReviewStatus::Deleting, ..review.clone() };
             self.put(draft, RecordValue::Review(deleting));
@@ -369,8 +389,7 @@ impl<'a> Request<'a> {
     }
 
     fn put(&self, draft: &mut Draft<'_>, value: RecordValue) {
-        let (org, meta) = (self.org.org.org.clone(), draft.new_meta());
-        draft.put(Record { org, value, meta }.into());
+        draft.put(Record { org: self.org.org.org.clone(), value, meta: draft.new_meta() }.into());
     }
 
     fn remove(&self, draft: &mut Draft<'_>, id: &RecordId) {
@@ -397,6 +416,17 @@ fn by_user_id(rights: &[SeenRight]) -> Result<BTreeMap<&UserId, ByKey<'_>>, Reje
     Ok(grouped)
 }
 
+fn check_users_written(id: &ReviewId, count: usize) -> Result<(), Rejection> {
+    if count <= REVIEW_USERS_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "review `{id}` has undecided or changed rights of more than {REVIEW_USERS_MAX} users that \
+         are not recorded yet: have an owner run `review close`, which records them in batches"
+    );
+    Err(Rejection::new(RejectionCode::TooMany, message))
+}
+
 /// The item that the reviewer saw, if the user still has that right unchanged.
 fn current<'i>(
     items: &'i [ReviewedRight],
@@ -416,10 +446,48 @@ fn current<'i>(
     Ok(item)
 }
 
+/// Returns a user's recorded rights after a decision on those in `seen`. Adds the commands that
+/// carry out a revocation to `removals`.
+fn decide_rights(
+    scope: &ReviewScope<'_>,
+    id: &ReviewId,
+    user: &User,
+    seen: &ByKey<'_>,
+    decision: &Decision,
+    removals: &mut Vec<Mutation>,
+) -> Result<Vec<ReviewedRight>, Rejection> {
+    let items = scope.items(&user.id);
+    let mut stored = scope.stored(&user.id).map(|it| it.rights.clone()).unwrap_or_default();
+
+    for seen in seen.values() {
+        let item = current(&items, id, seen)?;
+        if item.verdict() == Some(decision.verdict) {
+            continue;
+        }
+        if decision.verdict == Verdict::Revoked {
+            removals.push(removal(scope, user, &item.key));
+        }
+
+        stored.retain(|right| right.key != item.key);
+        stored.push(ReviewedRight {
+            last_use: seen.last_use,
+            decision: Some(decision.clone()),
+            note: None,
+            ..item.clone()
+        });
+    }
+
+    stored.sort_by(|a, b| a.key.cmp(&b.key));
+    Ok(stored)
+}
+
 /// The ordinary command that takes a right away. A permission set stays at its other places.
 fn removal(scope: &ReviewScope<'_>, holder: &User, right: &RightKey) -> Mutation {
-    let (org, user, verb) = (holder.org.clone(), holder.id.clone(), Verb::Remove);
+    let org = holder.org.clone();
+    let user = holder.id.clone();
+    let verb = Verb::Remove;
     let bundle = Assign::new(right.id.clone());
+
     let assignments = scope.held(holder).remove(right).unwrap_or_default();
     let places: BTreeSet<Place> = assignments.into_iter().flat_map(|(places, _)| places).collect();
     let places = Vec::from_iter(places);
