@@ -36,6 +36,7 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     if flipping.is_empty() {
         return;
     }
+
     // Other objects compare their time limits with the clock, so only break-glass allocations,
     // proposals and users with temporary places need a change.
     let mut expired: Vec<Stored> = flipping.iter().filter_map(|id| draft.state.get(id)).collect();
@@ -46,6 +47,7 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     });
     let room = TICK_EXPIRIES_MAX.saturating_sub(expired.len());
     let (users, has_all_users) = temporary_places::due(draft.state, &flipping, to, room);
+
     // A tick cannot be rejected as too large. It leaves the rest, and the clock, to the next tick.
     let is_too_large = expired.len() > TICK_EXPIRIES_MAX || !has_all_users;
     if draft.state.cluster_version >= ClusterVersion::V2 && is_too_large {
@@ -53,9 +55,10 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     } else {
         draft.put(Stored::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
     }
+
     for object in expired {
         if let Stored::Override(allocation) = &object {
-            put_back(draft, allocation);
+            restore_allocation(draft, allocation);
         }
         draft.remove(&object.id());
     }
@@ -67,13 +70,13 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
 
 /// Restores the allocation that a store had before break-glass, unless another group has been
 /// allocated since.
-fn put_back(draft: &mut Draft<'_>, ended: &Override) {
+fn restore_allocation(draft: &mut Draft<'_>, ended: &Override) {
     let Some(org) = draft.state.orgs.get(&ended.org) else { return };
-    let Some(store) =
-        org.stores.get(&ended.store).filter(|store| store.group.as_ref() == Some(&ended.group))
-    else {
+    let Some(store) = org.stores.get(&ended.store) else { return };
+    if store.group.as_ref() != Some(&ended.group) {
         return;
-    };
+    }
+
     let (group, observe) = org.group_after_break_glass(store);
     draft.put(Stored::Store(Arc::new(Store { group, observe, ..(**store).clone() })));
 }
@@ -90,6 +93,7 @@ pub(super) fn break_glass(
     let state = org_of(draft.state, org)?;
     groups::named(state, stores)?;
     let group = groups::allocatable(state, group)?.id.clone();
+
     if lasts_ms == 0 || lasts_ms > BREAK_GLASS_MS_MAX {
         return Err(Rejection::new(
             RejectionCode::LifetimeInvalid,
@@ -105,53 +109,70 @@ pub(super) fn break_glass(
             "break-glass access requires a reason",
         ));
     }
+
     draft.read(ObjectId::Group(org.clone(), group.clone()));
     let until = draft.later(lasts_ms);
     let named: BTreeSet<&StoreCode> = stores.iter().collect();
     for store in named.into_iter().filter_map(|code| state.stores.get(code)) {
-        // If break-glass runs already, the allocation before the first one is restored at the end.
-        let running = state
-            .overrides
-            .get(&store.code)
-            .filter(|running| store.group.as_ref() == Some(&running.group));
-        let before = match running {
-            Some(running) => running.before.clone(),
-            None => store.group.clone().map(|group| (group, store.observe)),
-        };
-        // It needs no approval, so it ends after a week: to lend the group again is a new entry of
-        // the audit, with its own reason.
-        let latest = running.map(|running| {
-            Tick(running.meta.created_at.0.saturating_add(BREAK_GLASS_MS_MAX)).max(running.until)
-        });
-        if let Some(latest) = latest.filter(|latest| *latest < until) {
-            let message = format!(
-                "break-glass access is already active at store `{}` and can last at most one \
-                 week in total: it must expire by {}",
-                store.code,
-                moment(latest)
-            );
-            return Err(Rejection::new(RejectionCode::LifetimeInvalid, message));
-        }
-        let record = Override {
-            org: org.clone(),
-            store: store.code.clone(),
-            group: group.clone(),
-            before,
-            until,
-            meta: draft.new_meta(),
-        };
-        draft.put(Stored::Store(Arc::new(Store {
-            group: Some(group.clone()),
-            observe: false,
-            ..(**store).clone()
-        })));
-        draft.put(Stored::Override(Arc::new(record)));
+        let existing = state.overrides.get(&store.code).map(|existing| &**existing);
+        allocate_until(draft, store, existing, &group, until)?;
     }
+
     draft.warn(format!(
         "access group `{group}` expires automatically after {} minutes",
         (until.0 - draft.now().0).div_ceil(60_000)
     ));
     Ok(())
+}
+
+/// Starts or extends break-glass at one store. `existing` is the store's break-glass record, which
+/// counts only while the store still has its group.
+fn allocate_until(
+    draft: &mut Draft<'_>,
+    store: &Store,
+    existing: Option<&Override>,
+    group: &GroupId,
+    until: Tick,
+) -> Result<(), Rejection> {
+    let running = existing.filter(|existing| store.group.as_ref() == Some(&existing.group));
+    let before = match running {
+        Some(running) => {
+            check_extension(running, until)?;
+            // The allocation from before the first break-glass is the one to restore.
+            running.before.clone()
+        }
+        None => store.group.clone().map(|group| (group, store.observe)),
+    };
+
+    let record = Override {
+        org: store.org.clone(),
+        store: store.code.clone(),
+        group: group.clone(),
+        before,
+        until,
+        meta: draft.new_meta(),
+    };
+    let store = Store { group: Some(group.clone()), observe: false, ..store.clone() };
+    draft.put(Stored::Store(Arc::new(store)));
+    draft.put(Stored::Override(Arc::new(record)));
+    Ok(())
+}
+
+/// Break-glass needs no approval, so it cannot be extended beyond a week from its start. Starting
+/// it again after that is a new entry of the audit log, with its own reason.
+fn check_extension(running: &Override, until: Tick) -> Result<(), Rejection> {
+    let week_end = Tick(running.meta.created_at.0.saturating_add(BREAK_GLASS_MS_MAX));
+    let latest = week_end.max(running.until);
+    if until <= latest {
+        return Ok(());
+    }
+    let message = format!(
+        "break-glass access is already active at store `{}` and can last at most one week in \
+         total: it must expire by {}",
+        running.store,
+        moment(latest)
+    );
+    Err(Rejection::new(RejectionCode::LifetimeInvalid, message))
 }
 
 /// Ends break-glass at a store without restoring the previous allocation, because somebody has
