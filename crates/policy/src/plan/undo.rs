@@ -33,7 +33,7 @@ pub fn inverse_changes(row: &AuditRow) -> Vec<Delta> {
 /// nobody changes the same objects again.
 pub fn is_undoable(command: &Command, changes: &[Delta]) -> bool {
     let is_undo = matches!(command, Command::Revert { .. }) || approved_undo(changes).is_some();
-    inverted(changes, is_undo).iter().all(|change| check_undoable(Revision(0), change).is_ok())
+    inverted(changes, is_undo).iter().all(|change| undoable(Revision(0), change).is_ok())
 }
 
 /// Returns the changes that undo those of an entry. `is_undo` says whether that entry is itself an
@@ -165,7 +165,7 @@ pub(super) fn revert(
     // This is checked first, so that an entry that can never be undone is reported as such,
     // whatever has changed since.
     let erasure = changes.iter().find(|change| change.marks_erasure());
-    erasure.into_iter().chain(changes).try_for_each(|change| check_undoable(of, change))?;
+    erasure.into_iter().chain(changes).try_for_each(|change| undoable(of, change))?;
 
     let org = one_org(changes)?;
     let conflict_message = format!(
@@ -208,7 +208,7 @@ fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, change
 }
 
 /// Refuses an inverted change that no undo may make.
-fn check_undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
+fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
     let refuse = |why: &str| {
         Err(Rejection::new(
             RejectionCode::NotUndoable,
