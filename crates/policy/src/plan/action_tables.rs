@@ -58,7 +58,7 @@ pub(super) fn validate(
         {
             check_no_operator(&condition.property).map_err(invalid_row)?;
         }
-        scopes::known(org.after, org.new, &row.scopes, &old_scopes).map_err(|unknown| {
+        scopes::resolve(org.after, org.new, &row.scopes, &old_scopes).map_err(|unknown| {
             Rejection { message: invalid_row(unknown.message.to_string()).message, ..unknown }
         })?;
     }

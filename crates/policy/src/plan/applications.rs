@@ -50,7 +50,7 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
         None => default_roles(draft, state, id),
     };
     let group = match group {
-        Some(reference) => Some(groups::allocatable(state, reference)?.id.clone()),
+        Some(reference) => Some(groups::find_allocatable(state, reference)?.id.clone()),
         None => None,
     };
     let application = Application {
@@ -115,7 +115,7 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
         Field::Keep => {}
         Field::Clear => record.group = None,
         Field::To(reference) => {
-            record.group = Some(groups::allocatable(state, reference)?.id.clone())
+            record.group = Some(groups::find_allocatable(state, reference)?.id.clone())
         }
     }
     if let Some(scopes) = scopes {
@@ -338,7 +338,7 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
 
     check_count("scopes", application.scopes.len())?;
     let old_scopes: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
-    let scopes = super::scopes::known(org.after, org.new, &application.scopes, old_scopes)?;
+    let scopes = super::scopes::resolve(org.after, org.new, &application.scopes, old_scopes)?;
 
     // An undo or a policy file must bring the lists in the form in which a command stores them.
     let inert: Vec<RoleId> = platform
@@ -357,7 +357,7 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
         return Err(Rejection::new(RejectionCode::NotUndoable, message));
     }
 
-    groups::is_allocatable(org.new, application.group.as_ref())
+    groups::check_allocatable(org.new, application.group.as_ref())
 }
 
 fn validate_new_grant(org: Transition<'_>, grant: &RoleGrant) -> Result<(), Rejection> {

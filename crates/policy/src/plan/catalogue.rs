@@ -91,8 +91,8 @@ pub(super) fn put_endpoints(
     rows: &[EndpointRow],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    rows::bounded(rows.len())?;
-    rows::reject(&rows::refused(
+    rows::check_row_count(rows.len())?;
+    rows::reject(&rows::faults_of(
         draft.state,
         &Command::PutEndpoints { org: org.clone(), mode, rows: rows.to_vec() },
     ))?;
@@ -133,7 +133,7 @@ pub(super) fn put_endpoints(
         row.name.clone().apply(&mut endpoint.name);
         endpoint.class = row.class.unwrap_or(endpoint.class);
         endpoint.level = row.level.unwrap_or(endpoint.level);
-        endpoint.routes = routes::after(state, &endpoint, row);
+        endpoint.routes = routes::with_row(state, &endpoint, row);
         draft.put(Stored::Endpoint(Arc::new(endpoint)));
     }
     Ok(())

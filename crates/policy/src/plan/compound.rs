@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::draft::Draft;
-use super::{Origin, attachments, planned};
+use super::{Origin, attachments, plan_with_origin};
 use crate::limits::{ATTACHMENT_EDITS_MAX, COMPOUND_PARTS_MAX};
 use crate::model::command::Command;
 use crate::model::ids::{ObjectId, OrgCode, Revision};
@@ -66,7 +66,7 @@ impl Parts {
     fn plan(&mut self, draft: &mut Draft<'_>, part: Submission<'_>) -> Result<(), Rejection> {
         let before = draft.state;
 
-        let mut plan = planned(&self.state, part, draft.now(), Origin::Part)?;
+        let mut plan = plan_with_origin(&self.state, part, draft.now(), Origin::Part)?;
         self.changed.extend(plan.changes.iter().filter_map(Delta::id));
         // Reads of what an earlier part has written are not reads of the state.
         plan.reads.retain(|(id, read)| {

@@ -74,7 +74,7 @@ pub(super) fn create(
         name: name.clone(),
         description: description.clone(),
         audience,
-        scopes: Arc::new(scopes::known(draft.state, state, named, &[])?),
+        scopes: Arc::new(scopes::resolve(draft.state, state, named, &[])?),
         meta: draft.new_meta(),
     };
     draft.put(Stored::Control(Arc::new(control)));
@@ -120,7 +120,7 @@ fn edited_scopes(
     edit: &Edit<'_>,
 ) -> Result<Vec<ScopeId>, Rejection> {
     // A scope that no longer exists can still be named, to remove it or to keep it.
-    let named = scopes::known(draft.state, org, edit.scopes, current)?;
+    let named = scopes::resolve(draft.state, org, edit.scopes, current)?;
     let wanted: Vec<ScopeId> = match edit.verb {
         Verb::Set => named,
         Verb::Add => [named.as_slice(), current].concat(),
@@ -202,7 +202,7 @@ pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rej
     }
 
     let old_scopes: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
-    if scopes::known(org.after, org.new, &control.scopes, old_scopes)? != *control.scopes {
+    if scopes::resolve(org.after, org.new, &control.scopes, old_scopes)? != *control.scopes {
         let message = format!("the scopes of access control `{name}` must be sorted and unique");
         return Err(Rejection::new(RejectionCode::ControlEmpty, message));
     }

@@ -99,7 +99,7 @@ pub(super) fn validate(
             "the places of directory `{id}` must be sorted and unique, and at most {PLACES_MAX}"
         )));
     }
-    users::places_known(org.new, &directory.places)
+    users::check_places_known(org.new, &directory.places)
 }
 
 /// Validates a new or changed link.

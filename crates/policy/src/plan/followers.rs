@@ -98,7 +98,7 @@ fn validate(
     before: Option<&Follower>,
     follower: &Follower,
 ) -> Result<(), Rejection> {
-    users::places_known(org.new, std::slice::from_ref(&follower.place))?;
+    users::check_places_known(org.new, std::slice::from_ref(&follower.place))?;
 
     let offline_ms = follower.offline_seconds.saturating_mul(1_000);
     if !(FOLLOWER_OFFLINE_MS_MIN..=FOLLOWER_OFFLINE_MS_MAX).contains(&offline_ms) {

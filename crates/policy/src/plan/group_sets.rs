@@ -26,7 +26,7 @@ pub(super) fn assign(
     request: &AssignGroupSets,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let group = user_groups::known(state, &request.group)?;
+    let group = user_groups::find(state, &request.group)?;
     let target = ObjectId::UserGroup(org.clone(), group.id.clone());
     let current = state.attachments.group_sets(&group.id);
     let wanted = sets::reassigned(draft, state, &target, current, request.verb, &request.sets)?;
@@ -172,7 +172,7 @@ fn validate_grant(
     if grant.places.is_empty() {
         return Err(sets::place_required(&grant.set));
     }
-    users::new_places_known(org.new, earlier().flat_map(|had| &had.places), &grant.places)?;
+    users::check_new_places_known(org.new, earlier().flat_map(|had| &had.places), &grant.places)?;
     users::validate_bounds(grant.bounds)?;
 
     // The platform may have added to a set since it was assigned. Its places can still be reduced.

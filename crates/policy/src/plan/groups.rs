@@ -27,7 +27,7 @@ fn known<'a>(org: &'a OrgState, reference: &GroupRef) -> Result<&'a Arc<Group>, 
 }
 
 /// A group that may be given to stores: it exists and is active (AG-18, AG-22).
-pub(super) fn allocatable<'a>(
+pub(super) fn find_allocatable<'a>(
     org: &'a OrgState,
     reference: &GroupRef,
 ) -> Result<&'a Arc<Group>, Rejection> {
@@ -179,11 +179,11 @@ pub(crate) fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection
 }
 
 /// Checks that an object's group, if it has one, exists and is active (AG-18, AG-22).
-pub(super) fn is_allocatable(org: &OrgState, group: Option<&GroupId>) -> Result<(), Rejection> {
+pub(super) fn check_allocatable(org: &OrgState, group: Option<&GroupId>) -> Result<(), Rejection> {
     match group {
         None => Ok(()),
         Some(id) if org.groups.contains_key(id) => {
-            allocatable(org, &GroupRef::from(id.clone())).map(|_| ())
+            find_allocatable(org, &GroupRef::from(id.clone())).map(|_| ())
         }
         Some(id) => Err(Rejection::new(
             RejectionCode::GroupUnknown,
@@ -247,10 +247,10 @@ pub(super) fn allocate(
         return Err(Rejection::new(RejectionCode::TillOverrideForbidden, message)
             .with_examples(tills.iter().map(|(store, till)| format!("{store}/{till}"))));
     }
-    named(state, stores)?;
+    check_named_stores(state, stores)?;
 
     let group = match group {
-        Some(reference) => Some(allocatable(state, reference)?.id.clone()),
+        Some(reference) => Some(find_allocatable(state, reference)?.id.clone()),
         None => None,
     };
     if let Some(id) = &group {
@@ -283,8 +283,8 @@ pub(super) fn put_allocations(
     rows: &[AllocationRow],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    super::rows::bounded(rows.len())?;
-    super::rows::reject(&super::rows::refused(
+    super::rows::check_row_count(rows.len())?;
+    super::rows::reject(&super::rows::faults_of(
         draft.state,
         &Command::PutAllocations { org: org.clone(), rows: rows.to_vec() },
     ))?;
@@ -293,7 +293,7 @@ pub(super) fn put_allocations(
     for row in rows.iter().filter(|row| seen.insert(row.store.clone())) {
         let Some(store) = state.stores.get(&row.store) else { continue };
         let group = match &row.group {
-            Some(reference) => Some(allocatable(state, reference)?.id.clone()),
+            Some(reference) => Some(find_allocatable(state, reference)?.id.clone()),
             None => None,
         };
 
@@ -314,7 +314,7 @@ pub(super) fn put_allocations(
 }
 
 /// Checks the stores that a command names: there must be some, not too many, and all must exist.
-pub(super) fn named(org: &OrgState, stores: &[StoreCode]) -> Result<(), Rejection> {
+pub(super) fn check_named_stores(org: &OrgState, stores: &[StoreCode]) -> Result<(), Rejection> {
     match stores.len() {
         0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no stores specified")),
         n if n > ALLOCATE_STORES_MAX => {

@@ -85,7 +85,7 @@ fn check_place(org: &OrgState, place: &Place) -> Result<(), Rejection> {
         );
         return Err(Rejection::new(NewerCode::HoursInvalid, message));
     }
-    users::place_known(org, place)
+    users::check_place_known(org, place)
 }
 
 /// The dates of a place's own entries, with `None` for the weekly one.

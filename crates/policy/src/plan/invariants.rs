@@ -207,15 +207,15 @@ impl<'a> Transition<'a> {
 
         // Nothing may refer to a removed place or user.
         let places = removed_places(changes);
-        removals::unnamed(self.new, &places)?;
+        removals::check_places_unused(self.new, &places)?;
         directories::check(self, changes, &places)?;
         followers::check(self, changes, &places)?;
-        users::shut_out(self.after, &self.new.org.org, &removed_users(changes))?;
+        users::check_no_credentials(self.after, &self.new.org.org, &removed_users(changes))?;
 
         // The organisation must keep a usable default group, if it has one, and an active owner.
-        groups::is_allocatable(self.new, self.new.org.default_group.as_ref())?;
+        groups::check_allocatable(self.new, self.new.org.default_group.as_ref())?;
         if changes.iter().any(|change| may_lose_owner(self.after, change)) {
-            users::has_owner(self.new)?;
+            users::check_has_owner(self.new)?;
         }
         Ok(())
     }
@@ -271,7 +271,7 @@ impl<'a> Transition<'a> {
         match (&change.before, &change.after) {
             (_, Some(Stored::Attachment(attachment))) => attachments::validate(self, attachment),
             (_, Some(Stored::Org(org))) => {
-                groups::is_allocatable(self.new, org.default_group.as_ref())
+                groups::check_allocatable(self.new, org.default_group.as_ref())
             }
             (before, Some(object)) => {
                 self.check_written(before.as_ref(), object)?;
@@ -286,7 +286,7 @@ impl<'a> Transition<'a> {
     /// Checks an object that is created or changed.
     fn check_written(self, before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
         if before.is_none() {
-            removals::not_retired(self.new, &object.id())?;
+            removals::check_not_retired(self.new, &object.id())?;
             names::check_new(self.old, &self.after.platform, object)?;
         }
         self.check_content(object)?;
@@ -364,7 +364,7 @@ impl<'a> Transition<'a> {
             return Err(not_found::place(&Place::Concept(concept.clone())));
         }
 
-        groups::is_allocatable(self.new, store.group.as_ref())?;
+        groups::check_allocatable(self.new, store.group.as_ref())?;
         rows::validate_details(store)
     }
 
@@ -391,15 +391,15 @@ impl<'a> Transition<'a> {
     fn check_removed(self, object: &Stored) -> Result<(), Rejection> {
         let new = self.new;
         match object {
-            Stored::Zone(o) => removals::zone_unused(new, &o.code),
-            Stored::Concept(o) => removals::concept_unused(new, &o.code),
-            Stored::Store(o) => removals::store_unused(new, &o.code),
-            Stored::Resource(o) => removals::resource_unused(new, &o.id),
+            Stored::Zone(o) => removals::check_zone_unused(new, &o.code),
+            Stored::Concept(o) => removals::check_concept_unused(new, &o.code),
+            Stored::Store(o) => removals::check_store_unused(new, &o.code),
+            Stored::Resource(o) => removals::check_resource_unused(new, &o.id),
             Stored::Group(o) => groups::check_removable(new, o),
-            Stored::Set(o) => sets::unassigned(new, o),
+            Stored::Set(o) => sets::check_unassigned(new, o),
             Stored::Control(o) => controls::check_unassigned(new, &o.id),
-            Stored::UserGroup(o) => user_groups::unused(new, &o.id),
-            Stored::Role(o) => roles::unassigned(new, &o.id),
+            Stored::UserGroup(o) => user_groups::check_unused(new, &o.id),
+            Stored::Role(o) => roles::check_unassigned(new, &o.id),
             Stored::Application(o) => applications::check_no_keys(self.after, new, &o.id),
             // `check` looks for the references to these once, for the whole plan.
             Stored::User(_) | Stored::Scope(_) | Stored::Entity(_) => Ok(()),

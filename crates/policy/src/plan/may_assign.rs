@@ -24,14 +24,14 @@ pub(super) fn plan(
     request: &EditMayAssign,
 ) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
-    let group = &user_groups::known(org, &request.group)?.id;
+    let group = &user_groups::find(org, &request.group)?.id;
     if request.targets.is_empty() && request.verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no user groups specified"));
     }
 
     let mut named = BTreeSet::new();
     for target in &request.targets {
-        named.insert(user_groups::known(org, target)?.id.clone());
+        named.insert(user_groups::find(org, target)?.id.clone());
     }
     for id in named.iter().chain([group]) {
         draft.read(ObjectId::UserGroup(code.clone(), id.clone()));

@@ -2,8 +2,8 @@
 //! administration are in this directory. Each is a function of the state and the envelope, so a
 //! preview plans what the leader does.
 //!
-//! Start at `planned`, which has the steps: authorize the actor, check that what the actor had read
-//! is unchanged, compute the changes, complete them, and validate the result.
+//! Start at `plan_with_origin`, which has the steps: authorize the actor, check that what the
+//! actor had read is unchanged, compute the changes, complete them, and validate the result.
 
 mod action_tables;
 mod administrative_groups;
@@ -132,7 +132,7 @@ pub fn plan_submission(
     submission: Submission<'_>,
     now: Tick,
 ) -> Result<Plan, Rejection> {
-    let mut plan = planned(state, submission, now, Origin::Direct)?;
+    let mut plan = plan_with_origin(state, submission, now, Origin::Direct)?;
 
     // Warn of the pending work that the change voids. Only administrators read warnings.
     if submission.mutation.operation().sender == Sender::Administrator
@@ -233,7 +233,7 @@ enum Origin<'a> {
 }
 
 /// Plans a mutation of any origin. The order of the checks decides which rejection the actor gets.
-fn planned(
+fn plan_with_origin(
     state: &State,
     submission: Submission<'_>,
     now: Tick,

@@ -171,7 +171,7 @@ pub(super) fn set_default(
     record.default_observe = observe && group.is_some();
     record.default_group = match group {
         Some(group) => {
-            let group = super::groups::allocatable(state, group)?;
+            let group = super::groups::find_allocatable(state, group)?;
             draft.read(ObjectId::Group(org.clone(), group.id.clone()));
             Some(group.id.clone())
         }
@@ -263,7 +263,7 @@ pub(super) fn set_stores_active(
     active: bool,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    super::groups::named(state, stores)?;
+    super::groups::check_named_stores(state, stores)?;
 
     let codes: BTreeSet<&StoreCode> = stores.iter().collect();
     for store in codes.into_iter().filter_map(|code| state.stores.get(code)) {

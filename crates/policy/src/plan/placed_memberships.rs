@@ -27,7 +27,7 @@ pub(super) fn plan(
     request: &PlaceMembers,
 ) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
-    let group = &user_groups::known(org, &request.group)?.id;
+    let group = &user_groups::find(org, &request.group)?.id;
 
     if request.users.is_empty() {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
@@ -200,7 +200,7 @@ struct Batch<'a> {
 impl Batch<'_> {
     fn add(&self, draft: &mut Draft<'_>, bounds: Bounds) -> Result<(), Rejection> {
         let Self { org, group, .. } = *self;
-        users::places_known(org, self.places.iter().copied())?;
+        users::check_places_known(org, self.places.iter().copied())?;
         user_groups::check_future_bounds(draft, bounds)?;
         draft.read(ObjectId::UserGroup(org.org.org.clone(), group.clone()));
 

@@ -15,8 +15,8 @@ use crate::model::stored::Stored;
 
 /// Checks all rows before any change is planned: either all rows are applied, or none.
 fn check_rows(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Rejection> {
-    rows::bounded(count)?;
-    rows::reject(&rows::refused(draft.state, command))
+    rows::check_row_count(count)?;
+    rows::reject(&rows::faults_of(draft.state, command))
 }
 
 /// Returns the name of a new object. The check of the rows has refused rows without one, so the

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::deferred::{self, Pending};
 use super::draft::Draft;
-use super::{Origin, Plan, org as org_of, patch, planned, quotas, requests, schedules};
+use super::{Origin, Plan, org as org_of, patch, plan_with_origin, quotas, requests, schedules};
 use crate::authority::authorize;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
@@ -232,7 +232,9 @@ pub(super) fn outcome(
         _ if nesting < Nesting::Proposal => "submit it directly",
         None => "it does not belong to an organisation",
         Some(org) if org != proposal_org => return Err(not_found::org(org)),
-        Some(_) => return planned(state, submission.nested(proposed), now, Origin::NewProposal),
+        Some(_) => {
+            return plan_with_origin(state, submission.nested(proposed), now, Origin::NewProposal);
+        }
     };
     Err(Rejection::new(RejectionCode::WrongKind, format!("`{name}` cannot be proposed: {why}")))
 }

@@ -204,7 +204,10 @@ fn candidate_users<'a>(org: &'a OrgState, places: &BTreeSet<Place>) -> Vec<&'a A
 }
 
 /// Checks that nothing names a removed place.
-pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Rejection> {
+pub(super) fn check_places_unused(
+    org: &OrgState,
+    places: &BTreeSet<Place>,
+) -> Result<(), Rejection> {
     let Some(place) = places.first() else { return Ok(()) };
     let code = match place {
         Place::Zone(_) => RejectionCode::ZoneInUse,
@@ -246,7 +249,7 @@ fn holders_at(org: &OrgState, places: &BTreeSet<Place>) -> Vec<String> {
     users.chain(groups.iter().map(|group| format!("user-group:{group}"))).collect()
 }
 
-pub(super) fn zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejection> {
+pub(super) fn check_zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejection> {
     let children = org
         .zones
         .values()
@@ -259,7 +262,7 @@ pub(super) fn zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejecti
     Rejection::new(RejectionCode::ZoneInUse, message).if_any(children.chain(stores))
 }
 
-pub(super) fn concept_unused(org: &OrgState, code: &ConceptCode) -> Result<(), Rejection> {
+pub(super) fn check_concept_unused(org: &OrgState, code: &ConceptCode) -> Result<(), Rejection> {
     let children = org
         .concepts
         .values()
@@ -272,7 +275,7 @@ pub(super) fn concept_unused(org: &OrgState, code: &ConceptCode) -> Result<(), R
     Rejection::new(RejectionCode::ConceptInUse, message).if_any(children.chain(stores))
 }
 
-pub(super) fn store_unused(org: &OrgState, code: &StoreCode) -> Result<(), Rejection> {
+pub(super) fn check_store_unused(org: &OrgState, code: &StoreCode) -> Result<(), Rejection> {
     let tills = org.tills_of(code).map(|till| format!("till:{code}/{}", till.code));
     let message = format!(
         "store `{code}` has tills: move them first, or force the removal to remove them too"
@@ -280,7 +283,7 @@ pub(super) fn store_unused(org: &OrgState, code: &StoreCode) -> Result<(), Rejec
     Rejection::new(RejectionCode::StoreInUse, message).if_any(tills)
 }
 
-pub(super) fn resource_unused(org: &OrgState, id: &ResourceId) -> Result<(), Rejection> {
+pub(super) fn check_resource_unused(org: &OrgState, id: &ResourceId) -> Result<(), Rejection> {
     let endpoints = org.resource_endpoints.get(id).into_iter().flatten();
     let message = format!("resource `{id}` has endpoints: move or remove them first");
     Rejection::new(RejectionCode::ResourceInUse, message).if_any(endpoints)
@@ -296,7 +299,7 @@ pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
 }
 
 /// Refuses an id that is retired in its org.
-pub(super) fn not_retired(org: &OrgState, id: &ObjectId) -> Result<(), Rejection> {
+pub(super) fn check_not_retired(org: &OrgState, id: &ObjectId) -> Result<(), Rejection> {
     if org.is_retired(id) {
         return Err(Rejection::new(RejectionCode::IdRetired, retired_text(id)));
     }

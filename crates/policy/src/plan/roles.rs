@@ -204,7 +204,7 @@ pub(super) fn edit(
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     let platform = &draft.state.platform;
-    let mut role = (**own(platform, state, reference)?).clone();
+    let mut role = (**find_custom(platform, state, reference)?).clone();
     role.name = name.unwrap_or(&role.name).clone();
     role.description = description.unwrap_or(&role.description).clone();
 
@@ -227,7 +227,7 @@ pub(super) fn edit(
 }
 
 /// Finds a role of the org. Refuses predefined ones, which can't be changed (APP-20).
-pub(super) fn own<'a>(
+pub(super) fn find_custom<'a>(
     platform: &'a Platform,
     org: &'a OrgState,
     reference: &Reference,
@@ -327,7 +327,7 @@ pub(super) fn validate(org: Transition<'_>, role: &Role) -> Result<(), Rejection
 }
 
 /// Checks that neither an application nor a user has the role.
-pub(super) fn unassigned(org: &OrgState, id: &RoleId) -> Result<(), Rejection> {
+pub(super) fn check_unassigned(org: &OrgState, id: &RoleId) -> Result<(), Rejection> {
     let applications =
         org.role_applications.get(id).into_iter().flatten().map(|id| format!("application:{id}"));
     let users = org.role_users.get(id).into_iter().flatten().map(|id| format!("user:{id}"));
@@ -344,7 +344,7 @@ pub(super) fn remove(
     force: bool,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    own(&draft.state.platform, state, &Reference(id.as_str().into()))?;
+    find_custom(&draft.state.platform, state, &Reference(id.as_str().into()))?;
     if !force {
         return Ok(());
     }

@@ -23,7 +23,11 @@ pub fn is_instance(template: &str) -> bool {
 /// Returns an endpoint's routes after a row. `None` if everything is blank, except for what follows
 /// from the template. Most endpoints have no routes, and so keep the bytes that they had before
 /// routes existed.
-pub(super) fn after(org: &OrgState, endpoint: &Endpoint, row: &EndpointRow) -> Option<Arc<Routes>> {
+pub(super) fn with_row(
+    org: &OrgState,
+    endpoint: &Endpoint,
+    row: &EndpointRow,
+) -> Option<Arc<Routes>> {
     let by_template = Routes { instance: is_instance(&endpoint.template), ..Routes::default() };
     let mut routes = endpoint.routes.as_deref().unwrap_or(&by_template).clone();
 
@@ -83,7 +87,7 @@ pub(super) fn faults(
             }
             PutMode::Import => {
                 let scope = ObjectId::Scope(org.org.org.clone(), id);
-                if let Err(retired) = super::removals::not_retired(org, &scope) {
+                if let Err(retired) = super::removals::check_not_retired(org, &scope) {
                     found.push(("scopes", retired.code, retired.message.to_string()));
                 }
             }
@@ -174,7 +178,7 @@ fn validate_routes(
         ..EndpointRow::new(endpoint.method.clone(), endpoint.template.clone())
     };
 
-    if after(org.new, &blank, &row).as_ref() != Some(routes) {
+    if with_row(org.new, &blank, &row).as_ref() != Some(routes) {
         let message =
             format!("the scopes and permissions of `{}` must be sorted and unique", endpoint.id);
         return Err(Rejection::new(RejectionCode::EndpointInvalid, message));

@@ -48,14 +48,14 @@ pub fn faults(state: &State, sent: &Command) -> Vec<RowFault> {
     let mut faults = match command {
         Command::PutZones { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::NearestRow),
         Command::PutConcepts { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::NearestRow),
-        _other => refused(state, command),
+        _other => faults_of(state, command),
     };
     lookalikes::add_faults(org, command, &mut faults);
     faults
 }
 
 /// Returns the faults for which a command is refused.
-pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
+pub(super) fn faults_of(state: &State, command: &Command) -> Vec<RowFault> {
     let Some(org) = command.org().and_then(|org| state.orgs.get(org)) else { return Vec::new() };
 
     match command {
@@ -92,7 +92,7 @@ pub(super) fn reject(faults: &[RowFault]) -> Result<(), Rejection> {
 }
 
 /// Checks that a command has at least one row, and not too many.
-pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
+pub(super) fn check_row_count(rows: usize) -> Result<(), Rejection> {
     match rows {
         0 => Err(Rejection::new(RejectionCode::NothingNamed, "no rows specified")),
         n if n > IMPORT_ROWS_MAX => Err(Rejection::new(
@@ -401,7 +401,7 @@ fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
             PutMode::Edit,
             &kind,
         ) && let Some(group) = &row.group
-            && let Err(rejection) = super::groups::allocatable(org, group)
+            && let Err(rejection) = super::groups::find_allocatable(org, group)
         {
             faults.add(index, "access_group", rejection.code, rejection.message.to_string());
         }

@@ -48,7 +48,7 @@ pub(super) fn plan(
         (RuleCommand::Edit(_) | RuleCommand::Remove, None) => return Err(not_found::rule(id)),
     };
 
-    users::places_known(org, &terms.at)?;
+    users::check_places_known(org, &terms.at)?;
     terms.at = whole_or_sorted(&terms.at);
     terms.except.sort();
     terms.except.dedup();
@@ -131,7 +131,7 @@ fn written(changes: &[Delta]) -> impl Iterator<Item = &AccessRule> {
 
 fn resolve(org: &OrgState, terms: &RuleTerms<Reference>) -> Result<RuleTerms, Rejection> {
     let RuleTerms { group, allow, tests, at, except, bounds } = terms.clone();
-    let group = user_groups::known(org, &group)?.id.clone();
+    let group = user_groups::find(org, &group)?.id.clone();
     Ok(RuleTerms { group, allow, tests, at, except, bounds })
 }
 
@@ -140,7 +140,7 @@ fn apply_edit(org: &OrgState, old: &RuleTerms, edit: &RuleEdit) -> Result<RuleTe
     let old = old.clone();
     Ok(RuleTerms {
         group: match group {
-            Some(group) => user_groups::known(org, &group)?.id.clone(),
+            Some(group) => user_groups::find(org, &group)?.id.clone(),
             None => old.group,
         },
         allow: allow.unwrap_or(old.allow),

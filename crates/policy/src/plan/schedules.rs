@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::deferred::{self, Pending};
 use super::draft::Draft;
 use super::objects::list_items;
-use super::{Origin, Plan, org as org_of, patch, planned, quotas};
+use super::{Origin, Plan, org as org_of, patch, plan_with_origin, quotas};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, TEXT_CHARS_MAX,
@@ -41,7 +41,7 @@ pub(super) fn outcome(
 ) -> Result<Plan, Rejection> {
     let differences = intent.map_or(&[][..], |intent| &intent.differences);
     let origin = Origin::Scheduled(differences, patch::Source::of(intent));
-    let plan = planned(state, scheduled, due, origin)?;
+    let plan = plan_with_origin(state, scheduled, due, origin)?;
 
     match plan.changes.iter().find_map(why_not_schedulable) {
         Some(why) => Err(not_schedulable(scheduled.mutation.operation().name, why)),
@@ -242,7 +242,7 @@ fn warn_of_conflict(
     due: Tick,
     origin: Origin<'_>,
 ) {
-    let run = planned(later, scheduled, due, origin);
+    let run = plan_with_origin(later, scheduled, due, origin);
     if run.is_err_and(|rejection| rejection.code == RejectionCode::Conflict) {
         draft.warn(
             "the change conflicts with an earlier schedule, and will fail if that one runs: cancel \

@@ -205,7 +205,7 @@ fn holders(org: &OrgState, scopes: &BTreeSet<ScopeId>) -> impl Iterator<Item = S
 
 /// Returns scopes by their canonical names, sorted and without duplicates. Fails if one is unknown
 /// (AC-11, AC-13). Scopes in `present` may no longer exist: they stay until they are removed.
-pub(super) fn known(
+pub(super) fn resolve(
     state: &State,
     org: &OrgState,
     named: &[ScopeId],

@@ -203,13 +203,13 @@ fn check_holders(org: Transition<'_>, id: &SetId) -> Result<(), Rejection> {
     }
     let holders = org.new.set_users.get(id).into_iter().flatten();
     for user in holders.filter_map(|user| org.new.users.get(user)) {
-        may_hold(org.after, org.new, user.user_type, id)?;
+        check_may_hold(org.after, org.new, user.user_type, id)?;
     }
     Ok(())
 }
 
 /// Checks that no user or user group has a set that is removed by undoing its creation.
-pub(super) fn unassigned(org: &OrgState, set: &PermissionSet) -> Result<(), Rejection> {
+pub(super) fn check_unassigned(org: &OrgState, set: &PermissionSet) -> Result<(), Rejection> {
     let users = org.set_users.get(&set.id).into_iter().flatten().map(UserId::to_string);
     let groups = org.attachments.groups_with_set(set.id.as_str());
     let holders = users.chain(groups.map(|group| format!("user-group:{group}")));
@@ -347,7 +347,7 @@ fn add_places(
     assigned: &mut AssignedPlaces,
 ) -> Result<(), Rejection> {
     let id = find(draft.state, org, &assign.bundle)?;
-    users::places_known(org, &assign.places)?;
+    users::check_places_known(org, &assign.places)?;
     let kept = match verb {
         Verb::Add => kept_places(draft, current, &id, assign),
         Verb::Set | Verb::Remove => BTreeSet::new(),
@@ -371,7 +371,7 @@ fn remove_places(
     assign: &Assign,
     assigned: &mut AssignedPlaces,
 ) -> Result<(), Rejection> {
-    users::places_known(org, &assign.places)?;
+    users::check_places_known(org, &assign.places)?;
     user_groups::reject_bounds_on_removal("permission sets", assign.bounds)?;
 
     let named = PlaceSet::new(org, &assign.places);
@@ -524,7 +524,7 @@ fn warn_of_owner(draft: &mut Draft<'_>, user: &User) {
 
 /// Checks whether a user of this type may have a set. Sub-modules that manage people are for admins
 /// and owners only.
-pub(super) fn may_hold(
+pub(super) fn check_may_hold(
     state: &State,
     org: &OrgState,
     user_type: UserType,

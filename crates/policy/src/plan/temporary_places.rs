@@ -153,7 +153,7 @@ pub(super) fn validate(
     temporary: &[TemporaryPlace],
 ) -> Result<(), Rejection> {
     let ObjectId::User(_, user) = target else { return Ok(()) };
-    users::places_known(org.new, temporary.iter().map(|it| &it.place))?;
+    users::check_places_known(org.new, temporary.iter().map(|it| &it.place))?;
     let had = org.old.temporary_places(user).len();
     users::check_place_count(&target.to_string(), had, temporary.len())
 }

@@ -91,8 +91,8 @@ pub(super) fn break_glass(
     reason: Option<&str>,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    groups::named(state, stores)?;
-    let group = groups::allocatable(state, group)?.id.clone();
+    groups::check_named_stores(state, stores)?;
+    let group = groups::find_allocatable(state, group)?.id.clone();
 
     if lasts_ms == 0 || lasts_ms > BREAK_GLASS_MS_MAX {
         return Err(Rejection::new(

@@ -25,7 +25,7 @@ use crate::model::stored::Stored;
 use crate::model::version::ClusterVersion;
 
 /// Finds a user group by ID, or by name if none has that ID.
-pub(super) fn known<'a>(
+pub(super) fn find<'a>(
     org: &'a OrgState,
     reference: &Reference,
 ) -> Result<&'a Arc<UserGroup>, Rejection> {
@@ -66,7 +66,7 @@ pub(super) fn edit(
     description: Option<&Arc<str>>,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    let mut group = (**known(state, reference)?).clone();
+    let mut group = (**find(state, reference)?).clone();
     group.name = name.unwrap_or(&group.name).clone();
     group.description = description.unwrap_or(&group.description).clone();
     draft.put(Stored::UserGroup(Arc::new(group)));
@@ -92,7 +92,7 @@ pub(super) fn assign_controls(
         );
     }
 
-    let group = known(state, reference)?;
+    let group = find(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no access controls specified"));
     }
@@ -189,7 +189,7 @@ fn combine_grants(
 
     // A grant without places covers the whole org, and so the new places too.
     if had.places.is_empty() {
-        users::places_known(org, &grant.places)?;
+        users::check_places_known(org, &grant.places)?;
         return Ok(had.clone());
     }
 
@@ -342,7 +342,7 @@ pub(super) fn assign_members(
         );
     }
 
-    let group = known(state, reference)?;
+    let group = find(state, reference)?;
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
     }
@@ -489,7 +489,7 @@ pub(super) fn remove(
 }
 
 /// Checks that nothing refers to a removed group.
-pub(super) fn unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejection> {
+pub(super) fn check_unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejection> {
     let message = format!("user group `{id}` has members: remove them first, or force the removal");
     Rejection::new(RejectionCode::UserGroupInUse, message).if_any(org.members_of(id))?;
 
@@ -640,6 +640,6 @@ fn validate_grant(
     check_audience(org.after, org.new, group, &grant.control)?;
 
     let old_places = had.into_iter().flat_map(|had| &had.places);
-    users::new_places_known(org.new, old_places, &grant.places)?;
+    users::check_new_places_known(org.new, old_places, &grant.places)?;
     users::validate_bounds(grant.bounds)
 }

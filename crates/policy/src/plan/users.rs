@@ -28,9 +28,9 @@ pub(super) fn put(
     rows: &[UserRow],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    rows::bounded(rows.len())?;
+    rows::check_row_count(rows.len())?;
     let command = Command::PutUsers { org: org.clone(), mode, rows: rows.to_vec() };
-    rows::reject(&rows::refused(draft.state, &command))?;
+    rows::reject(&rows::faults_of(draft.state, &command))?;
 
     let mut done = BTreeSet::new();
     for row in rows.iter().filter(|row| done.insert(row.id.clone())) {
@@ -67,7 +67,7 @@ pub(super) fn set_active(
     users: &[UserId],
     active: bool,
 ) -> Result<(), Rejection> {
-    rows::bounded(users.len())?;
+    rows::check_row_count(users.len())?;
     BTreeSet::from_iter(users).into_iter().try_for_each(|user| {
         super::orgs::set_active(draft, &ObjectId::User(org.clone(), user.clone()), active)
     })
@@ -86,7 +86,7 @@ pub(super) fn warn_of_owner_resuming(
 }
 
 /// Checks that an org has an active owner (UM-6).
-pub(super) fn has_owner(org: &OrgState) -> Result<(), Rejection> {
+pub(super) fn check_has_owner(org: &OrgState) -> Result<(), Rejection> {
     if org.owners().any(|user| user.active) {
         return Ok(());
     }
@@ -111,7 +111,7 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserId) -> Resul
 }
 
 /// Checks that users whose creation is undone have no valid credentials (UM-1).
-pub(super) fn shut_out(
+pub(super) fn check_no_credentials(
     new: &State,
     org: &OrgCode,
     users: &BTreeSet<&UserId>,
@@ -136,18 +136,18 @@ pub(super) fn shut_out(
 }
 
 /// Checks that the org has a place.
-pub(super) fn place_known(org: &OrgState, place: &Place) -> Result<(), Rejection> {
+pub(super) fn check_place_known(org: &OrgState, place: &Place) -> Result<(), Rejection> {
     if place.is_known(org) { Ok(()) } else { Err(not_found::place(place)) }
 }
 
 /// Checks that new places exist. Those that were named before may have been removed since.
-pub(super) fn new_places_known<'a>(
+pub(super) fn check_new_places_known<'a>(
     org: &OrgState,
     had: impl IntoIterator<Item = &'a Place>,
     named: &[Place],
 ) -> Result<(), Rejection> {
     let had: BTreeSet<&Place> = had.into_iter().collect();
-    places_known(org, named.iter().filter(|place| !had.contains(place)))
+    check_places_known(org, named.iter().filter(|place| !had.contains(place)))
 }
 
 /// Checks the number of places that a user or a user group names. One that has more already may
@@ -163,11 +163,11 @@ pub(super) fn check_place_count(whose: &str, had: usize, named: usize) -> Result
     Err(Rejection::new(RejectionCode::TooMany, message))
 }
 
-pub(super) fn places_known<'a>(
+pub(super) fn check_places_known<'a>(
     org: &OrgState,
     places: impl IntoIterator<Item = &'a Place>,
 ) -> Result<(), Rejection> {
-    places.into_iter().try_for_each(|place| place_known(org, place))
+    places.into_iter().try_for_each(|place| check_place_known(org, place))
 }
 
 /// Checks that the places of a user's assignments are of the kind that the designation requires
@@ -214,7 +214,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         return Err(Rejection::new(RejectionCode::AudienceImmutable, message));
     }
 
-    new_places_known(org.new, &had.places, &more.places)?;
+    check_new_places_known(org.new, &had.places, &more.places)?;
     check_place_count(&format!("user:{}", user.id), had.places_named(), more.places_named())?;
     check_customer_rights(user)?;
 
@@ -264,7 +264,7 @@ fn validate_sets(
         let is_new_grant = !had.sets.contains(grant);
         // An existing grant stays valid if the platform adds reserved permissions to its set.
         if is_new_grant || is_new_type {
-            super::sets::may_hold(org.after, org.new, user.user_type, &grant.set)?;
+            super::sets::check_may_hold(org.after, org.new, user.user_type, &grant.set)?;
         }
         if is_new_grant {
             validate_new_set_grant(org, grant, had)?;
@@ -290,7 +290,7 @@ fn validate_new_set_grant(
         return Err(Rejection::new(RejectionCode::PlaceRequired, message));
     }
     let old_places = had.sets.iter().filter(|old| old.set == grant.set).flat_map(|old| &old.places);
-    new_places_known(org.new, old_places, &grant.places)?;
+    check_new_places_known(org.new, old_places, &grant.places)?;
 
     validate_bounds(grant.bounds)
 }

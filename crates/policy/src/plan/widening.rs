@@ -43,7 +43,7 @@ pub(super) fn plan(
         let message = "no places specified: name the places to add to the user's own";
         return Err(Rejection::new(RejectionCode::PlaceRequired, message));
     }
-    users::places_known(org, &places)?;
+    users::check_places_known(org, &places)?;
     let recipients = BTreeSet::from_iter(request.users());
     check_size(&additions, recipients.len())?;
 
@@ -191,7 +191,7 @@ fn assign_members(
     users: &[UserId],
     requested: Bounds,
 ) -> Result<PlaceSource, Rejection> {
-    let source = PlaceSource::UserGroup(user_groups::known(org, group)?.id.clone());
+    let source = PlaceSource::UserGroup(user_groups::find(org, group)?.id.clone());
     if users.is_empty() {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
     }

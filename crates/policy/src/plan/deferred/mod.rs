@@ -15,7 +15,7 @@ use std::sync::Arc;
 pub use targets::targets;
 pub(super) use voiding::{fail_distrusted, may_void, warn_of_voided};
 
-use super::{Origin, Plan, planned, proposals, schedules};
+use super::{Origin, Plan, plan_with_origin, proposals, schedules};
 use crate::limits::REPLANNED_OBJECTS_MAX;
 use crate::model::codec;
 use crate::model::command::{Actor, Command};
@@ -120,7 +120,7 @@ impl<'a> Pending<'a> {
         match self {
             Self::Proposal(proposal) => {
                 let submission = submit(proposal.id, &proposal.reason);
-                planned(state, submission, now, Origin::Pending(proposal))
+                plan_with_origin(state, submission, now, Origin::Pending(proposal))
             }
             Self::Schedule(_, schedule) => {
                 let submission = submit(RequestId::default(), &schedule.reason);

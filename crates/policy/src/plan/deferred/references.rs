@@ -69,7 +69,7 @@ pub(super) fn find(
     Some(match kind {
         BundleKind::AccessGroup => org.group(text)?.id.clone().into(),
         BundleKind::AccessControl => controls::find(state, org, reference).ok()?.into(),
-        BundleKind::UserGroup => user_groups::known(org, reference).ok()?.id.clone().into(),
+        BundleKind::UserGroup => user_groups::find(org, reference).ok()?.id.clone().into(),
         BundleKind::PermissionSet => sets::find(state, org, reference).ok()?.into(),
         BundleKind::Role => roles::find(&state.platform, org, reference).ok()?.id().clone().into(),
     })

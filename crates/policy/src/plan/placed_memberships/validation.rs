@@ -26,7 +26,7 @@ pub(in crate::plan) fn validate(
     let mut joined = BTreeSet::new();
     for added in all.difference(org.old.attachments.placed_memberships(id)) {
         users::validate_membership(org.new, user, &added.group, added.bounds)?;
-        users::place_known(org.new, &added.place)?;
+        users::check_place_known(org.new, &added.place)?;
         if has_time_left(added.bounds, org.after.clock) {
             joined.insert(&added.group);
         }

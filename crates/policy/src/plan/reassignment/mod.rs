@@ -38,7 +38,7 @@ pub(super) fn plan(
 
 fn named_users<'a>(org: &'a OrgState, ids: &[UserId]) -> Result<Vec<&'a Arc<User>>, Rejection> {
     if !ids.is_empty() {
-        rows::bounded(ids.len())?;
+        rows::check_row_count(ids.len())?;
     }
     let find = |id: &UserId| org.users.get(id).ok_or_else(|| not_found::user(id));
     BTreeSet::from_iter(ids).into_iter().map(find).collect()

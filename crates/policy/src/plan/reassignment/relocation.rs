@@ -20,7 +20,7 @@ pub(super) fn plan(
     from: &Place,
     to: &Place,
 ) -> Result<(), Rejection> {
-    users::places_known(org, [from, to])?;
+    users::check_places_known(org, [from, to])?;
     if movers.is_empty() || from == to {
         let message = "nothing to move: specify a user and two different places";
         return Err(Rejection::new(RejectionCode::NothingNamed, message));

@@ -71,7 +71,7 @@ pub(super) fn plan<'a>(
     if let Exchange::Groups(from, to) = &exchange {
         warn_of_group_rights(draft, org, from, to);
     }
-    rows::bounded(draft.changes().len())
+    rows::check_row_count(draft.changes().len())
 }
 
 /// Exclusions stay with the old bundle.
@@ -118,7 +118,7 @@ impl Exchange {
         to: &Reference,
     ) -> Result<Self, Rejection> {
         let set = |it| sets::find(state, org, it);
-        let group = |it| user_groups::known(org, it).map(|it| it.id.clone());
+        let group = |it| user_groups::find(org, it).map(|it| it.id.clone());
         let role = |it| roles::find(&state.platform, org, it).map(|it| it.id().clone());
 
         Ok(match kind {

@@ -57,7 +57,7 @@ pub(super) fn faults(
             faults.add(index, "designation", RejectionCode::TextInvalid, why);
         }
         for place in row.places.value().into_iter().flatten() {
-            if let Err(rejection) = users::place_known(org, place) {
+            if let Err(rejection) = users::check_place_known(org, place) {
                 faults.add(index, "places", rejection.code, rejection.message.to_string());
             }
         }
@@ -112,7 +112,8 @@ fn check_user(
         faults.add(index, "designation", rejection.code, rejection.message.to_string());
     }
     for grant in &more.sets {
-        if let Err(rejection) = crate::plan::sets::may_hold(state, org, user_type, &grant.set) {
+        if let Err(rejection) = crate::plan::sets::check_may_hold(state, org, user_type, &grant.set)
+        {
             let cause = format!("{}: remove the assignment first", rejection.message);
             faults.add(index, "user_type", rejection.code, cause);
         }

@@ -35,7 +35,7 @@ pub(in crate::plan) fn validate(org: Transition<'_>, rule: &AccessRule) -> Resul
     if !org.new.user_groups.contains_key(&terms.group) {
         return Err(not_found::user_group(terms.group.as_str()));
     }
-    users::places_known(org.new, terms.at.iter().chain(&terms.except))?;
+    users::check_places_known(org.new, terms.at.iter().chain(&terms.except))?;
     users::validate_bounds(terms.bounds)
 }
 
