@@ -5,14 +5,13 @@
 
 use crate::model::bundles::{grants_of_set, set_grants};
 use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::{ModuleId, ScopeId};
+use crate::model::ids::ModuleId;
 use crate::model::object::{SetGrant, User, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::permission::{Action, ModuleGrant, Permission};
 use crate::model::place::{Place, cover};
 use crate::model::place_set::PlaceSet;
 use crate::model::reach::Reach;
-use crate::model::scopes::HeldScope;
 use crate::model::state::{OrgState, State};
 
 /// A sub-module of *Administration*.
@@ -234,15 +233,6 @@ impl<'a> AdminRights<'a> {
             UserType::Owner | UserType::Admin => true,
             UserType::Standard => !sub_module.is_reserved(),
         }
-    }
-
-    /// Whether a scope is held at a place: by a group, within the control's places and the user's
-    /// own.
-    pub fn holds_scope(&self, held: &[HeldScope], scope: &ScopeId, place: &Place) -> bool {
-        let reaches =
-            |way: &HeldScope| way.places.is_empty() || cover(&way.places, self.org, place);
-        self.is_owner()
-            || (self.reaches(place) && held.iter().any(|way| way.scope == *scope && reaches(way)))
     }
 
     /// Returns whether the user administers anything now. Users can't take this from themselves.

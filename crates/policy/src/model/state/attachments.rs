@@ -69,17 +69,6 @@ impl Attachments {
         self.by_target.values().map(|attachment| &**attachment)
     }
 
-    /// Like [`Self::iter`], starting after a target's attachment of a kind.
-    pub fn iter_after(
-        &self,
-        target: &ObjectId,
-        kind: AttachmentKind,
-    ) -> impl Iterator<Item = &Attachment> + use<'_> {
-        use std::ops::Bound::{Excluded, Unbounded};
-        let later = self.by_target.range((Excluded((target.clone(), kind)), Unbounded));
-        later.map(|(_, attachment)| &**attachment)
-    }
-
     pub fn is_empty(&self) -> bool {
         self.by_target.is_empty()
     }
