@@ -232,13 +232,17 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
     if query.list.as_selection().is_some() {
         return try_list(state, viewer, query).unwrap_or_default();
     }
+
+    // From here on, `state` lacks the kinds of objects that the viewer doesn't see.
     let whole = state;
     let sight = Sight::new(state, viewer);
     let state = &*sight.state;
+
     let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
     let text = search_form(&query.text);
     let org_code = query.org.as_ref().or_else(|| viewer.org());
     let org = org_code.filter(|o| viewer.sees_org(o.as_str())).and_then(|o| state.orgs.get(o));
+
     match &query.list {
         List::Orgs => {
             let rows = Rows {
@@ -313,6 +317,7 @@ fn only(
             &ListQuery { list: of.clone(), anchor, limit: PAGE_ROWS_MAX, ..query.clone() },
         )
     };
+
     let walk = |from: Bound, back: bool| -> Walk<'_, Item> {
         let (mut next, at) = match (from, back) {
             (Bound::Open, false) => (Some(Anchor::Start), None),
@@ -330,6 +335,7 @@ fn only(
                     .filter(|item| item.key() == key),
             ),
         };
+
         let pages = std::iter::from_fn(move || {
             let Window { mut items, more_before, more_after, .. } = page(next.take()?);
             if back {
@@ -344,6 +350,7 @@ fn only(
         });
         Box::new(at.into_iter().chain(pages.flatten()))
     };
+
     Rows { walk, key: Item::key }.window(query, limit, wanted, Item::clone, None)
 }
 
@@ -364,7 +371,7 @@ fn list_of_org(
                 concepts: concept.as_ref().map(|concept| concepts(org, concept, *below)),
             };
             let group = group.as_ref().map(|filter| resolve_group(org, filter));
-            list_stores(sight, org, query, text, limit, &places, (group.as_ref(), *active))
+            listing.stores(&places, group.as_ref(), *active)
         }
         List::Tills { store: Some(store) } => listing.tills_of(store),
         List::Tills { store: None } => listing.all_tills(),
@@ -418,6 +425,44 @@ impl Listing<'_> {
 
         let total = self.total(org.concepts.len());
         rows.window(query, limit, keep, |c| concept_item(sight, org, c), total)
+    }
+
+    fn stores(self, places: &Places, group: Option<&GroupFilter>, active: Option<bool>) -> Window {
+        let Self { sight, org, query, text, limit } = self;
+        let keep = |store: &Arc<Store>| {
+            sight.sees_store(&store.code)
+                && is_in_places(store, places)
+                && active.is_none_or(|active| sight.closed_by(org, store).is_none() == active)
+                && group.is_none_or(|filter| has_group(org, store, filter))
+                && (hit(text, store.code.as_str()) || hit(text, store.name.as_str()))
+        };
+        let key = |store: &Arc<Store>| store.code.to_string();
+        let shown = |store: &Arc<Store>| store_item(sight, org, store);
+
+        // The org's counts ignore text and status, and include stores that the viewer may not see.
+        let is_unfiltered = text.is_empty() && active.is_none();
+        let counts_apply = is_unfiltered && sight.store_sets().is_none();
+
+        let Some(sets) = candidate_stores(sight, org, places, group) else {
+            let total = if counts_apply { store_count(org, group) } else { None };
+            let rows = Rows { walk: |from, back| walk(&org.stores, from, back), key };
+            return rows.window(query, limit, keep, shown, total);
+        };
+
+        // The sets represent only one condition, so their size is not the total if there are more.
+        let conditions = usize::from(places.zones.is_some())
+            + usize::from(places.concepts.is_some())
+            + usize::from(group.is_some());
+        let total = match conditions {
+            0 if is_unfiltered => sight.store_total(),
+            1 if counts_apply => Some(sets.iter().map(|set| set.len() as u64).sum()),
+            _not_known => None,
+        };
+
+        let walk = |from: Bound, back: bool| -> Walk<'_, Arc<Store>> {
+            Box::new(merged(&sets, from, back).filter_map(|code| org.stores.get(&code).cloned()))
+        };
+        Rows { walk, key }.window(query, limit, keep, shown, total)
     }
 
     fn tills_of(self, store: &StoreCode) -> Window {
@@ -529,41 +574,16 @@ fn list_users(
     rows.window(query, limit, keep, |user| Item::User { user: user.clone() }, None)
 }
 
-fn list_stores(
+/// The smallest sorted sets that contain all the stores of a list; `None` if there are no such
+/// sets, so that every store must be tested.
+fn candidate_stores(
     sight: &Sight<'_>,
     org: &OrgState,
-    query: &ListQuery,
-    text: &str,
-    limit: usize,
     places: &Places,
-    (group, active): (Option<&GroupFilter>, Option<bool>),
-) -> Window {
-    let keep = |s: &Arc<Store>| {
-        sight.sees_store(&s.code)
-            && places
-                .zones
-                .as_ref()
-                .is_none_or(|zones| s.zone.as_ref().is_some_and(|z| zones.contains(z)))
-            && places
-                .concepts
-                .as_ref()
-                .is_none_or(|concepts| s.concept.as_ref().is_some_and(|c| concepts.contains(c)))
-            && active.is_none_or(|active| sight.closed_by(org, s).is_none() == active)
-            && group.is_none_or(|g| match g {
-                GroupFilter::Explicit(id) => s.group.as_ref() == Some(id),
-                GroupFilter::Inheriting => s.group.is_none(),
-                GroupFilter::Effective(id) => {
-                    s.group.as_ref().or(org.org.default_group.as_ref()) == Some(id)
-                }
-            })
-            && (hit(text, s.code.as_str()) || hit(text, s.name.as_str()))
-    };
-    let key = |s: &Arc<Store>| s.code.to_string();
-    let shown = |s: &Arc<Store>| store_item(sight, org, s);
-    // Walks the smallest sorted sets that are available, and tests the other conditions for each
-    // row.
-    let owned = |sets: Vec<&OrdSet<StoreCode>>| sets.into_iter().cloned().collect::<Vec<_>>();
-    let sets = match (&places.zones, &places.concepts, group) {
+    group: Option<&GroupFilter>,
+) -> Option<Vec<OrdSet<StoreCode>>> {
+    let owned = |sets: Vec<&OrdSet<StoreCode>>| sets.into_iter().cloned().collect();
+    match (&places.zones, &places.concepts, group) {
         (Some(zones), _, _) => Some(owned(OrgState::stores_of(zones, &org.zone_stores))),
         (None, Some(concepts), _) => {
             Some(owned(OrgState::stores_of(concepts, &org.concept_stores)))
@@ -574,40 +594,35 @@ fn list_stores(
         (None, None, Some(GroupFilter::Inheriting | GroupFilter::Effective(_)) | None) => {
             sight.store_sets()
         }
-    };
-    // Rows that the viewer doesn't see must not be counted.
-    let only_one = text.is_empty() && active.is_none() && sight.store_sets().is_none();
-    match sets {
-        Some(sets) => {
-            let conditions = usize::from(places.zones.is_some())
-                + usize::from(places.concepts.is_some())
-                + usize::from(group.is_some());
-            let total = match conditions {
-                0 if text.is_empty() && active.is_none() => sight.store_total(),
-                1 if only_one => Some(sets.iter().map(|set| set.len() as u64).sum()),
-                _not_known => None,
-            };
-            let walk = |from: Bound, back: bool| -> Walk<'_, Arc<Store>> {
-                Box::new(
-                    merged(&sets, from, back).filter_map(|code| org.stores.get(&code).cloned()),
-                )
-            };
-            Rows { walk, key }.window(query, limit, keep, shown, total)
+    }
+}
+
+fn is_in_places(store: &Store, places: &Places) -> bool {
+    let Places { zones, concepts } = places;
+    let zone = store.zone.as_ref();
+    let concept = store.concept.as_ref();
+    zones.as_ref().is_none_or(|zones| zone.is_some_and(|it| zones.contains(it)))
+        && concepts.as_ref().is_none_or(|concepts| concept.is_some_and(|it| concepts.contains(it)))
+}
+
+fn has_group(org: &OrgState, store: &Store, filter: &GroupFilter) -> bool {
+    let explicit = store.group.as_ref();
+    match filter {
+        GroupFilter::Explicit(id) => explicit == Some(id),
+        GroupFilter::Inheriting => explicit.is_none(),
+        GroupFilter::Effective(id) => explicit.or(org.org.default_group.as_ref()) == Some(id),
+    }
+}
+
+/// The number of stores that pass a group filter, if the org keeps a count of them.
+fn store_count(org: &OrgState, group: Option<&GroupFilter>) -> Option<u64> {
+    match group {
+        None => Some(org.stores.len() as u64),
+        Some(GroupFilter::Inheriting) => Some(org.members.get(&None).map_or(0, |it| it.stores)),
+        Some(GroupFilter::Effective(id)) => {
+            Some(org.stores_explicit(id) + org.stores_inherited(id))
         }
-        None => {
-            let total = match group {
-                None => only_one.then_some(org.stores.len() as u64),
-                Some(GroupFilter::Inheriting) => {
-                    only_one.then(|| org.members.get(&None).map_or(0, |m| m.stores))
-                }
-                Some(GroupFilter::Effective(id)) => {
-                    only_one.then(|| org.stores_explicit(id) + org.stores_inherited(id))
-                }
-                Some(GroupFilter::Explicit(_)) => None,
-            };
-            Rows { walk: |from, back| walk(&org.stores, from, back), key }
-                .window(query, limit, keep, shown, total)
-        }
+        Some(GroupFilter::Explicit(_)) => None,
     }
 }
 
