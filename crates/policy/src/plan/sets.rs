@@ -299,8 +299,8 @@ pub(super) fn add_within_reach(
     Ok(())
 }
 
-/// Returns the sets of a user or a user group after an assignment. Each place belongs to only one
-/// assignment of a set. Removing a set at a place also removes it at the places below.
+/// Returns the sets of a user or a user group after an assignment. A set is assigned for only one
+/// period at each place. Removing a set at a place also removes it at the places below.
 pub(super) fn reassigned(
     draft: &mut Draft<'_>,
     org: &OrgState,

@@ -366,7 +366,7 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     /// Leaves out closed places, unless the request is about administration.
-    fn open(&self, reach: Reach) -> Reach {
+    fn without_closed_places(&self, reach: Reach) -> Reach {
         if self.administers { reach } else { reach.open(self.org) }
     }
 
@@ -388,15 +388,16 @@ impl<'a> Evaluator<'a, '_> {
             // The grant holds at the requested place, or in the whole org if there is none.
             Reach::Everywhere
         } else if self.at.is_none() && is_read && held_at.may_meet(self.org, &limit) {
-            // A read without a place is permitted at the open places where the grant holds (AC-22).
-            let open = self.open(held_at.clone());
-            let open_limit = self.open(limit.clone());
+            // A read without a place is permitted where the grant holds (AC-22). Closed places are
+            // left out, unless the request is about administration.
+            let open = self.without_closed_places(held_at.clone());
+            let open_limit = self.without_closed_places(limit.clone());
             if !open.may_meet(self.org, &open_limit) {
                 let reach = held_at.and(self.org, &limit);
                 return Attempt { reach, ..attempt(Reason::StoreInactive) };
             }
-            // Where a zone crosses a concept, single stores may be closed.
-            self.open(open.and(self.org, &open_limit))
+            // An open zone and an open concept can have closed stores in common.
+            self.without_closed_places(open.and(self.org, &open_limit))
         } else {
             let beyond_own = member_at.is_none() && covers(held_at);
             return Attempt { beyond_own, ..attempt(Reason::OutOfScope) };
@@ -542,7 +543,11 @@ impl<'a> Evaluator<'a, '_> {
         let common_reach = per_scope
             .iter()
             .fold(Reach::Everywhere, |all, attempts| all.and(self.org, &reach(attempts)));
-        Attempt { obligations, reach: self.open(common_reach), ..Attempt::new(basis, reason) }
+        Attempt {
+            obligations,
+            reach: self.without_closed_places(common_reach),
+            ..Attempt::new(basis, reason)
+        }
     }
 
     /// Tries the scopes for a request about a scope or an entity.
@@ -597,6 +602,7 @@ impl<'a> Evaluator<'a, '_> {
             .filter(is_of_node)
             .map(|granted| attempt(granted, Obligations::empty()));
 
+        // `Obligations::EMPTY` is the flag for a node without content, unlike `empty()` above.
         let opens_empty = is_custom && audience == Audience::Employee;
         let without_content = self
             .held

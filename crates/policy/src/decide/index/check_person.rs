@@ -1,5 +1,5 @@
 //! Checks of users and applications, and all requests other than endpoint calls: steps 2 to 6 of
-//! the rules, on the numbers of the index. Allocates nothing.
+//! the rules, on the numbers of the index. Allocates only to decode the ID of a registration.
 
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;

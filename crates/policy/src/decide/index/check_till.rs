@@ -125,8 +125,9 @@ impl Index {
         Ok(entry)
     }
 
-    /// Decides a call of an endpoint without a resource. No access group can permit it: it is open
-    /// to everybody, needs other grants, or can't be permitted at all.
+    /// Decides a call of an endpoint without a resource. No access group can grant it, so the call
+    /// is denied unless the endpoint is open or the store's group only observes (AG-33). `Err` ends
+    /// the decision early, and its reason may be a permit.
     #[cold]
     #[inline(never)]
     fn without_resource(
@@ -146,7 +147,7 @@ impl Index {
         let store = self.active_store(check)?;
         let inherits = store.group_plus_one() == 0;
         let group = if inherits { org.default } else { store.group_plus_one() };
-        // Every cell shows whether the group exists.
+        // `levels` returns `None` only if the group doesn't exist, so any cell serves as the test.
         let group_exists =
             group.checked_sub(1).is_some_and(|slot| org.levels(slot, NonZeroU32::MIN).is_some());
         if !group_exists {

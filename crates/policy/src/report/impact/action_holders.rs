@@ -50,8 +50,9 @@ pub fn classes<'a>(
     classes.into_values().collect()
 }
 
-/// The owners, and the users who hold a changed alternative. If it changes only at some places, the
-/// users elsewhere are not read.
+/// Returns the owners, and the users who hold an alternative that the change affects: a rule, a
+/// table row or a standard action. If a rule changes only at some places, the users elsewhere are
+/// not read.
 fn holders<'a>(
     side: &Side<'a>,
     actions: &[&Action<'a>],
@@ -63,7 +64,8 @@ fn holders<'a>(
         edited.partition(|it| it.rule.is_some_and(|rule| !rule.terms.at.is_empty()));
     let local = Vec::from_iter(local.into_iter().filter_map(|alternative| alternative.rule));
 
-    // For a rule that changes at some places, take the members of its group who act there.
+    // A rule changes at some places if it is edited and limited to them, or if the places or the
+    // opening hours that it depends on change. Take the members of its group who act there.
     let mut users = org.users_with_places(places.surrounding());
     for place in BTreeSet::from_iter(local.iter().flat_map(|rule| &rule.terms.at)) {
         users.extend(org.users_at(place));
