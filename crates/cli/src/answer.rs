@@ -127,7 +127,7 @@ pub async fn run_confirmed<A: Api>(
 }
 
 async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError> {
-    let Invocation { subcommand, common, .. } = &request.command;
+    let subcommand = &request.command.subcommand;
     if reads_stdin(subcommand) {
         let message = "the console cannot read from standard input (`-`): specify a file";
         return Err(CliError::Usage(message.to_owned()));
