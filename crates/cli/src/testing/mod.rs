@@ -11,6 +11,7 @@ mod host;
 mod reads;
 
 use std::collections::VecDeque;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -396,7 +397,7 @@ impl Api for Fake {
     }
 
     /// The file exists only if a test writes it.
-    fn ca(&self) -> std::path::PathBuf {
+    fn ca(&self) -> PathBuf {
         self.jobs.path().join("ca.pem")
     }
 
