@@ -423,13 +423,11 @@ impl goldenscript::Runner for Scenario<'_> {
 }
 
 fn positional_words(args: &[Argument]) -> Vec<&str> {
-    args.iter()
-        .filter_map(
-            |arg| {
-                if let Argument::Positional(word) = arg { Some(word.as_str()) } else { None }
-            },
-        )
-        .collect();
+    let words = args.iter().filter_map(|arg| match arg {
+        Argument::Positional(word) => Some(word.as_str()),
+        _other => None,
+    });
+    words.collect()
 }
 
 /// The value of the argument `key=VALUE`.
