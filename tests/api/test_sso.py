@@ -82,7 +82,11 @@ class Console:
         return re.sub(r"\x1b\[[0-9;?]*[A-Za-z]|\s", "", output.decode(errors="replace"))
 
     def wait_for(self, text: str) -> None:
-        wait_until(lambda: text.replace(" ", "") in self.screen(), f"the console shows {text}")
+        try:
+            wait_until(lambda: text.replace(" ", "") in self.screen(), f"the console shows {text}")
+        except AssertionError as error:
+            error.add_note(f"it shows: {self.screen()}")
+            raise
 
     def close(self) -> None:
         self.process.kill()
