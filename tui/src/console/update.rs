@@ -165,8 +165,10 @@ pub fn on_response(
             if error.code() == ApiError::NOT_FOUND
                 || error.code() == ApiError::FORBIDDEN && is_operator(model).is_err() =>
         {
-            // A user who sees no org is shown their own rights instead.
+            // A user who has never seen the org is shown their own rights instead. A later refusal
+            // may be a suspension, after which the console continues where it was.
             if !std::mem::replace(&mut model.no_org, true)
+                && model.org_record.is_none()
                 && model.who.as_ref().is_some_and(|who| who.kind == "user")
                 && model.view == View::Home
             {

@@ -6,6 +6,8 @@ use super::home::{assert_shows, console};
 use super::world::retailer;
 use crate::api::{CallError, Health};
 use crate::console::effect::Msg;
+use crate::console::query::QueryKey;
+use crate::console::screen::View;
 
 #[test]
 fn the_console_is_signed_out_until_its_credential_is_valid_again() {
@@ -19,6 +21,22 @@ fn the_console_is_signed_out_until_its_credential_is_valid_again() {
     driver.world.down.set(None);
     let screen = driver.seconds(6).screen();
     assert!(!screen.contains("igned out"), "{screen}");
+}
+
+#[test]
+fn a_suspended_user_returns_to_the_screen_that_they_left() {
+    let mut driver = console(retailer(), (80, 24));
+    driver.model.who.as_mut().expect("the caller is known").kind = "user".to_owned();
+
+    // The suspension is a change, so the organisation is read again, and that read is refused.
+    driver.world.down.set(Some(CallError::new(ApiError::FORBIDDEN, "user `ann` is suspended")));
+    driver.model.requests.forget(QueryKey::Org);
+    driver.seconds(20);
+    assert_shows(&driver, &["Signed out"]);
+
+    driver.world.down.set(None);
+    assert_shows(driver.seconds(20), &["Recent changes"]);
+    assert_eq!(driver.model.view, View::Home);
 }
 
 #[test]
