@@ -41,7 +41,8 @@ impl OptionSyntax {
     /// An option with its value, in backticks. The value is quoted for a shell or encoded for a
     /// URL.
     pub(crate) fn option(self, flag: &str, value: &str) -> String {
-        let (name, value) = (self.name(flag), abbreviate(value));
+        let name = self.name(flag);
+        let value = abbreviate(value);
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "=:._-".contains(c);
         match self {
             Self::Flags if value.chars().all(is_plain) => format!("`{name} {value}`"),

@@ -238,7 +238,8 @@ impl Draw<'_> {
             8 => put_users(PutMode::Create, vec![user_row(user, &[pick(self.rng, &PLACES)])]),
             9 => directory_histories::administration(self.rng),
             10 => {
-                let (place, set) = (pick(self.rng, &PLACES), pick(self.rng, &["care", "desk"]));
+                let place = pick(self.rng, &PLACES);
+                let set = pick(self.rng, &["care", "desk"]);
                 let assign = group_sets::at(set, &["zone:North", place]);
                 let sets = vec![Assign { bounds: self.period(), ..assign }];
                 let (org, user, permissions) = (id("acme"), id(user), Vec::new());
@@ -346,7 +347,8 @@ impl Draw<'_> {
     }
 
     fn group_sets(&mut self) -> Command {
-        let (verb, set) = (verb(self.rng), pick(self.rng, &["care", "care", "desk", "keeper"]));
+        let verb = verb(self.rng);
+        let set = pick(self.rng, &["care", "care", "desk", "keeper"]);
         let mut assign = Assign::new(set).at(at(self.rng));
         if verb != Verb::Remove {
             assign.bounds = self.period();

@@ -173,7 +173,8 @@ impl Coverage {
 }
 
 fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
-    let (mut rng, mut rows) = (SeededRng::new(seed), Vec::<AuditRow>::new());
+    let mut rng = SeededRng::new(seed);
+    let mut rows = Vec::<AuditRow>::new();
     let (mut pending, mut identity) = (pending::Ledger::default(), identity::Ledger::default());
     let mut gains = gains::Ledger::default();
     let mut reviewed = reviewed::Ledger::default();

@@ -43,7 +43,8 @@ pub(super) fn describe(notes: &[ValueNote]) -> Vec<String> {
             ));
         }
         for ValueNote { value, line, rows, .. } in unknown.iter().take(WARNINGS_LISTED) {
-            let (warning, rows) = (setting.warning(value), counted(*rows, "row"));
+            let warning = setting.warning(value);
+            let rows = counted(*rows, "row");
             lines.push(format!("warning: line {line}: {column}: {warning} ({rows})"));
         }
         if unknown.len() > WARNINGS_LISTED {
