@@ -175,7 +175,8 @@ impl Coverage {
 fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
     let mut rng = SeededRng::new(seed);
     let mut rows = Vec::<AuditRow>::new();
-    let (mut pending, mut identity) = (pending::Ledger::default(), identity::Ledger::default());
+    let mut pending = pending::Ledger::default();
+    let mut identity = identity::Ledger::default();
     let mut gains = gains::Ledger::default();
     let mut reviewed = reviewed::Ledger::default();
     for number in 0..STEPS {
