@@ -11,6 +11,8 @@ use serde_json::{Map, Value, json};
 
 /// Fields that `null` can't clear.
 const NEEDED: [&str; 2] = ["name", "type"];
+/// The sections whose objects a file replaces as a whole, so that each counts as one field.
+const REPLACED_WHOLE: [&str; 3] = ["action-tables", "exclusions", "rules"];
 
 /// The document that an export of the org writes.
 pub fn exported(org: &OrgState) -> Value {
@@ -49,6 +51,16 @@ fn objects(document: &Value) -> Vec<Vec<String>> {
     all
 }
 
+/// Chooses the path to an object by a number. Every section is equally likely.
+fn choose_object(document: &Value, number: usize) -> Option<Vec<String>> {
+    let all = objects(document);
+    let sections: BTreeSet<&String> = all.iter().map(|path| &path[0]).collect();
+    let section = sections.iter().nth(number % sections.len())?;
+
+    let in_section: Vec<&Vec<String>> = all.iter().filter(|path| path[0] == **section).collect();
+    Some(in_section[(number / sections.len()) % in_section.len()].clone())
+}
+
 fn at<'a>(document: &'a mut Value, path: &[String]) -> &'a mut Value {
     path.iter().fold(document, |at, key| &mut at[key.as_str()])
 }
@@ -69,18 +81,19 @@ impl OneField {
         other: &Value,
         [object, field, emptied]: [usize; 3],
     ) -> Option<Self> {
-        let all = objects(document);
-        let kinds: BTreeSet<&String> = all.iter().map(|path| &path[0]).collect();
-        let kind = kinds.iter().nth(object % kinds.len())?;
-        let of_kind: Vec<&Vec<String>> = all.iter().filter(|path| path[0] == **kind).collect();
-        let mut path = of_kind[(object / kinds.len()) % of_kind.len()].clone();
-        let like = |other: &&Vec<String>| other.len() == path.len() && (other[0] == path[0]);
-        let donors: Vec<Vec<String>> = objects(other).iter().filter(like).cloned().collect();
+        let mut path = choose_object(document, object)?;
+
+        let mut donors = objects(other);
+        donors.retain(|donor| donor.len() == path.len() && donor[0] == path[0]);
         let donor = at(&mut other.clone(), donors.get(field % donors.len().max(1))?).clone();
-        let Value::Object(fields) = donor else { return Some(Self { path, value: donor }) };
-        let fields: Vec<(String, Value)> =
-            fields.into_iter().filter(|(field, _)| field != "tills").collect();
-        let (name, value) = fields.get((field / donors.len()) % fields.len().max(1))?.clone();
+        let mut fields = match donor {
+            Value::Object(fields) if !REPLACED_WHOLE.contains(&path[0].as_str()) => fields,
+            value => return Some(Self { path, value }),
+        };
+
+        fields.remove("tills");
+        let position = (field / donors.len()) % fields.len().max(1);
+        let (name, value) = fields.into_iter().nth(position)?;
         let value = if emptied % 3 == 0 && !NEEDED.contains(&&*name) { Value::Null } else { value };
         path.push(name);
         Some(Self { path, value })
