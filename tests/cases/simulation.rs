@@ -73,7 +73,8 @@ mod slow {
         // With two voters, one slow clock set the entry time back.
         1104,
         // Changes stayed restricted for five seconds after a follower's disk had space again.
-        10114, // A node whose log had failed panicked while it exited.
+        10114,
+        // A node whose Raft log had failed panicked during its shutdown, instead of exiting.
         10764,
     ];
 
