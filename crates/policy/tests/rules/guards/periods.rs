@@ -2,7 +2,7 @@
 //! is computed backwards from the audit log. These tests compare it with `holders`, which answers
 //! for one state, at each revision of written and random histories.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::authority::visibility::Viewer;
@@ -11,9 +11,11 @@ use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::{Ask, Context};
 use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::{ObjectId, Revision, Tick};
 use bailiwick_policy::object::Audience;
 use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::holders::period::{PeriodSearch, Tenure};
 use bailiwick_policy::report::holders::{NamedPlace, Sought, Source, holders};
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
@@ -22,11 +24,14 @@ use bailiwick_testkit::random::SeededRng;
 
 use super::draw;
 use crate::ac::{create_entity, create_scope, edit_control, give_at, join};
-use crate::chain::move_store;
+use crate::chain::{loan, move_store};
 use crate::deferred::rename_user_group;
+use crate::erasure::erase;
 use crate::histories::run_length;
 use crate::people::{places, put_users};
-use crate::world::{World, id, put_stores, resume, store_id, suspend, till_id, zones};
+use crate::world::{
+    World, id, operator, put_stores, resume, store_id, suspend, till_id, user_id, zones,
+};
 
 const STEPS: usize = 150;
 const RIGHTS: [(&str, &str); 9] = [
@@ -63,17 +68,38 @@ struct History {
     rows: Vec<AuditRow>,
     /// One more than `rows`: the first is the state before any change.
     views: Vec<PolicyView>,
+    /// The redactor of each erasure, by the position of its row.
+    redactors: BTreeMap<usize, Redactor>,
 }
 
 impl History {
     fn new(world: &World) -> Self {
-        Self { rows: Vec::new(), views: vec![PolicyView::new(world.state.clone())] }
+        let views = vec![PolicyView::new(world.state.clone())];
+        Self { rows: Vec::new(), views, redactors: BTreeMap::new() }
     }
 
-    /// Records a change that has just been made to the world.
-    fn push(&mut self, row: AuditRow, world: &World) {
+    /// Sends a command, records its change, and returns whether there was one.
+    fn send(&mut self, world: &mut World, actor: Actor, command: Command) -> bool {
+        let mut replica = world.state.clone();
+        let executed = world.try_as(actor, command);
+        let applied = replica.apply_step(&executed.step(&world.state));
+        let Some(row) = applied.row else { return false };
+
+        if let Some(erased) = applied.erased {
+            self.redactors.insert(self.rows.len(), erased.redactor);
+        }
         self.rows.push(row);
         self.views.push(PolicyView::new(world.state.clone()));
+        true
+    }
+
+    /// The history of an operator's commands, each of which must make a change.
+    fn of_commands(mut world: World, commands: impl IntoIterator<Item = Command>) -> Self {
+        let mut history = Self::new(&world);
+        for command in commands {
+            assert!(history.send(&mut world, operator(), command.clone()), "{command:?}");
+        }
+        history
     }
 
     fn random(mut world: World, rng: &mut SeededRng) -> Self {
@@ -89,11 +115,32 @@ impl History {
                 command = Command::Tick { to: Tick(world.now) };
             }
 
-            if let Some(row) = world.try_as(actor, command).row {
-                history.push(row, &world);
-            }
+            history.send(&mut world, actor, command);
         }
         history
+    }
+
+    /// The audit log as a node has it in `views[end]`: each erasure has rewritten the earlier rows.
+    fn audit_log(&self, end: usize) -> Vec<AuditRow> {
+        let mut rows = self.rows[..end].to_vec();
+        for (position, redactor) in self.redactors.range(..end) {
+            for row in &mut rows[..*position] {
+                if let Some(redacted) = redactor.row(row) {
+                    *row = redacted;
+                }
+            }
+        }
+        rows
+    }
+
+    /// Replaces each pseudonym with the ID that the views before the erasure have.
+    fn restore_subjects(&self, tenures: &mut [Tenure]) {
+        for tenure in tenures {
+            let Some(user) = tenure.subject.strip_prefix("user:").map(user_id) else { continue };
+            if let Some(original) = self.redactors.values().find_map(|it| it.original_id(&user)) {
+                tenure.subject = original.to_string();
+            }
+        }
     }
 }
 
@@ -119,7 +166,7 @@ fn report(
     let mut all = Vec::new();
     loop {
         let mut search = PeriodSearch::new(end, &sought, &page).ok()?;
-        for row in rows.iter().rev().filter(|row| row.revision <= end.revision) {
+        for row in rows.iter().rev() {
             search.undo(row, row.revision > start);
         }
 
@@ -208,13 +255,12 @@ fn count_ended(tenures: &[Tenure]) -> usize {
 
 #[test]
 fn a_period_follows_implied_scopes_and_places_that_move_or_cross() {
-    let mut world = world();
+    let world = world();
     let viewer = world.viewer("sid");
     let south = || ObjectId::Zone(id("acme"), id("South"));
     let outlet = StoreRow { concept: Field::To(id("Outlet")), ..StoreRow::new(id("north-1")) };
 
-    let mut history = History::new(&world);
-    for command in [
+    let commands = [
         join("keepers", &["kim", "lee", "max"]),
         give_at("keepers", "orders", &["zone:North"]),
         give_at("keepers", "wishes", &["store:south-1"]),
@@ -227,12 +273,9 @@ fn a_period_follows_implied_scopes_and_places_that_move_or_cross() {
         move_store("south-2", "North-a"),
         move_store("south-1", "North-a"),
         suspend(store_id("north-1")),
-    ] {
-        let row = world.ok_row(command);
-        history.push(row, &world);
-    }
+    ];
+    let History { rows, views, .. } = History::of_commands(world, commands);
 
-    let History { rows, views } = history;
     let mut ended = 0;
     for right in RIGHTS {
         for place in [None, Some("zone:North"), Some("concept:Outlet"), Some("store:south-1")] {
@@ -314,6 +357,32 @@ fn an_owner_is_listed_for_a_store_that_closes_outside_their_places() {
 }
 
 #[test]
+fn a_period_lists_the_loan_of_an_erased_user_under_their_pseudonym() {
+    let world = world();
+    let viewer = world.viewer("sid");
+    let commands = [
+        give_at("keepers", "orders", &["zone:North"]),
+        loan("sid", "keepers", "store:north-1", Bounds::ALWAYS),
+        suspend(user_id("sid")),
+        erase("sid"),
+    ];
+    let end = commands.len();
+    let history = History::of_commands(world, commands);
+    let views = &history.views;
+
+    let request = request_for(("", "scope:order.order_read"), None);
+    let tenures = report(&views[end], &history.audit_log(end), views[0].revision, request, 1_000);
+    let mut tenures = tenures.expect("the request names no place");
+
+    let pseudonym = format!("user:erased-{}", views[end].revision);
+    assert!(tenures.iter().any(|tenure| tenure.subject == pseudonym), "{tenures:#?}");
+    assert!(tenures.iter().all(|tenure| tenure.subject != "user:sid"), "{tenures:#?}");
+
+    history.restore_subjects(&mut tenures);
+    assert_agrees(&tenures, views, 0, &viewer, request, "erasure");
+}
+
+#[test]
 fn a_period_lists_what_who_can_lists_at_each_revision() {
     let (changes, first_seed) = run_length(200);
     let mut ended = 0;
@@ -321,7 +390,8 @@ fn a_period_lists_what_who_can_lists_at_each_revision() {
         let world = world();
         let viewer = world.viewer("sid");
         let mut rng = SeededRng::new(seed);
-        let History { rows, views } = History::random(world, &mut rng);
+        let history = History::random(world, &mut rng);
+        let views = &history.views;
 
         // Ask for each right without a place, and then at a random one.
         for has_place in [false, true] {
@@ -333,8 +403,10 @@ fn a_period_lists_what_who_can_lists_at_each_revision() {
                 let start = rng.below(views.len() / 3);
                 let end = views.len() - 1 - rng.below(views.len() / 3);
                 let page_size = if rng.one_in(2) { 5 } else { 1_000 };
+                let rows = history.audit_log(end);
                 let tenures = report(&views[end], &rows, views[start].revision, request, page_size);
-                let Some(tenures) = tenures else { continue };
+                let Some(mut tenures) = tenures else { continue };
+                history.restore_subjects(&mut tenures);
 
                 let label = format!("seed {seed}");
                 assert_agrees(&tenures, &views[..=end], start, &viewer, request, &label);
