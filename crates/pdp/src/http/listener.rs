@@ -31,10 +31,10 @@ use tokio::task::yield_now;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
-use tower::ServiceExt;
 use tracing::debug;
 
 use super::Connection;
+use super::unread_body::route_and_discard;
 use crate::Pdp;
 use crate::admission::{CONNECTIONS_MAX, ConnectionSlot, Turns};
 
@@ -193,7 +193,7 @@ async fn respond(
     if should_yield {
         yield_now().await;
     }
-    router.oneshot(request).await
+    route_and_discard(router, request).await
 }
 
 /// The current TLS configuration of the client listener, with ALPN added.

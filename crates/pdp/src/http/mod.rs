@@ -19,6 +19,7 @@ mod headers;
 pub mod health;
 mod listener;
 pub mod starting;
+mod unread_body;
 
 use std::sync::Arc;
 use std::time::Duration;
