@@ -35,7 +35,15 @@ entities:
 access-controls:
   carts: { name: Carts, scopes: [cart.cart_read] }
 user-groups:
-  staff: { name: Staff, controls: [{ id: BRANDS_VIEWER }] }
+  staff:
+    name: Staff
+    controls: [{ id: BRANDS_VIEWER }]
+    permission-sets: [{ id: membercare-explore, at: [org] }]
+  temps: { name: Temps }
+rules:
+  till: { group: temps, allow: refund/issue }
+hours:
+  "store:s3": { weekly: [] }
 permission-sets:
   spare: { name: Spare, grants: { Administration/Stores: V } }
 roles:
@@ -44,6 +52,9 @@ exclusions:
   duties: { roles: [endpoint.ccadmin.executeExport, endpoint.ccadmin.getItemType] }
 users:
   ci: { name: CI, type: owner, places: [org], service-account: true }
+  gone: { name: Gone, type: standard, places: ["store:s1"] }
+  lent: { name: Lent, type: standard, places: ["store:s1"] }
+  lina: { name: Lina, type: standard, places: ["store:s1"] }
   olga: { name: Olga, type: standard, places: [org], roles: [{ id: media }] }
   stan: { name: Stan, type: standard, places: ["store:s1"] }
   tess:

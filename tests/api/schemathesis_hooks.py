@@ -68,11 +68,29 @@ class Organisation:
             self.keys[user] = self.post("operator", "credentials", body)["secret"]
         self.post("ann", "credentials", {"id": f"{self.code}.gateway", "kind": "enforcement-point"})
         self.keys["invitation"] = self.post("ann", "users/tess/invitations", {})["secret"]
+
+        self.post("ann", "users/gone/suspend", None)
+        loan = {"users": ["lent"], "places": ["store:s3"]}
+        self.post("ann", "user-groups/temps/add-placed-members", loan)
+        self.create_directories()
+        self.create_reviews()
+
         allocation = {"stores": ["s2"], "group": "Admin", "duration_s": 3600}
         self.post("ann", "break-glass?reason=test", allocation)
         self.proposal = self.post("ci", "stores/s3/suspend?propose=true", None)["proposal"]
         self.schedule = self.post("ann", "stores/s3/suspend?schedule_at=1d", None)["schedule"]
         self.revision = self.post("ann", "stores/s4/suspend", None)["revision"]
+
+    def create_directories(self) -> None:
+        for directory in ["okta", "idle"]:
+            self.post("ann", "directories", {"id": directory, "name": directory, "places": ["org"]})
+        self.post("ann", "directories/okta/link", {"users": [{"id": "lina", "user_name": "lina"}]})
+
+    def create_reviews(self) -> None:
+        """Only a closed review can be deleted, and only an open one takes decisions."""
+        self.post("ann", "reviews", {"id": "q3", "place": "store:s3"})
+        self.post("ann", "reviews/q3/close", None)
+        self.post("ann", "reviews", {"id": "q4", "place": "zone:north"})
 
     def post(self, caller: str, path: str, body: object) -> dict[str, Any]:
         path = path if path.startswith("/") else f"/v1/orgs/{self.code}/{path}"
@@ -202,10 +220,15 @@ def often() -> bool:
     return chance.random() < 0.8
 
 
+def reports_change(response: Response) -> bool:
+    """A change that is sent in batches, such as closing a review, has no single request ID."""
+    return "x-bailiwick-request-id" in response.headers or b'"changed":true' in response.content
+
+
 @schemathesis.hook
 def after_call(_: HookContext, case: Case, response: Response) -> None:
     print(phase(case), operation_id(case), response.status_code, sep="\t", file=responses)
-    if current is not None and "x-bailiwick-request-id" in response.headers:
+    if current is not None and reports_change(response):
         # An invitation works only once, so even the same operation then needs a new one.
         is_spent = operation_id(case) == "redeemInvitation" and response.status_code == 201
         current.changed_by = "redemption" if is_spent else f"{phase(case)} {operation_id(case)}"
