@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, unquote
 
 import requests
 import schemathesis
@@ -197,6 +197,7 @@ def authorize(request: requests.PreparedRequest, key: str) -> requests.PreparedR
 def mix(case: Case, valid: Request) -> None:
     """Replaces some valid but random values with real ones. Invalid values are kept."""
     if is_valid(case, ParameterLocation.PATH):
+        record_decoded_path(case)
         real = {name: it for name, it in valid.path.items() if name == "org" or often()}
         case.path_parameters = {**case.path_parameters, **real}
     if is_valid(case, ParameterLocation.QUERY) and often():
@@ -216,13 +217,28 @@ def mix(case: Case, valid: Request) -> None:
                 case.query.pop(name, None)
 
 
+def record_decoded_path(case: Case) -> None:
+    """Schemathesis validates a changed path again, and `store%3As3` matches no place's pattern."""
+    decoded = {
+        name: unquote(value) if isinstance(value, str) else value
+        for name, value in case.path_parameters.items()
+    }
+    if case.meta:
+        case.meta.raw_containers.setdefault(ParameterLocation.PATH, decoded)
+
+
 def often() -> bool:
     return chance.random() < 0.8
 
 
 def reports_change(response: Response) -> bool:
     """A change that is sent in batches, such as closing a review, has no single request ID."""
-    return "x-bailiwick-request-id" in response.headers or b'"changed":true' in response.content
+    if "x-bailiwick-request-id" in response.headers:
+        return True
+
+    is_json = response.headers.get("content-type") == ["application/json"]
+    body = response.json() if is_json and response.content else None
+    return isinstance(body, dict) and body.get("changed") is True
 
 
 @schemathesis.hook
