@@ -417,21 +417,38 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     );
 }
 
+/// `GET /both`, which requires both scopes.
+fn endpoint_for_both(scopes: [&str; 2]) -> Stored {
+    let mut stored = endpoint("acme", "GET", "/both", None, Class::Data, Level::Read);
+    if let Stored::Endpoint(endpoint) = &mut stored {
+        let routes = Routes { scopes: ids(&scopes), all_scopes: true, ..Routes::default() };
+        Arc::make_mut(endpoint).routes = Some(Arc::new(routes));
+    }
+    stored
+}
+
+#[test]
+fn ac_22_a_wider_grant_of_one_required_scope_does_not_narrow_a_list_of_own_instances() {
+    let own = ["gift.gift_readOwn", "sales.order_readOwn"];
+    let mut scene = Scene::new();
+    scene.put(endpoint_for_both(own));
+
+    scene.user("ann", &[], &[(&own, &[]), (&["sales.order_read"], &["zone:north"])]);
+    assert_eq!(scene.call("user:ann", "GET", "/both").1, Obligations::OWN_ONLY);
+
+    scene.user("ann", &[], &[(&own, &["zone:south"]), (&["sales.order_read"], &["zone:north"])]);
+    let request = Request::call("acme", Subject::User("ann"), "GET", "/both");
+    let limited = Obligations::OWN_ONLY | Obligations::PLACES;
+    assert_eq!(scene.call("user:ann", "GET", "/both").1, limited);
+    assert_eq!(evaluate::people::places(&scene.0, &request), ids::<Place>(&["zone:south"]));
+}
+
 /// An endpoint that requires all of its scopes is permitted where each of them is held. If that is
 /// nowhere, the permit names no place.
 #[test]
 fn ac_22_all_of_several_scopes_hold_where_each_does() {
     let mut scene = Scene::new();
-    let mut needs_both = endpoint("acme", "GET", "/both", None, Class::Data, Level::Read);
-    if let Stored::Endpoint(endpoint) = &mut needs_both {
-        let routes = Routes {
-            scopes: ids(&["gift.gift_read", "sales.order_read"]),
-            all_scopes: true,
-            ..Routes::default()
-        };
-        Arc::make_mut(endpoint).routes = Some(Arc::new(routes));
-    }
-    scene.put(needs_both);
+    scene.put(endpoint_for_both(["gift.gift_read", "sales.order_read"]));
     for (at, expected) in [
         (["zone:north", "zone:far-north"], &["zone:far-north"][..]),
         (["zone:north", "zone:south"], &[]),

@@ -524,7 +524,8 @@ impl<'a> Evaluator<'a, '_> {
     /// Tries scopes that are all needed. The result is that of the worst one, and holds only where
     /// each of them holds.
     fn every_scope(&self, wanted: &'a [ScopeId], operation: Operation) -> Attempt<'a> {
-        let per_scope: Vec<_> = wanted.iter().map(|scope| self.scope(scope, operation)).collect();
+        let mut per_scope: Vec<_> =
+            wanted.iter().map(|scope| self.scope(scope, operation)).collect();
 
         // Of the scopes that are denied, the one farthest from a permit gives the reason.
         let denial = per_scope
@@ -537,6 +538,7 @@ impl<'a> Evaluator<'a, '_> {
         }
 
         // The permit has the obligations of all scopes.
+        spread_own_only(&mut per_scope);
         let permits: Vec<_> = per_scope.iter().filter_map(|attempts| permit(attempts)).collect();
         let obligations = permits.iter().fold(Obligations::empty(), |all, (_, one)| all | *one);
         let reason = permits.iter().map(|(reason, _)| *reason).max().unwrap_or(Reason::PermitScope);
@@ -657,6 +659,22 @@ impl<'a> Evaluator<'a, '_> {
         } else {
             attempts
         }
+    }
+}
+
+/// If one required scope permits only the subject's own instances, limits every grant to those. A
+/// grant for all instances is then no better than an own one, so the places of both count.
+fn spread_own_only(per_scope: &mut [Vec<Attempt<'_>>]) {
+    let is_own_only = per_scope
+        .iter()
+        .filter_map(|attempts| permit(attempts))
+        .any(|(_, obligations)| obligations.contains(Obligations::OWN_ONLY));
+    if !is_own_only {
+        return;
+    }
+
+    for attempt in per_scope.iter_mut().flatten().filter(|attempt| attempt.permits()) {
+        attempt.obligations |= Obligations::OWN_ONLY;
     }
 }
 

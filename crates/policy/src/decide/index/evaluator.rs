@@ -22,15 +22,18 @@ use crate::model::permission::Action;
 struct Outcomes {
     permit: Option<(Reason, Obligations)>,
     deny: Option<Reason>,
+    /// Whether any grant permits without the obligation `places`, even if another is preferred.
+    permits_everywhere: bool,
 }
 
 impl Outcomes {
     fn denied(reason: Reason) -> Self {
-        Self { permit: None, deny: Some(reason) }
+        Self { deny: Some(reason), ..Self::default() }
     }
 
     /// Adds a permit. The first one gives the reason, and the fewest obligations apply.
     fn permit(&mut self, reason: Reason, obligations: Obligations) {
+        self.permits_everywhere |= !obligations.contains(Obligations::PLACES);
         self.permit = match self.permit {
             None => Some((reason, obligations)),
             Some((first, before)) => Some((first, before.either(obligations))),
@@ -45,6 +48,7 @@ impl Outcomes {
     }
 
     fn merge(&mut self, other: Self) {
+        self.permits_everywhere |= other.permits_everywhere;
         if let Some((reason, obligations)) = other.permit {
             self.permit(reason, obligations);
         }
@@ -569,8 +573,10 @@ impl Evaluator<'_> {
 
         let mut farthest_deny: Option<Reason> = None;
         let mut permit: Option<(Reason, Obligations)> = None;
+        let mut all_permit_everywhere = true;
         for scope in wanted {
             let one = self.scope(*scope, operation);
+            all_permit_everywhere &= one.permits_everywhere;
             if let Some((reason, obligations)) = one.permit {
                 permit = Some(match permit {
                     None => (reason, obligations),
@@ -581,6 +587,14 @@ impl Evaluator<'_> {
             {
                 farthest_deny = Some(deny);
             }
+        }
+
+        // For the subject's own instances, any grant of each scope is enough.
+        if let Some((_, obligations)) = &mut permit
+            && obligations.contains(Obligations::OWN_ONLY)
+            && all_permit_everywhere
+        {
+            obligations.remove(Obligations::PLACES);
         }
 
         match (farthest_deny, permit) {
