@@ -105,14 +105,17 @@ fn publishes(figures: &mut Figures, state: &State, index: &Index) -> Fallible<()
         let mut took: Vec<_> = (0..20).map(once).collect();
         figures.push((name, "us", percentiles(&mut took).0 / 1e3));
     };
+
     several(
         "publish a user p50",
         Stored::User(org.users.values().next().ok_or("no user")?.clone()),
     );
-    several(
-        "publish a permission set p50",
-        Stored::Set(org.sets.values().next().ok_or("no set")?.clone()),
-    );
+
+    // The index ignores an edit that leaves a set's grants as they are.
+    let mut set = PermissionSet::clone(org.sets.values().next().ok_or("no set")?);
+    Arc::make_mut(&mut set.grants).pop();
+    several("publish a permission set p50", Stored::Set(Arc::new(set)));
+
     let scope = Scope {
         org: ORG.parse()?,
         id: "tenant.own".parse()?,
