@@ -9,7 +9,7 @@ mod readings;
 mod template;
 
 pub use readings::{fold, readings, suffixes};
-pub(crate) use template::TAIL;
+pub(crate) use template::{PARAMETER, TAIL};
 pub use template::{
     Part, Template, TemplateNote, canonical_segments, covers, example, method_and_parts,
     parts_meet, takes_calls, template, unheard_of,

@@ -271,6 +271,8 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
 pub(super) struct Notes {
     /// The actions that could not be compared exactly.
     pub overstated: Vec<String>,
+    /// Examples of calls that new endpoints make ambiguous.
+    pub ambiguous: BTreeSet<String>,
     pub examples: RelevantExamples,
 }
 
@@ -330,6 +332,7 @@ impl ImpactBuilder {
         impact.rows.extend(stores::rows(before, after, &calls, &named, omitted));
         impact.people.extend(people::rows(before, after, &calls, changes, omitted, notes));
         impact.places.extend(places::rows(before, after, changes, &named, omitted));
+        notes.ambiguous.extend(calls::newly_ambiguous(before, after));
     }
 
     /// Sorts the classes of stores and tills, the largest first, and adds up their totals.
@@ -350,6 +353,20 @@ impl ImpactBuilder {
         }
         (impact, notes)
     }
+}
+
+/// Warns of calls that are refused for every subject once new endpoints exist.
+pub(super) fn warn_of_ambiguity(calls: &BTreeSet<String>) -> Option<Arc<str>> {
+    if calls.is_empty() {
+        return None;
+    }
+
+    let calls = among(&Vec::from_iter(calls), calls.len() as u64);
+    let warning = format!(
+        "calls such as {calls} will be denied as `path_malformed`, because some servers would \
+         route them to a new endpoint: check that no client sends such paths"
+    );
+    Some(warning.into())
 }
 
 /// Warns that an impact may report gains or losses that do not occur.

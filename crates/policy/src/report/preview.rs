@@ -13,7 +13,9 @@ use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{plan, plan_outcome};
 use crate::report::cancel;
-use crate::report::impact::{Impact, RelevantExamples, impact_with_notes, warn_of_overstatement};
+use crate::report::impact::{
+    Impact, RelevantExamples, impact_with_notes, warn_of_ambiguity, warn_of_overstatement,
+};
 use crate::report::overview::schedules;
 
 /// The result of a preview.
@@ -126,6 +128,7 @@ pub fn preview(
         result.impact = impact;
         result.examples = notes.examples;
         result.warnings.extend(warn_of_overstatement(&notes.overstated));
+        result.warnings.extend(warn_of_ambiguity(&notes.ambiguous));
     }
     result
 }

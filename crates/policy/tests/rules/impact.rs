@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_policy::access::Class;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Request, Subject, Verdict};
@@ -184,6 +185,33 @@ fn ag_21_a_new_default_shows_who_gains_and_who_loses() {
         "{:?}",
         found.lines()
     );
+}
+
+#[test]
+fn ag_21_a_preview_warns_of_calls_that_a_new_endpoint_makes_ambiguous() {
+    let add = |path| endpoints(&[("GET", path, "Store", Class::Data)]);
+    for (existing, added, lost) in [
+        ("/x/{id}", "/x/export", Some("/x/EXPORT")),
+        ("/x/{id}", "/X/export", Some("/x/export")),
+        ("/x/{id}", "/x/A", Some("/x/A")),
+        ("/x/{id}.pdf", "/x/export", Some("/x/export.pdf")),
+        ("/x/{id}.pdf", "/X/{id}", Some("/x/1.pdf")),
+        ("/x/{rest+}", "/x/a/b", Some("/x/A/B")),
+        ("/x/{id}/a", "/x/b/{id}", Some("/x/B/a")),
+        ("/x/export", "/x/{id}", None),
+        ("/x/{id}", "/y/export", None),
+    ] {
+        let mut world = World::acme();
+        world.ok(add(existing));
+
+        let found = preview(&world.state, &operator(), &[add(added)], Tick(world.now), true);
+        let warning = found.warnings.iter().find(|it| it.contains("`path_malformed`"));
+        assert_eq!(found.rejected, None);
+        assert_eq!(warning.is_some(), lost.is_some(), "{added} beside {existing}: {warning:?}");
+        if let Some((warning, lost)) = warning.zip(lost) {
+            assert!(warning.contains(&format!("`GET {lost}")), "{warning}");
+        }
+    }
 }
 
 /// A group that observes permits what its cells don't.

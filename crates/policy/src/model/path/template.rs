@@ -261,7 +261,7 @@ pub fn unheard_of(canonical: &str) -> String {
     example(canonical, UNHEARD_OF)
 }
 
-const PARAMETER: &str = "{}";
+pub(crate) const PARAMETER: &str = "{}";
 pub(crate) const TAIL: &str = "{+}";
 
 /// Normalises a template. Returns an error if the text can't be read as a template at all.

@@ -6,14 +6,16 @@
 //! matched like that of any call, because it may be refused if another endpoint differs only by
 //! case.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use crate::decide::evaluate::{MatchedEndpoint, endpoints};
 use crate::decide::index::matcher::{Match, Matcher, Source, Target};
 use crate::model::access::Levels;
 use crate::model::ids::EndpointId;
-use crate::model::path::{Part, canonical_segments, example};
+use crate::model::path::{PARAMETER, Part, TAIL, canonical_segments, example, fold};
 
 use super::Side;
 
@@ -87,6 +89,45 @@ impl<'a> Template<'a> {
             .collect::<Option<Vec<_>>>()?;
         Some(example(&format!("/{}", segments.join("/")), ""))
     }
+
+    /// Returns paths of this template whose parameters are filled with the segments of another: as
+    /// they are, in another case, or with text that some servers drop.
+    fn paths_resembling(&self, other: &Self) -> Vec<String> {
+        let length = self.parts.len().max(other.parts.len());
+        let differ = |pair: (&Part<'_>, &Part<'_>)| match pair {
+            (Part::Literal(ours), Part::Literal(theirs)) => {
+                ours != theirs && fold(ours) != fold(theirs)
+            }
+            _has_parameter => false,
+        };
+        if !self.has_length(length)
+            || !other.has_length(length)
+            || self.parts.iter().zip(&other.parts).any(differ)
+        {
+            return Vec::new();
+        }
+
+        let spellings: [fn(&str) -> String; 3] =
+            [str::to_owned, str::to_uppercase, |text| format!("{text};v=1")];
+        let path = |spell: fn(&str) -> String| {
+            let segment = |at| {
+                let theirs = fill(other.segment(at), "1");
+                fill(self.segment(at), &spell(&theirs))
+            };
+            example(&format!("/{}", (0..length).map(segment).join("/")), "")
+        };
+        spellings.map(path).into()
+    }
+
+    /// The canonical text of a segment. A tail also stands for all later segments.
+    fn segment(&self, at: usize) -> &str {
+        self.id.as_str().split('/').nth(at + 1).unwrap_or(TAIL)
+    }
+}
+
+/// Replaces the parameters of a canonical segment with a value.
+fn fill(segment: &str, value: &str) -> String {
+    segment.replace(TAIL, value).replace(PARAMETER, value)
 }
 
 /// Builds the matcher of one side. Its targets are indexes into `templates`.
@@ -107,9 +148,7 @@ fn matcher(templates: &[Template<'_>], side: usize) -> Matcher {
 /// Returns all groups of calls.
 pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
     // With the same endpoints on both sides, every call matches the same one as before.
-    if Arc::ptr_eq(&before.state.platform, &after.state.platform)
-        && before.org.endpoints.ptr_eq(&after.org.endpoints)
-    {
+    if have_same_endpoints(before, after) {
         return endpoints(&after.state.platform, after.org)
             .map(|called| Call { id: called.id(), before: Some(called), after: Some(called) })
             .collect();
@@ -133,6 +172,44 @@ pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
         }
     }
     groups.into_values().collect()
+}
+
+/// Returns examples of calls that reach an endpoint before the change, and are refused after it
+/// because a server could route them to a new one, such as `/x/EXPORT` once `/x/export` exists.
+pub fn newly_ambiguous(before: &Side<'_>, after: &Side<'_>) -> BTreeSet<String> {
+    let mut examples = BTreeSet::new();
+    if have_same_endpoints(before, after) {
+        return examples;
+    }
+
+    let templates = all_templates(before, after);
+    let (added, existing): (Vec<_>, Vec<_>) =
+        templates.iter().partition(|template| template.sides[0].is_none());
+    if added.is_empty() {
+        return examples;
+    }
+
+    let [old, new] = [0, 1].map(|side| matcher(&templates, side));
+    for template in added {
+        let method = template.method;
+        let is_lost = |path: &String| {
+            matches!(old.find(method, path), Match::Endpoint(_))
+                && matches!(new.find(method, path), Match::Malformed)
+        };
+
+        let lost = existing
+            .iter()
+            .filter(|other| other.is_for(method))
+            .flat_map(|other| other.paths_resembling(template))
+            .find(is_lost);
+        examples.extend(lost.map(|path| format!("`{method} {path}`")));
+    }
+    examples
+}
+
+fn have_same_endpoints(before: &Side<'_>, after: &Side<'_>) -> bool {
+    Arc::ptr_eq(&before.state.platform, &after.state.platform)
+        && before.org.endpoints.ptr_eq(&after.org.endpoints)
 }
 
 /// Returns the templates of both sides, ordered by ID.
