@@ -8,15 +8,15 @@ use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::evaluate::people::places;
-use bailiwick_policy::decide::evaluate::{MatchedEndpoint, decide};
+use bailiwick_policy::decide::evaluate::{MatchedEndpoint, decide, endpoints};
 use bailiwick_policy::decide::request::{
-    Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
+    Ask, Context, EntityAction, Obligations, Reason, Request, Subject, Verdict,
 };
 use bailiwick_policy::decide::target;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, PeopleRow};
-use bailiwick_policy::path::{Part, canonical_segments, example};
+use bailiwick_policy::path::{Part, example, method_and_parts};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::platform::ScopeLevel;
@@ -116,59 +116,75 @@ pub fn reached(
     org: &str,
 ) -> BTreeMap<[Option<String>; 2], (String, String)> {
     let states = [before, after];
-    let orgs = states.map(|state| state.orgs.get(org).expect("the org"));
-    let own = orgs.iter().flat_map(|org| {
-        org.endpoints
-            .values()
-            .filter(|endpoint| endpoint.matchable)
-            .map(|endpoint| endpoint.id.to_string())
-    });
-    let platform = states
-        .into_iter()
-        .flat_map(|state| state.platform.endpoints.iter().map(|endpoint| endpoint.id.to_string()));
-    let ids: BTreeSet<String> = own.chain(platform).collect();
-    let split: Vec<(&str, Vec<Part<'_>>)> = ids
-        .iter()
-        .filter_map(|id| id.split_once(' '))
-        .map(|(method, template)| (method, canonical_segments(template).collect()))
-        .collect();
-    fn part<'a>(parts: &[Part<'a>], at: usize) -> Option<Part<'a>> {
-        parts.get(at).or(parts.last().filter(|last| **last == Part::Tail)).copied()
+
+    // Placeholders come first: another template's literal may be no valid ID of a registration.
+    let mut calls = Vec::from_iter(sample_calls(states, org));
+    calls.sort_by_key(|((_, path), _)| std::cmp::Reverse(path.matches("zany1").count()));
+
+    let mut found = BTreeMap::new();
+    for ((method, path), is_incidental) in calls {
+        let matched = states
+            .map(|state| MatchedEndpoint::find(&state.platform, &state.orgs[org], method, &path));
+
+        // Such a path may be a misspelling of a changed template. A preview warns of those calls,
+        // but its impact does not count them.
+        let [was_malformed, is_malformed] = matched.map(|it| it == Err(Reason::PathMalformed));
+        if is_incidental && was_malformed != is_malformed {
+            continue;
+        }
+
+        let ids = matched.map(|it| it.ok().map(|endpoint| endpoint.id().to_string()));
+        found.entry(ids).or_insert((method.to_owned(), path));
     }
-    let mut paths: BTreeSet<(&str, String)> = BTreeSet::new();
-    for (method, left) in &split {
-        for (_, right) in split.iter().filter(|(other, _)| {
-            other == method || [*other, *method].iter().all(|one| ["GET", "HEAD"].contains(one))
-        }) {
-            // A path that both templates match, and a longer one in case both have a tail. Where
-            // templates meet, `%7C` stands for any value.
-            for length in [left.len().max(right.len()), 9] {
-                let meeting = (0..length)
-                    .map(|at| part(left, at)?.meet(part(right, at)?))
-                    .collect::<Option<Vec<_>>>();
-                let whole = left.len() <= length && right.len() <= length;
-                let Some(segments) = meeting.filter(|_| whole) else { continue };
-                let path = example(&format!("/{}", segments.join("/")), "").replace("%7C", "zany1");
-                paths.insert((method, path.clone()));
-                if *method == "GET" {
-                    paths.insert(("HEAD", path));
+    found
+}
+
+/// A method and a path wherever two templates meet. The flag marks a call as incidental: it arises
+/// only from different templates that are both unchanged.
+fn sample_calls<'a>(states: [&'a State; 2], org: &str) -> BTreeMap<(&'a str, String), bool> {
+    let [old, new] = states.map(|state| {
+        let all = endpoints(&state.platform, &state.orgs[org]);
+        BTreeSet::from_iter(all.map(|endpoint| endpoint.id().as_str()))
+    });
+    let describe = |id: &&'a str| (method_and_parts(id), old.contains(id) && new.contains(id));
+    let templates = Vec::from_iter(old.union(&new).map(describe));
+
+    let mut calls = BTreeMap::new();
+    for ((method, left), left_stays) in &templates {
+        for ((other, right), right_stays) in &templates {
+            let both_read = [other, method].iter().all(|one| ["GET", "HEAD"].contains(one));
+            if other != method && !both_read {
+                continue;
+            }
+
+            let is_incidental = *left_stays && *right_stays && left != right;
+            let head = (*method == "GET").then_some("HEAD");
+            for path in common_paths(left, right) {
+                for method in [*method].into_iter().chain(head) {
+                    *calls.entry((method, path.clone())).or_insert(true) &= is_incidental;
                 }
             }
         }
     }
-    let mut found = BTreeMap::new();
-    // Placeholders come first: another template's literal may be no valid ID of a registration.
-    let mut paths = Vec::from_iter(paths);
-    paths.sort_by_key(|(_, path)| std::cmp::Reverse(path.matches("zany1").count()));
-    for (method, path) in paths {
-        let reached = [0, 1].map(|side| {
-            MatchedEndpoint::find(&states[side].platform, orgs[side], method, &path)
-                .ok()
-                .map(|called| called.id().to_string())
-        });
-        found.entry(reached).or_insert((method.to_owned(), path));
+    calls
+}
+
+/// A path that both templates match, and a longer one in case both have a tail.
+fn common_paths(left: &[Part<'_>], right: &[Part<'_>]) -> Vec<String> {
+    fn part<'a>(parts: &[Part<'a>], at: usize) -> Option<Part<'a>> {
+        parts.get(at).or(parts.last().filter(|last| **last == Part::Tail)).copied()
     }
-    found
+
+    // Where templates meet, `%7C` stands for any value.
+    let of_length = |length| {
+        let segments = (0..length)
+            .map(|at| part(left, at)?.meet(part(right, at)?))
+            .collect::<Option<Vec<_>>>()?;
+        Some(example(&format!("/{}", segments.join("/")), "").replace("%7C", "zany1"))
+    };
+
+    let shortest = left.len().max(right.len());
+    [shortest, shortest.max(9)].into_iter().filter_map(of_length).collect()
 }
 
 impl<'a> Answers<'a> {
