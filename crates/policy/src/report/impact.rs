@@ -326,13 +326,12 @@ struct ImpactBuilder {
 impl ImpactBuilder {
     fn add_org(&mut self, before: &Side<'_>, after: &Side<'_>, changes: &[&Delta]) {
         let Self { impact, omitted, notes } = self;
-        let calls = calls::calls(before, after);
+        let calls = calls::calls(before, after, &mut notes.ambiguous);
         let named = places::named_stores(before.org, after.org, changes);
 
         impact.rows.extend(stores::rows(before, after, &calls, &named, omitted));
         impact.people.extend(people::rows(before, after, &calls, changes, omitted, notes));
         impact.places.extend(places::rows(before, after, changes, &named, omitted));
-        notes.ambiguous.extend(calls::newly_ambiguous(before, after));
     }
 
     /// Sorts the classes of stores and tills, the largest first, and adds up their totals.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::{Command, PutMode};
-use bailiwick_policy::decide::evaluate;
-use bailiwick_policy::decide::request::{Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::{self, MatchedEndpoint};
+use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::outcome::Outcome;
@@ -196,8 +196,9 @@ fn ag_21_a_preview_warns_of_calls_that_a_new_endpoint_makes_ambiguous() {
         ("/x/{id}", "/x/A", Some("/x/A")),
         ("/x/{id}.pdf", "/x/export", Some("/x/export.pdf")),
         ("/x/{id}.pdf", "/X/{id}", Some("/x/1.pdf")),
-        ("/x/{rest+}", "/x/a/b", Some("/x/A/B")),
+        ("/x/{rest+}", "/x/a/b", Some("/x/a/b/")),
         ("/x/{id}/a", "/x/b/{id}", Some("/x/B/a")),
+        ("/x", "/x/{rest+}", Some("/x/")),
         ("/x/export", "/x/{id}", None),
         ("/x/{id}", "/y/export", None),
     ] {
@@ -212,6 +213,49 @@ fn ag_21_a_preview_warns_of_calls_that_a_new_endpoint_makes_ambiguous() {
             assert!(warning.contains(&format!("`GET {lost}")), "{warning}");
         }
     }
+}
+
+/// All paths that have one or two of these segments.
+fn short_paths(segments: &[&str]) -> Vec<String> {
+    let mut paths = Vec::new();
+    for first in segments {
+        paths.push(format!("/{first}"));
+        paths.extend(segments.iter().map(|second| format!("/{first}/{second}")));
+    }
+    paths
+}
+
+#[test]
+fn ag_21_no_pair_of_short_templates_makes_a_call_ambiguous_without_a_warning() {
+    let templates = short_paths(&["a", "A", "a.pdf", "{id}", "{id}.pdf", "{rest+}"]);
+    let mut paths = short_paths(&["a", "A", "b", "a.pdf", "A.pdf", "a.PDF", "b.pdf"]);
+    paths.extend(paths.clone().iter().map(|path| format!("{path}/")));
+
+    let add = |path: &str| endpoints(&[("GET", path, "Store", Class::Data)]);
+    let refusal = |state: &State, path: &str| {
+        MatchedEndpoint::find(&state.platform, &state.orgs["acme"], "GET", path).err()
+    };
+
+    let mut ambiguous_pairs = 0;
+    for existing in &templates {
+        let mut before = World::orgs();
+        before.ok(add(existing));
+        let served = Vec::from_iter(paths.iter().filter(|it| refusal(&before.state, it).is_none()));
+
+        for added in templates.iter().filter(|added| *added != existing) {
+            let found = preview(&before.state, &operator(), &[add(added)], Tick(before.now), true);
+            let mut after = before.state.clone();
+            found.changes.iter().for_each(|change| after.apply(change));
+
+            let lost = served.iter().find(|it| refusal(&after, it) == Some(Reason::PathMalformed));
+            if let Some(lost) = lost {
+                let warns = found.warnings.iter().any(|it| it.contains("`path_malformed`"));
+                assert!(warns, "{added} beside {existing} denies {lost}");
+                ambiguous_pairs += 1;
+            }
+        }
+    }
+    assert!(ambiguous_pairs > 100, "only {ambiguous_pairs} pairs are ambiguous");
 }
 
 /// A group that observes permits what its cells don't.

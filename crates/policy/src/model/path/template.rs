@@ -202,7 +202,7 @@ pub fn canonical_segments(canonical: &str) -> impl Iterator<Item = Part<'_>> {
 /// parameter.
 pub fn example(canonical: &str, filling: &str) -> String {
     let mut path = String::new();
-    for byte in canonical.replace(TAIL, filling).replace(PARAMETER, filling).bytes() {
+    for byte in fill(canonical, filling).bytes() {
         if byte == b'/' || needs_no_escape(byte) {
             path.push(char::from(byte));
         } else {
@@ -211,6 +211,11 @@ pub fn example(canonical: &str, filling: &str) -> String {
         }
     }
     path
+}
+
+/// Replaces each parameter of a canonical template or segment.
+pub(crate) fn fill(canonical: &str, filling: &str) -> String {
+    canonical.replace(TAIL, filling).replace(PARAMETER, filling)
 }
 
 /// Splits the id of an endpoint into its method and the parts of its template.
@@ -261,7 +266,7 @@ pub fn unheard_of(canonical: &str) -> String {
     example(canonical, UNHEARD_OF)
 }
 
-pub(crate) const PARAMETER: &str = "{}";
+const PARAMETER: &str = "{}";
 pub(crate) const TAIL: &str = "{+}";
 
 /// Normalises a template. Returns an error if the text can't be read as a template at all.

@@ -9,15 +9,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use itertools::Itertools;
-
 use crate::decide::evaluate::{MatchedEndpoint, endpoints};
 use crate::decide::index::matcher::{Match, Matcher, Source, Target};
 use crate::model::access::Levels;
 use crate::model::ids::EndpointId;
-use crate::model::path::{PARAMETER, Part, TAIL, canonical_segments, example, fold};
+use crate::model::path::{Part, canonical_segments, example};
 
 use super::Side;
+
+mod ambiguity;
 
 /// A group of calls that match the same endpoint before the change, and the same endpoint after it.
 pub struct Call<'a> {
@@ -61,6 +61,10 @@ impl<'a> Template<'a> {
         Self { id, method, parts: canonical_segments(template).collect(), sides }
     }
 
+    fn is_added(&self) -> bool {
+        self.sides[0].is_none()
+    }
+
     fn is_added_or_removed(&self) -> bool {
         self.sides.iter().any(Option::is_none)
     }
@@ -70,10 +74,18 @@ impl<'a> Template<'a> {
         self.method == method || (self.method == "GET" && method == "HEAD")
     }
 
+    fn has_tail(&self) -> bool {
+        self.parts.last() == Some(&Part::Tail)
+    }
+
+    /// The part that matches a segment. A tail also stands for all later segments.
+    fn part(&self, at: usize) -> Part<'a> {
+        self.parts.get(at).copied().unwrap_or(Part::Tail)
+    }
+
     /// Returns whether the template matches paths with this number of segments.
     fn has_length(&self, length: usize) -> bool {
-        self.parts.len() == length
-            || (self.parts.last() == Some(&Part::Tail) && self.parts.len() < length)
+        self.parts.len() == length || (self.has_tail() && self.parts.len() < length)
     }
 
     /// Returns a short path of this length that both templates match; `None` if there is none.
@@ -82,52 +94,10 @@ impl<'a> Template<'a> {
             return None;
         }
 
-        let part =
-            |template: &Self, at: usize| template.parts.get(at).copied().unwrap_or(Part::Tail);
-        let segments = (0..length)
-            .map(|at| part(self, at).meet(part(other, at)))
-            .collect::<Option<Vec<_>>>()?;
+        let segments =
+            (0..length).map(|at| self.part(at).meet(other.part(at))).collect::<Option<Vec<_>>>()?;
         Some(example(&format!("/{}", segments.join("/")), ""))
     }
-
-    /// Returns paths of this template whose parameters are filled with the segments of another: as
-    /// they are, in another case, or with text that some servers drop.
-    fn paths_resembling(&self, other: &Self) -> Vec<String> {
-        let length = self.parts.len().max(other.parts.len());
-        let differ = |pair: (&Part<'_>, &Part<'_>)| match pair {
-            (Part::Literal(ours), Part::Literal(theirs)) => {
-                ours != theirs && fold(ours) != fold(theirs)
-            }
-            _has_parameter => false,
-        };
-        if !self.has_length(length)
-            || !other.has_length(length)
-            || self.parts.iter().zip(&other.parts).any(differ)
-        {
-            return Vec::new();
-        }
-
-        let spellings: [fn(&str) -> String; 3] =
-            [str::to_owned, str::to_uppercase, |text| format!("{text};v=1")];
-        let path = |spell: fn(&str) -> String| {
-            let segment = |at| {
-                let theirs = fill(other.segment(at), "1");
-                fill(self.segment(at), &spell(&theirs))
-            };
-            example(&format!("/{}", (0..length).map(segment).join("/")), "")
-        };
-        spellings.map(path).into()
-    }
-
-    /// The canonical text of a segment. A tail also stands for all later segments.
-    fn segment(&self, at: usize) -> &str {
-        self.id.as_str().split('/').nth(at + 1).unwrap_or(TAIL)
-    }
-}
-
-/// Replaces the parameters of a canonical segment with a value.
-fn fill(segment: &str, value: &str) -> String {
-    segment.replace(TAIL, value).replace(PARAMETER, value)
 }
 
 /// Builds the matcher of one side. Its targets are indexes into `templates`.
@@ -145,8 +115,12 @@ fn matcher(templates: &[Template<'_>], side: usize) -> Matcher {
     }))
 }
 
-/// Returns all groups of calls.
-pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
+/// Returns all groups of calls, and adds examples of those that become ambiguous to `ambiguous`.
+pub fn calls<'a>(
+    before: &Side<'a>,
+    after: &Side<'a>,
+    ambiguous: &mut BTreeSet<String>,
+) -> Vec<Call<'a>> {
     // With the same endpoints on both sides, every call matches the same one as before.
     if have_same_endpoints(before, after) {
         return endpoints(&after.state.platform, after.org)
@@ -171,40 +145,11 @@ pub fn calls<'a>(before: &Side<'a>, after: &Side<'a>) -> Vec<Call<'a>> {
             groups.entry(key).or_insert(call_between(matched, changed));
         }
     }
+
+    for added in templates.iter().filter(|template| template.is_added()) {
+        ambiguous.extend(ambiguity::lost_call(added, &templates, &matchers));
+    }
     groups.into_values().collect()
-}
-
-/// Returns examples of calls that reach an endpoint before the change, and are refused after it
-/// because a server could route them to a new one, such as `/x/EXPORT` once `/x/export` exists.
-pub fn newly_ambiguous(before: &Side<'_>, after: &Side<'_>) -> BTreeSet<String> {
-    let mut examples = BTreeSet::new();
-    if have_same_endpoints(before, after) {
-        return examples;
-    }
-
-    let templates = all_templates(before, after);
-    let (added, existing): (Vec<_>, Vec<_>) =
-        templates.iter().partition(|template| template.sides[0].is_none());
-    if added.is_empty() {
-        return examples;
-    }
-
-    let [old, new] = [0, 1].map(|side| matcher(&templates, side));
-    for template in added {
-        let method = template.method;
-        let is_lost = |path: &String| {
-            matches!(old.find(method, path), Match::Endpoint(_))
-                && matches!(new.find(method, path), Match::Malformed)
-        };
-
-        let lost = existing
-            .iter()
-            .filter(|other| other.is_for(method))
-            .flat_map(|other| other.paths_resembling(template))
-            .find(is_lost);
-        examples.extend(lost.map(|path| format!("`{method} {path}`")));
-    }
-    examples
 }
 
 fn have_same_endpoints(before: &Side<'_>, after: &Side<'_>) -> bool {
