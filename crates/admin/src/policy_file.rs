@@ -22,7 +22,6 @@ mod tests;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
-use bailiwick_policy::impact::impact;
 use bailiwick_policy::preview::Preview;
 use bailiwick_policy::report::document::{BadDocument, Document};
 use bailiwick_policy::state::{OrgState, State};
@@ -152,8 +151,11 @@ pub fn preview(state: &State, commands: &[Command], now: Tick) -> Preview {
 
     let mut before = state.clone();
     before.clock = now;
-    let impact = impact(&before, &batches::applied(&before, &changes), &changes);
-    Preview { changes, impact, ..Preview::default() }
+    let after = batches::applied(&before, &changes);
+
+    let mut preview = Preview { changes, ..Preview::default() };
+    preview.add_impact(&before, &after);
+    preview
 }
 
 fn find_org<'a>(state: &'a State, code: &OrgCode) -> Result<&'a OrgState, PolicyFileError> {

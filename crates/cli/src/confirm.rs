@@ -2,7 +2,7 @@
 
 use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_conflict};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::impact::{Impact, counted};
+use bailiwick_policy::impact::{Impact, counted, is_uncounted_loss};
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
 
@@ -101,6 +101,7 @@ async fn show_and_ask<A: Api>(
     if reply.rejected.is_some() {
         return Ok(false);
     }
+
     let must_confirm = is_interactive(context) && affects_many(&reply.impact);
     if must_confirm || (show_impact && !out.json) {
         let lines = write::impact_lines(reply);
@@ -113,9 +114,13 @@ async fn show_and_ask<A: Api>(
             ))?;
         }
     }
+    for warning in reply.warnings.iter().filter(|warning| is_uncounted_loss(warning)) {
+        out.note(&format!("warning: {warning}"))?;
+    }
     if !must_confirm {
         return Ok(false);
     }
+
     if commands.iter().any(|command| is_irreversible(command, reply)) {
         out.note("warning: an undo cannot restore all of this access")?;
     }

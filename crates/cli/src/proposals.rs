@@ -10,6 +10,7 @@ use bailiwick_admin::results::item::ItemRecord;
 use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
+use bailiwick_policy::impact::is_uncounted_loss;
 use bailiwick_policy::object::Proposal;
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{At, PreviewReply, SubmitRequest, encode_command};
@@ -54,7 +55,10 @@ pub(crate) async fn approve<A: Api>(
         _ => &[],
     };
     if !shown_warnings.is_empty() {
-        shown_warnings.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))?;
+        // Uncounted losses were shown with the impact.
+        for warning in shown_warnings.iter().filter(|warning| !is_uncounted_loss(warning)) {
+            out.note(&format!("warning: {warning}"))?;
+        }
         confirm::ask(context, commands, "the approval has warnings", out).await?;
     }
     let request = SubmitRequest {

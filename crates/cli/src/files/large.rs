@@ -46,6 +46,7 @@ pub(super) async fn preview<A: Api>(
     ));
 
     let preview = policy_file::preview(state, commands, now);
+    warnings.extend(preview.warnings.iter().map(ToString::to_string));
     Ok(Some(PreviewReply {
         revision: *revision,
         digest: preview_digest(state, commands, &preview),

@@ -537,6 +537,18 @@ fn apply(fake: &Fake, text: &str) -> Seen {
 }
 
 #[test]
+fn a_loss_that_the_impact_omits_is_shown_with_it() {
+    let fake = furnished();
+    let add = |path| format!("endpoints:\n  GET {path}: {{scopes: [order.order_read]}}\n");
+    let seen = apply(&fake, &add("/x/{id}"));
+    assert!(!seen.stderr.contains("not counted"), "{}", seen.stderr);
+
+    let seen = apply(&fake, &add("/x/export"));
+    let warning = "warning: not counted in the impact: calls such as `GET /x/EXPORT`";
+    assert_eq!(seen.stderr.matches(warning).count(), 1, "{}", seen.stderr);
+}
+
+#[test]
 fn case_keycloak_25225_an_org_with_a_name_and_no_more_is_renamed_and_nothing_else() {
     let fake = furnished();
     bailiwick(&fake, "--org acme org settings --contact desk@acme.example");

@@ -34,6 +34,7 @@ mod difference;
 mod excess;
 mod hours;
 mod moves;
+mod notes;
 mod people;
 mod places;
 mod relevance;
@@ -42,6 +43,8 @@ mod touched;
 mod ways;
 
 pub(super) use covering::places_covering;
+use notes::Notes;
+pub use notes::is_uncounted_loss;
 pub use people::PeopleRow;
 pub use relevance::{Relevance, RelevantExamples};
 
@@ -266,16 +269,6 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
     impact
 }
 
-/// What a preview needs besides an impact. It is kept apart because [`Impact`] is a released type.
-#[derive(Default)]
-pub(super) struct Notes {
-    /// The actions that could not be compared exactly.
-    pub overstated: Vec<String>,
-    /// Examples of calls that new endpoints make ambiguous.
-    pub ambiguous: BTreeSet<String>,
-    pub examples: RelevantExamples,
-}
-
 /// Like [`impact`], with the notes for a preview.
 pub(super) fn impact_with_notes(
     before: &State,
@@ -352,32 +345,4 @@ impl ImpactBuilder {
         }
         (impact, notes)
     }
-}
-
-/// Warns of calls that are refused for every subject once new endpoints exist.
-pub(super) fn warn_of_ambiguity(calls: &BTreeSet<String>) -> Option<Arc<str>> {
-    if calls.is_empty() {
-        return None;
-    }
-
-    let calls = among(&Vec::from_iter(calls), calls.len() as u64);
-    let warning = format!(
-        "calls such as {calls} will be denied as `path_malformed`, because some servers would \
-         route them to a new endpoint: check that no client sends such paths"
-    );
-    Some(warning.into())
-}
-
-/// Warns that an impact may report gains or losses that do not occur.
-pub(super) fn warn_of_overstatement(actions: &[String]) -> Option<Arc<str>> {
-    if actions.is_empty() {
-        return None;
-    }
-
-    let actions = among(actions, actions.len() as u64);
-    let warning = format!(
-        "the rules of {actions} have too many combinations of tests to compare exactly: the preview \
-         may overstate gains and losses, but omits none"
-    );
-    Some(warning.into())
 }

@@ -13,9 +13,7 @@ use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{plan, plan_outcome};
 use crate::report::cancel;
-use crate::report::impact::{
-    Impact, RelevantExamples, impact_with_notes, warn_of_ambiguity, warn_of_overstatement,
-};
+use crate::report::impact::{Impact, RelevantExamples, impact_with_notes};
 use crate::report::overview::schedules;
 
 /// The result of a preview.
@@ -34,6 +32,17 @@ pub struct Preview {
     pub reads: Vec<(ObjectId, Revision)>,
     /// Warnings for the actor about commands that wouldn't be rejected.
     pub warnings: Vec<Arc<str>>,
+}
+
+impl Preview {
+    /// Adds the impact of the changes, which lead from one state to the other. Its warnings come
+    /// first, because a long list of warnings is truncated.
+    pub fn add_impact(&mut self, before: &State, after: &State) {
+        let (impact, notes) = impact_with_notes(before, after, &self.changes);
+        self.warnings.splice(..0, notes.warnings());
+        self.impact = impact;
+        self.examples = notes.examples;
+    }
 }
 
 /// Returns the command that takes effect in the end. For a proposal, and for the approval of one,
@@ -124,11 +133,7 @@ pub fn preview(
     result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));
     result.reads.retain(|(id, _)| !is_hidden(id));
     if with_impact {
-        let (impact, notes) = impact_with_notes(state, &after, &result.changes);
-        result.impact = impact;
-        result.examples = notes.examples;
-        result.warnings.extend(warn_of_overstatement(&notes.overstated));
-        result.warnings.extend(warn_of_ambiguity(&notes.ambiguous));
+        result.add_impact(state, &after);
     }
     result
 }

@@ -1,0 +1,51 @@
+//! What a preview needs besides an impact. It is kept apart because an impact is a released type,
+//! and releases must agree on its digest.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{RelevantExamples, among};
+
+/// The start of a warning about a loss that the impact omits.
+const UNCOUNTED: &str = "not counted in the impact";
+
+/// Whether a preview's warning is about a loss that its impact omits. The outcome of the change does
+/// not repeat such a warning.
+pub fn is_uncounted_loss(warning: &str) -> bool {
+    warning.starts_with(UNCOUNTED)
+}
+
+#[derive(Default)]
+pub(in crate::report) struct Notes {
+    /// The actions that could not be compared exactly.
+    pub overstated: Vec<String>,
+    /// Examples of calls that new endpoints make ambiguous.
+    pub ambiguous: BTreeSet<String>,
+    pub examples: RelevantExamples,
+}
+
+impl Notes {
+    pub fn warnings(&self) -> Vec<Arc<str>> {
+        let mut warnings = Vec::new();
+        if let Some(calls) = listed(&self.ambiguous) {
+            warnings.push(format!(
+                "{UNCOUNTED}: calls such as {calls} will be denied as `path_malformed`, because \
+                 some servers would route them to a new endpoint; check that no client sends them"
+            ));
+        }
+
+        if let Some(actions) = listed(&self.overstated) {
+            warnings.push(format!(
+                "the rules of {actions} have too many combinations of tests to compare exactly: \
+                 the preview may overstate gains and losses, but omits none"
+            ));
+        }
+        warnings.into_iter().map(Arc::from).collect()
+    }
+}
+
+/// Names the first items and counts the rest; `None` if there are none.
+fn listed<'a>(items: impl IntoIterator<Item = &'a String>) -> Option<String> {
+    let items = Vec::from_iter(items);
+    (!items.is_empty()).then(|| among(&items, items.len() as u64))
+}
