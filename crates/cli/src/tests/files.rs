@@ -548,6 +548,41 @@ fn a_loss_that_the_impact_omits_is_shown_with_it() {
     assert_eq!(seen.stderr.matches(warning).count(), 1, "{}", seen.stderr);
 }
 
+const OWN_LISTS: &str = "
+zones: {upper: {name: Upper}, lower: {name: Lower}}
+entities: {gift: Gift, card: Card}
+endpoints:
+  GET /both: {scopes: [gift.gift_readOwn, card.card_readOwn], all-scopes: true}
+  GET /cards: {scopes: [card.card_readOwn]}
+access-controls:
+  own: {name: Own, scopes: [gift.gift_readOwn, card.card_readOwn]}
+  gifts: {name: Gifts, scopes: [gift.gift_read]}
+  cards: {name: Cards, scopes: [card.card_read]}
+users: {tess: {name: Tess, type: standard, places: [org], groups: [{id: clerks}]}}
+user-groups: {clerks: {name: Clerks, controls: [CONTROLS]}}
+";
+
+#[test]
+fn a_grant_that_narrows_a_list_of_own_records_comes_with_a_warning() {
+    let upper_cards = "{id: cards, at: ['zone:upper']}";
+    for (held, added, is_narrowed) in [
+        ("{id: own}", upper_cards, true),
+        ("{id: own, at: ['zone:lower']}", upper_cards, true),
+        ("{id: own}, {id: gifts, at: ['zone:lower']}", upper_cards, true),
+        ("{id: own, at: ['zone:upper']}", upper_cards, false),
+        ("{id: gifts}", upper_cards, false),
+        ("{id: own}", "{id: cards}", false),
+    ] {
+        let fake = Fake::acme();
+        apply(&fake, &OWN_LISTS.replace("CONTROLS", held));
+
+        let seen = apply(&fake, &OWN_LISTS.replace("CONTROLS", &format!("{held}, {added}")));
+        let warning = seen.stderr.lines().find(|line| line.contains("not counted in the impact"));
+        let names_lists = warning.map(|line| line.contains("`GET /cards`, `card.card_readOwn`"));
+        assert_eq!(names_lists, is_narrowed.then_some(true), "{held}, {added}: {}", seen.stderr);
+    }
+}
+
 #[test]
 fn case_keycloak_25225_an_org_with_a_name_and_no_more_is_renamed_and_nothing_else() {
     let fake = furnished();

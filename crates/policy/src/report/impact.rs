@@ -8,6 +8,8 @@
 //! doesn't count (AG-33). An application without a key in force keeps its access where tokens of an
 //! identity provider can name it.
 //!
+//! Two kinds of loss are not counted, and a preview warns of them instead (`notes`).
+//!
 //! Rules are compared as if a store could be open or closed at any time, so a rule with `store is
 //! open` is a gain even at a store that has no opening hours yet.
 
@@ -35,6 +37,7 @@ mod excess;
 mod hours;
 mod moves;
 mod notes;
+mod own_lists;
 mod people;
 mod places;
 mod relevance;

@@ -1,13 +1,13 @@
 //! Compares the entitlements of one user or application before and after a change.
 
-use std::cell::LazyCell;
+use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeSet;
 
-use super::Side;
 use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::covering::ByPlace;
 use super::ways::Holder;
+use super::{Side, own_lists};
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::request::Subject;
 use crate::model::ids::{EndpointId, ObjectId, Tick};
@@ -42,6 +42,8 @@ pub struct Comparer<'a> {
     pub actions: &'a [Action<'a>],
     /// The actions that are edited, or that have a rule which `places` affect.
     pub changed: &'a [&'a Action<'a>],
+    /// Collects the lists that the change narrows for any of the compared subjects.
+    pub narrowed_lists: RefCell<BTreeSet<String>>,
 }
 
 impl Comparer<'_> {
@@ -162,10 +164,13 @@ impl Comparer<'_> {
         difference
     }
 
-    /// Adds the entitlements that only one side has.
+    /// Adds the entitlements that only one side has, and notes the lists that they narrow.
     fn add_missing(&self, difference: &mut Difference, [could, can]: [BTreeSet<Entitlement>; 2]) {
         difference.lost.extend(self.missing(&could, &can, self.after.org));
         difference.gained.extend(self.missing(&can, &could, self.before.org));
+
+        let narrowed = own_lists::narrowed(self.after.org, &[could, can]);
+        self.narrowed_lists.borrow_mut().extend(narrowed);
     }
 
     /// The entitlements that `others` lack. A store that moves into or out of a place with the same

@@ -21,6 +21,8 @@ pub(in crate::report) struct Notes {
     pub overstated: Vec<String>,
     /// Examples of calls that new endpoints make ambiguous.
     pub ambiguous: BTreeSet<String>,
+    /// The scopes and endpoints whose lists lose some of a user's own instances.
+    pub narrowed_lists: BTreeSet<String>,
     pub examples: RelevantExamples,
 }
 
@@ -31,6 +33,13 @@ impl Notes {
             warnings.push(format!(
                 "{UNCOUNTED}: calls such as {calls} will be denied as `path_malformed`, because \
                  some servers would route them to a new endpoint; check that no client sends them"
+            ));
+        }
+
+        if let Some(lists) = listed(&self.narrowed_lists) {
+            warnings.push(format!(
+                "{UNCOUNTED}: users who gain {lists} at some places will no longer see their own \
+                 records elsewhere in a list that names no place; check that your API names one"
             ));
         }
 

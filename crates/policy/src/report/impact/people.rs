@@ -1,6 +1,7 @@
 //! Finds users and applications whose decisions change, now or later, and combines those for whom
 //! the same changes. Users who are alike in what a change concerns are evaluated once.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -134,11 +135,13 @@ pub(super) fn rows(
         places,
         actions: &actions,
         changed: &changed,
+        narrowed_lists: RefCell::default(),
     };
     let differences = group_by_difference(&comparer, classes, &touched.applications);
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));
+    notes.narrowed_lists.extend(comparer.narrowed_lists.take());
     sorted_rows(after, differences, omitted, notes)
 }
 
