@@ -13,7 +13,7 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
-use bailiwick_testkit::answers::{Answers, reached};
+use bailiwick_testkit::answers::reached;
 use proptest::prelude::*;
 
 use crate::sequences::{play, steps, world_of_own_endpoints};
@@ -30,11 +30,18 @@ struct Flips {
     by_store: BTreeMap<StoreCode, BTreeSet<String>>,
 }
 
+fn stores_and_tills(state: &State, org: &OrgCode) -> BTreeSet<String> {
+    let org = &state.orgs[org];
+    let stores = org.stores.keys().map(|store| format!("store:{store}"));
+    let tills = org.tills.keys().map(|(store, till)| format!("till:{store}/{till}"));
+    stores.chain(tills).collect()
+}
+
 fn brute_force(before: &State, after: &State) -> Flips {
     let mut flips = Flips::default();
     for org in before.orgs.keys().filter(|org| after.orgs.contains_key(*org)) {
         let calls = reached(before, after, org.as_str());
-        for subject in Answers::new(before, after, org.as_str()).subjects() {
+        for subject in &stores_and_tills(before, org) | &stores_and_tills(after, org) {
             let Ok(subject @ (Subject::Store(id) | Subject::Till(id))) = Subject::parse(&subject)
             else {
                 continue;
@@ -72,8 +79,7 @@ fn brute_force(before: &State, after: &State) -> Flips {
     flips
 }
 
-fn same(found: &Impact, before: &State, after: &State) -> Result<(), TestCaseError> {
-    let expected = brute_force(before, after);
+fn same(found: &Impact, expected: &Flips) -> Result<(), TestCaseError> {
     prop_assert_eq!(
         (found.stores, found.tills, found.gained, found.lost),
         (expected.stores, expected.tills, expected.gained, expected.lost),
@@ -125,11 +131,14 @@ proptest! {
         for step in &steps {
             let before = world.state.clone();
             let executed = play(&mut world, step);
-            same(&impact(&before, &world.state, &executed.changes), &before, &world.state)?;
+            let flips = brute_force(&before, &world.state);
+            same(&impact(&before, &world.state, &executed.changes), &flips)?;
+
             // The reverse change has the same impact, with gains and losses exchanged.
             let back: Vec<Delta> =
                 executed.changes.iter().map(|c| Delta { before: c.after.clone(), after: c.before.clone() }).collect();
-            same(&impact(&world.state, &before, &back), &world.state, &before)?;
+            let reversed = Flips { gained: flips.lost, lost: flips.gained, ..flips };
+            same(&impact(&world.state, &before, &back), &reversed)?;
         }
     }
 
@@ -153,7 +162,7 @@ proptest! {
         for change in &previewed.changes {
             after.apply(change);
         }
-        same(&previewed.impact, &world.state, &after)?;
+        same(&previewed.impact, &brute_force(&world.state, &after))?;
     }
 }
 
