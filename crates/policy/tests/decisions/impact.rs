@@ -41,6 +41,14 @@ fn at(state: &State, moment: Tick) -> State {
     state
 }
 
+/// Removes the tills of an org that have no store. The planner rejects a change that leaves one.
+fn remove_tills_without_store(state: &mut State, org: &str) {
+    let org = state.orgs[org].clone();
+    for (store, till) in org.tills.keys().filter(|(store, _)| !org.stores.contains_key(store)) {
+        state.remove(&ObjectId::Till(org.org.org.clone(), store.clone(), till.clone()));
+    }
+}
+
 /// Applies steps to the org of the first of them. The other orgs are removed.
 fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Impact) {
     let of = |act: &Act| match act {
@@ -63,6 +71,8 @@ fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Impact) {
     let missing =
         sites(&org).into_iter().filter(|site| before.get(&site.id()).is_none()).collect::<Vec<_>>();
     owned(&org).iter().chain(&missing).for_each(|object| before.put(object));
+    remove_tills_without_store(&mut before, &org);
+
     let mut after = before.clone();
     let changes = play(&mut after, &acts);
     let found = impact(&before, &after, &changes);
