@@ -550,6 +550,7 @@ fn a_loss_that_the_impact_omits_is_shown_with_it() {
 
 const OWN_LISTS: &str = "
 zones: {upper: {name: Upper}, lower: {name: Lower}}
+concepts: {kiosks: {name: Kiosks}}
 entities: {gift: Gift, card: Card}
 endpoints:
   GET /both: {scopes: [gift.gift_readOwn, card.card_readOwn], all-scopes: true}
@@ -581,6 +582,32 @@ fn a_grant_that_narrows_a_list_of_own_records_comes_with_a_warning() {
         let names_lists = warning.map(|line| line.contains("`GET /cards`, `card.card_readOwn`"));
         assert_eq!(names_lists, is_narrowed.then_some(true), "{held}, {added}: {}", seen.stderr);
     }
+}
+
+#[test]
+fn an_endpoint_whose_new_scopes_share_no_place_comes_with_a_warning() {
+    let controls = "{id: own}, {id: gifts, at: ['zone:lower']}, {id: cards, at: ['zone:upper']}";
+    let after = OWN_LISTS
+        .replace("CONTROLS", controls)
+        .replace("card: Card", "card: Card, memo: Memo")
+        .replace("Own, scopes: [", "Own, scopes: [memo.memo_readOwn, ");
+    let before = after.replace("[gift.gift_readOwn, card.card_readOwn]", "[memo.memo_readOwn]");
+    let fake = Fake::acme();
+    apply(&fake, &before);
+
+    let seen = apply(&fake, &after);
+    assert!(seen.stderr.contains("for some users, `GET /both` will list"), "{}", seen.stderr);
+}
+
+#[test]
+fn a_grant_that_shares_no_store_with_its_user_comes_with_a_warning() {
+    let file = OWN_LISTS.replace("places: [org]", "places: ['zone:upper']");
+    let fake = Fake::acme();
+    apply(&fake, &file.replace("CONTROLS", "{id: own}"));
+
+    let controls = "{id: own}, {id: cards, at: ['concept:kiosks']}";
+    let seen = apply(&fake, &file.replace("CONTROLS", controls));
+    assert!(seen.stderr.contains("`GET /cards`, `card.card_readOwn` will"), "{}", seen.stderr);
 }
 
 #[test]

@@ -8,7 +8,8 @@
 //! doesn't count (AG-33). An application without a key in force keeps its access where tokens of an
 //! identity provider can name it.
 //!
-//! Two kinds of loss are not counted, and a preview warns of them instead (`notes`).
+//! Two kinds of loss are not counted: calls that a new endpoint makes ambiguous, and own instances
+//! that a list no longer shows (`own_lists`). A preview warns of them instead (`notes`).
 //!
 //! Rules are compared as if a store could be open or closed at any time, so a rule with `store is
 //! open` is a gain even at a store that has no opening hours yet.

@@ -3,11 +3,12 @@
 use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeSet;
 
+use super::Side;
 use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::covering::ByPlace;
+use super::own_lists::{self, Lists};
 use super::ways::Holder;
-use super::{Side, own_lists};
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::request::Subject;
 use crate::model::ids::{EndpointId, ObjectId, Tick};
@@ -144,15 +145,23 @@ impl Comparer<'_> {
 
         // Otherwise compare the rights themselves, then the endpoints, and then the actions.
         let moved = self.places.moves.within_reach([before.org, after.org], subject);
+        let lists = [Lists::new(*before, subject), Lists::new(*after, subject)];
         let mut difference = Difference::default();
-        self.add_missing(&mut difference, held.map(|held| facts(held, &moved)));
+
+        let rights = held.map(|held| facts(held, &moved));
+        self.add_missing(&mut difference, &rights);
+        let mut narrowed = own_lists::narrowed(&lists, &rights, [None, None]);
 
         for call in self.calls {
             let sides = [was.as_ref().zip(call.before), is.as_ref().zip(call.after)];
             let is_local = sides.iter().flatten().any(|(held, it)| held.has_local_privilege(it));
             let moved = is_local.then_some(&moved);
-            self.add_missing(&mut difference, sides.map(|side| calls(side, call.id, moved)));
+
+            let permitted = sides.map(|side| calls(side, call.id, moved));
+            self.add_missing(&mut difference, &permitted);
+            narrowed.extend(own_lists::narrowed(&lists, &permitted, [call.before, call.after]));
         }
+        self.narrowed_lists.borrow_mut().extend(narrowed);
 
         let holders =
             [Holder::new(before, subject, was.as_ref()), Holder::new(after, subject, is.as_ref())];
@@ -164,13 +173,10 @@ impl Comparer<'_> {
         difference
     }
 
-    /// Adds the entitlements that only one side has, and notes the lists that they narrow.
-    fn add_missing(&self, difference: &mut Difference, [could, can]: [BTreeSet<Entitlement>; 2]) {
-        difference.lost.extend(self.missing(&could, &can, self.after.org));
-        difference.gained.extend(self.missing(&can, &could, self.before.org));
-
-        let narrowed = own_lists::narrowed(self.after.org, &[could, can]);
-        self.narrowed_lists.borrow_mut().extend(narrowed);
+    /// Adds the entitlements that only one side has.
+    fn add_missing(&self, difference: &mut Difference, [could, can]: &[BTreeSet<Entitlement>; 2]) {
+        difference.lost.extend(self.missing(could, can, self.after.org));
+        difference.gained.extend(self.missing(can, could, self.before.org));
     }
 
     /// The entitlements that `others` lack. A store that moves into or out of a place with the same

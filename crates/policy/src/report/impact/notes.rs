@@ -38,8 +38,9 @@ impl Notes {
 
         if let Some(lists) = listed(&self.narrowed_lists) {
             warnings.push(format!(
-                "{UNCOUNTED}: users who gain {lists} at some places will no longer see their own \
-                 records elsewhere in a list that names no place; check that your API names one"
+                "{UNCOUNTED}: for some users, {lists} will list only the places where they may \
+                 read all records, without their own records elsewhere; to list those, name the \
+                 place in the request"
             ));
         }
 

@@ -1,38 +1,85 @@
-//! Finds lists that a new grant narrows.
+//! Finds lists from which a change removes some of a user's own instances.
 //!
 //! A permit has the obligations of one grant, and `places` wins over `own_only`. So once a user may
 //! list all instances at some places, a list without a place omits their own instances elsewhere.
 //! No entitlement is lost: a request that names such a place is still permitted.
+//!
+//! Entitlements don't show which grant wins, because it may hold at no place at all: a zone and a
+//! concept may have no store in common. So the evaluator is asked.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use crate::decide::request::Obligations;
-use crate::model::state::OrgState;
+use crate::decide::evaluate::MatchedEndpoint;
+use crate::decide::evaluate::people::{Principal, outcomes_with};
+use crate::decide::request::{Ask, Context, Obligations, Request, Subject};
+use crate::model::scopes::GrantedScope;
 use crate::report::entitlements::{Entitlement, What};
 
-/// Returns the scopes and endpoints whose lists are narrowed, given a subject's entitlements before
-/// and after a change.
-pub(super) fn narrowed(org: &OrgState, [could, can]: &[BTreeSet<Entitlement>; 2]) -> Vec<String> {
-    let added = can.difference(could).filter(|one| is_placed_list(one));
-    let widened = BTreeSet::from_iter(added.map(|one| &one.what));
-    let own_lists = could.iter().filter(|one| is_own_list(one) && widened.contains(&one.what));
+use super::Side;
 
-    let is_narrowed = |own: &&Entitlement| {
-        let before = || could.iter().filter(|other| other.what == own.what);
-        let after = || can.iter().filter(|other| other.what == own.what);
-
-        let was_narrowed = before().any(is_placed_list);
-        let is_still_held = after().any(is_own_list);
-        let is_included = after().any(|other| is_placed_list(other) && other.covers(org, own));
-        !was_narrowed && is_still_held && !is_included
-    };
-    own_lists.filter(is_narrowed).filter_map(|own| name(&own.what)).collect()
+/// The lists of one subject on one side of a change.
+pub(super) struct Lists<'a> {
+    side: Side<'a>,
+    subject: Subject<'a>,
+    /// Found on first use, because many subjects have no list of own instances.
+    scopes: OnceCell<Vec<GrantedScope<'a>>>,
 }
 
-fn name(list: &What) -> Option<String> {
+impl<'a> Lists<'a> {
+    pub fn new(side: Side<'a>, subject: Subject<'a>) -> Self {
+        Self { side, subject, scopes: OnceCell::new() }
+    }
+
+    /// Returns the obligations of a list without a place. A denied list has none.
+    fn obligations(&self, ask: Ask<'_>, endpoint: Option<MatchedEndpoint<'_>>) -> Obligations {
+        let Side { state, org, .. } = self.side;
+        let Ok(principal) = Principal::find(org, self.subject) else { return Obligations::empty() };
+        let scopes = self.scopes.get_or_init(|| principal.scopes(state, org, |_| true));
+
+        let context = Context::default();
+        let request = Request { org: org.org.org.as_str(), subject: self.subject, ask, context };
+        let outcomes = outcomes_with(state, org, principal, scopes, &request, endpoint, None);
+        outcomes.decision().obligations
+    }
+}
+
+/// Returns the scopes or endpoints whose lists are narrowed. Each pair has the side before the
+/// change first. The endpoints are `None` unless the entitlements are calls.
+pub(super) fn narrowed(
+    [before, after]: &[Lists<'_>; 2],
+    [could, can]: &[BTreeSet<Entitlement>; 2],
+    [old_endpoint, new_endpoint]: [Option<MatchedEndpoint<'_>>; 2],
+) -> Vec<String> {
+    let mut names = Vec::new();
+    for own in could.iter().filter(|one| is_own_list(one)) {
+        let Some((name, ask)) = question(&own.what) else { continue };
+        let is_replaced = is_placed(after.obligations(ask, new_endpoint))
+            && before.obligations(ask, old_endpoint).contains(Obligations::OWN_ONLY);
+        if !is_replaced {
+            continue;
+        }
+
+        // The impact counts a list that is no longer held, and a wider one loses nothing.
+        let held = || can.iter().filter(|other| other.what == own.what);
+        let is_still_held = held().any(is_own_list);
+        let is_included =
+            held().any(|it| is_placed(it.obligations) && it.covers(after.side.org, own));
+        if is_still_held && !is_included {
+            names.push(format!("`{name}`"));
+        }
+    }
+    names
+}
+
+/// Returns the name of a list, and how to ask for it.
+fn question(list: &What) -> Option<(&str, Ask<'_>)> {
     match list {
-        What::Scope(scope, ..) => Some(format!("`{scope}`")),
-        What::Endpoint(endpoint) => Some(format!("`{endpoint}`")),
+        What::Scope(scope, ..) => Some((scope.as_str(), Ask::Scope { scope: scope.as_str() })),
+        What::Endpoint(endpoint) => {
+            let (method, path) = endpoint.as_str().split_once(' ')?;
+            Some((endpoint.as_str(), Ask::Endpoint { method, path }))
+        }
         What::Everything | What::Permission(_) | What::Node(_) | What::StandardUsers => None,
     }
 }
@@ -42,8 +89,7 @@ fn is_own_list(one: &Entitlement) -> bool {
     one.obligations.contains(Obligations::OWN_ONLY) && !one.by_instance
 }
 
-/// Whether it lists all instances, but only at its place.
-fn is_placed_list(one: &Entitlement) -> bool {
-    one.obligations.contains(Obligations::PLACES)
-        && !one.obligations.contains(Obligations::OWN_ONLY)
+/// Whether a list with these obligations has all instances, but only at some places.
+fn is_placed(obligations: Obligations) -> bool {
+    obligations.contains(Obligations::PLACES) && !obligations.contains(Obligations::OWN_ONLY)
 }
