@@ -600,6 +600,19 @@ fn an_endpoint_whose_new_scopes_share_no_place_comes_with_a_warning() {
 }
 
 #[test]
+fn reopening_the_place_of_a_grant_that_narrows_a_list_comes_with_a_warning() {
+    let file = OWN_LISTS.replace("CONTROLS", "{id: own}, {id: cards, at: ['zone:upper']}");
+    let fake = Fake::acme();
+    apply(&fake, &file);
+
+    for suspended in [true, false] {
+        let seen = apply(&fake, &file.replace("Upper", &format!("Upper, suspended: {suspended}")));
+        let warns = seen.stderr.contains("`GET /cards`, `card.card_readOwn` will");
+        assert_eq!(warns, !suspended, "{}", seen.stderr);
+    }
+}
+
+#[test]
 fn a_grant_that_shares_no_store_with_its_user_comes_with_a_warning() {
     let file = OWN_LISTS.replace("places: [org]", "places: ['zone:upper']");
     let fake = Fake::acme();

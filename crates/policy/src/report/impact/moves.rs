@@ -119,6 +119,25 @@ impl Moves {
     }
 }
 
+/// Returns the users whose own places or assignments name a suspended place that opens again.
+pub fn users_at_reopened_places(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTreeSet<UserId> {
+    let [old, new] = orgs;
+    let roots = changed_places(changes).filter(|place| {
+        place.is_known(old) && !old.is_place_open(place) && new.is_place_open(place)
+    });
+    let reopened = with_descendants(orgs, roots);
+    if reopened.is_empty() {
+        return BTreeSet::new();
+    }
+
+    let groups = groups_naming(new, &reopened);
+    let users = new.users.values().filter(|user| {
+        names_any(new, user, &reopened)
+            || new.memberships_of(user).any(|membership| groups.contains(membership.group))
+    });
+    users.map(|user| user.id.clone()).collect()
+}
+
 /// The user groups that have an access control or a permission set at any of these places.
 fn groups_naming(org: &OrgState, places: &BTreeSet<Place>) -> BTreeSet<UserGroupId> {
     let mut groups = BTreeSet::new();

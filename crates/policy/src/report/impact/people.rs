@@ -18,7 +18,7 @@ use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::difference::{Compared, Comparer, Difference};
 use super::hours::ChangedHours;
-use super::moves::Moves;
+use super::moves::{Moves, users_at_reopened_places};
 use super::touched::Touched;
 use super::{Notes, Omitted, Side, action_holders, among, org_prefix};
 
@@ -138,6 +138,7 @@ pub(super) fn rows(
         narrowed_lists: RefCell::default(),
     };
     let differences = group_by_difference(&comparer, classes, &touched.applications);
+    note_narrowed_lists(&comparer, &(&users_at_reopened_places(orgs, changes) - &touched.users));
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));
@@ -166,6 +167,14 @@ fn group_by_difference<'a>(
         }
     }
     differences
+}
+
+/// Compares users only for their lists. What they gain at a place that opens is reported as a place.
+fn note_narrowed_lists(comparer: &Comparer<'_>, users: &BTreeSet<UserId>) {
+    let classes = alike_users([comparer.before.org, comparer.after.org], users);
+    for user in classes.iter().filter_map(|class| class.first()) {
+        comparer.differences(Subject::User(user.as_str()), Compared::Everything);
+    }
 }
 
 /// Returns a row for each difference: immediate ones first, and then by the number of subjects.
