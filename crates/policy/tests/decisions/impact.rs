@@ -1,12 +1,16 @@
 //! A preview's impact is exact: it says that nobody's access changes if and only if no answer
 //! differs, now or later.
 
-use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
+use std::collections::BTreeSet;
+
+use bailiwick_policy::decide::evaluate::endpoints;
+use bailiwick_policy::entitlements::{Entitlement, What};
+use bailiwick_policy::ids::{EndpointId, ObjectId, OrgCode, Tick};
 use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::object::{Clock, Entity, Meta, User, UserType};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_testkit::answers::check_impact;
+use bailiwick_testkit::answers::{check_impact, reached};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -79,11 +83,39 @@ fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Impact) {
     (before, after, org, found)
 }
 
+/// The endpoints of both states that no call reaches, like `/{rest+}` beside `/{id}` and
+/// `/{id}/{rest+}`.
+fn shadowed_endpoints(before: &State, after: &State, org: &str) -> BTreeSet<EndpointId> {
+    let [old, new] = [before, after].map(|state| {
+        let all = endpoints(&state.platform, &state.orgs[org]);
+        BTreeSet::from_iter(all.map(|endpoint| endpoint.id()))
+    });
+    let called = BTreeSet::from_iter(reached(before, after, org).into_keys().flatten().flatten());
+    old.intersection(&new).copied().filter(|id| !called.contains(id.as_str())).cloned().collect()
+}
+
+/// An impact counts the grant of a shadowed endpoint, although no answer can confirm it.
+fn without_shadowed(mut impact: Impact, shadowed: &BTreeSet<EndpointId>) -> Impact {
+    let is_shadowed =
+        |one: &Entitlement| matches!(&one.what, What::Endpoint(id) if shadowed.contains(id));
+    impact.people.retain_mut(|row| {
+        row.gained_examples.retain(|one| !is_shadowed(one));
+        row.lost_examples.retain(|one| !is_shadowed(one));
+        !row.gained_examples.is_empty() || !row.lost_examples.is_empty()
+    });
+
+    impact.rows.retain(|row| {
+        row.gained_examples.iter().chain(&row.lost_examples).any(|id| !shadowed.contains(id))
+    });
+    impact
+}
+
 proptest! {
     /// AG-21, UM-10, AC-9, AC-10, APP-16: an impact leaves nothing out, and adds nothing.
     #[test]
     fn nobodys_access_changes_exactly_when_no_answer_differs(before in state(), acts in vec(act(), 1..4), first in 0usize..50) {
         let (before, after, org, found) = played(before, acts);
+        let found = without_shadowed(found, &shadowed_endpoints(&before, &after, &org));
         check_impact((&before, &after), &org, &found, &at, (50, first))?;
     }
 }
