@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bailiwick_client::Client;
 use bailiwick_policy::ids::Revision;
@@ -18,6 +18,9 @@ use super::cluster::Cluster;
 use super::seed;
 use super::wait::{BOUND, enough, pause, until};
 use super::writes::{self, Tried};
+
+/// The time between the writes of a throttled writer.
+const THROTTLED_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A write that is known to be committed.
 #[derive(Clone, Debug)]
@@ -44,11 +47,18 @@ pub enum Route {
     Nodes(Arc<Vec<Caller>>),
 }
 
+/// What a stream tells its writers.
+#[derive(Default)]
+struct Signals {
+    stop: AtomicBool,
+    throttle: AtomicBool,
+}
+
 /// Running writers, each with its own stores.
 pub struct Stream {
     org: &'static str,
     log: Arc<Mutex<Vec<Written>>>,
-    stop: Arc<AtomicBool>,
+    signals: Arc<Signals>,
     writers: Vec<JoinHandle<()>>,
 }
 
@@ -60,7 +70,8 @@ impl Stream {
         stores: impl Iterator<Item = &'a [String]>,
         ways: &[Route],
     ) -> Self {
-        let (log, stop) = (Arc::default(), Arc::new(AtomicBool::new(false)));
+        let log = Arc::default();
+        let signals = Arc::default();
         let writers = stores
             .zip(ways.iter().cycle())
             .map(|(own, way)| {
@@ -69,11 +80,11 @@ impl Stream {
                     way.clone(),
                     own.to_vec(),
                     Arc::clone(&log),
-                    Arc::clone(&stop),
+                    Arc::clone(&signals),
                 ))
             })
             .collect();
-        Self { org, log, stop, writers }
+        Self { org, log, signals, writers }
     }
 
     /// Waits until `more` further writes are acknowledged.
@@ -83,6 +94,11 @@ impl Stream {
         until("the stream of writes", BOUND, async || enough(count() - from, more)).await;
     }
 
+    /// Slows the writers down, or returns them to full speed.
+    pub fn set_throttled(&self, throttled: bool) {
+        self.signals.throttle.store(throttled, Ordering::Relaxed);
+    }
+
     /// Adds a write that was made by something else than the stream.
     pub fn note(&self, written: Written) {
         self.log.lock().expect("no writer panicked").push(written);
@@ -90,7 +106,7 @@ impl Stream {
 
     /// Ends the writers; returns what they wrote.
     pub async fn end(self) -> Log {
-        self.stop.store(true, Ordering::Relaxed);
+        self.signals.stop.store(true, Ordering::Relaxed);
         for writer in self.writers {
             writer.await.expect("no writer failed");
         }
@@ -105,13 +121,17 @@ async fn allocate(
     way: Route,
     stores: Vec<String>,
     log: Arc<Mutex<Vec<Written>>>,
-    stop: Arc<AtomicBool>,
+    signals: Arc<Signals>,
 ) {
     for group in [Some("Instore"), Some("POS"), Some("Admin"), None].into_iter().cycle() {
         for store in &stores {
-            if stop.load(Ordering::Relaxed) {
+            if signals.stop.load(Ordering::Relaxed) {
                 return;
             }
+            if signals.throttle.load(Ordering::Relaxed) {
+                tokio::time::sleep(THROTTLED_INTERVAL).await;
+            }
+
             let written = write(&way, org, store, group).await;
             log.lock().expect("no writer panicked").push(written);
         }

@@ -21,14 +21,14 @@ pub async fn replace_nodes(run: &Run, stage: &Stage, build: Build) {
     lead(run, stage, 2).await;
     run.shut_down(1);
     let missed = purge_log(run).await;
-    run.start_node(1, build).await;
+    rejoin(run, stage, 1, build).await;
     run.cluster.installed_snapshot(1, missed).await;
     lead(run, stage, 1).await;
 
     lead(run, stage, 2).await;
     run.shut_down(2);
     stage.writers.acknowledged(LOAD_MIN).await;
-    run.start_node(2, build).await;
+    rejoin(run, stage, 2, build).await;
     lead(run, stage, 2).await;
     if build == Build::New && run.can_upgrade {
         let refusal = upgrade::assert_refused(run).to_lowercase();
@@ -41,7 +41,15 @@ pub async fn replace_nodes(run: &Run, stage: &Stage, build: Build) {
     }
     run.shut_down(3);
     stage.writers.acknowledged(LOAD_MIN).await;
-    run.start_node(3, build).await;
+    rejoin(run, stage, 3, build).await;
+}
+
+/// Starts a node, and waits until it has caught up. Releases are built without optimisation, so an
+/// old node may never catch up with new ones that commit at full speed.
+async fn rejoin(run: &Run, stage: &Stage, id: u64, build: Build) {
+    stage.writers.set_throttled(build == Build::Old);
+    run.start_node(id, build).await;
+    stage.writers.set_throttled(false);
 }
 
 /// Restarts each node on the new build while it is the leader.
