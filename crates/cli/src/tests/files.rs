@@ -548,6 +548,34 @@ fn a_loss_that_the_impact_omits_is_shown_with_it() {
     assert_eq!(seen.stderr.matches(warning).count(), 1, "{}", seen.stderr);
 }
 
+const MASKED_PROFILES: &str = "
+zones: {upper: {name: Upper}}
+entities: {gift: Gift, card: Card}
+endpoints:
+  GET /profiles:
+    scopes: [SCOPE]
+    permissions: ['Member Care/Customer Profile:view', 'Member Care/Customer Profile:edit']
+access-controls: {gifts: {name: Gifts, scopes: [gift.gift_read]}}
+permission-sets: {desk: {name: Desk, grants: {Member Care/Customer Profile: VE}}}
+user-groups: {clerks: {name: Clerks, controls: [{id: gifts}]}}
+users:
+  tess:
+    name: Tess
+    type: standard
+    places: ['zone:upper']
+    groups: [{id: clerks}]
+    permission-sets: [{id: desk, at: ['zone:upper']}]
+";
+
+#[test]
+fn a_scope_that_unmasks_a_call_at_a_place_is_a_gain() {
+    let fake = Fake::acme();
+    apply(&fake, &MASKED_PROFILES.replace("SCOPE", "card.card_read"));
+
+    let seen = apply(&fake, &MASKED_PROFILES.replace("SCOPE", "gift.gift_read"));
+    assert!(seen.stderr.contains("gains GET /profiles at zone:upper\n"), "{}", seen.stderr);
+}
+
 const OWN_LISTS: &str = "
 zones: {upper: {name: Upper}, lower: {name: Lower}}
 concepts: {kiosks: {name: Kiosks}}

@@ -487,12 +487,15 @@ impl<'a> Held<'a> {
     /// obligations, and closed places, except for administration.
     fn entitlements_for(&self, what: &What, mut extents: Vec<Extent>) -> Vec<Entitlement> {
         let looks = Obligations::PLACES;
-        extents.sort();
+
+        // Keep the best grant at each place. `places` is no obligation of a request that names one.
+        extents.sort_by_key(|(place, obligations)| (place.clone(), *obligations - looks));
         extents.dedup_by(|next, kept| {
             let same = next.0 == kept.0;
             kept.1 |= if same { next.1 & looks } else { Obligations::empty() };
             same
         });
+
         let wide: Vec<Extent> = extents
             .iter()
             .filter(|(place, _)| !matches!(place, Place::Store(_)))
