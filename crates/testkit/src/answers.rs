@@ -87,6 +87,18 @@ pub struct Answers<'a> {
     pub places: Vec<Option<String>>,
     /// Places that are open in only one of the states.
     pub flipping: BTreeSet<String>,
+    /// Whether the places of permits are compared by their stores alone, because a zone or concept
+    /// is expanded in only one of the states.
+    stores_only: bool,
+}
+
+/// The zones and concepts with a closed store. A permit names their open stores instead (AC-22).
+fn expanded_places(org: &OrgState) -> Vec<Place> {
+    let zones = org.zones.keys().cloned().map(Place::Zone);
+    let concepts = org.concepts.keys().cloned().map(Place::Concept);
+
+    let is_closed = |store| !org.is_place_open(&Place::Store(store));
+    zones.chain(concepts).filter(|place| org.stores_in(place).into_iter().any(is_closed)).collect()
 }
 
 fn open(org: &OrgState, place: &str) -> Option<bool> {
@@ -264,12 +276,14 @@ impl<'a> Answers<'a> {
             .into_iter()
             .chain(same.into_iter().map(Some))
             .collect();
-        Self { before, after, org, asked: asked.into_iter().collect(), places, flipping }
+        let stores_only = expanded_places(orgs[0]) != expanded_places(orgs[1]);
+        Self { before, after, org, asked: Vec::from_iter(asked), places, flipping, stores_only }
     }
 
     /// Also asks at the places that open or close.
     fn everywhere(mut self) -> Self {
         self.places.extend(self.flipping.iter().cloned().map(Some));
+        self.stores_only = false;
         self
     }
 
@@ -318,9 +332,12 @@ impl<'a> Answers<'a> {
                 .parse::<Place>()
                 .is_ok_and(|place| limits.iter().any(|limit| limit.covers(org, &place)))
         };
-        let limited: BTreeSet<&str> =
+        let mut limited: BTreeSet<&str> =
             self.places.iter().flatten().map(String::as_str).filter(covered).collect();
-        let somewhere = !decision.obligations.contains(Obligations::PLACES) || !limits.is_empty();
+        limited.retain(|place| !self.stores_only || place.starts_with("store:"));
+
+        let is_empty = if self.stores_only { limited.is_empty() } else { limits.is_empty() };
+        let somewhere = !decision.obligations.contains(Obligations::PLACES) || !is_empty;
         (decision.verdict() == Verdict::Permit && somewhere)
             .then_some((decision.obligations, limited))
     }
