@@ -87,13 +87,13 @@ pub struct Answers<'a> {
     pub places: Vec<Option<String>>,
     /// Places that are open in only one of the states.
     pub flipping: BTreeSet<String>,
-    /// Whether the places of permits are compared by their stores alone, because a zone or concept
-    /// is expanded in only one of the states.
-    stores_only: bool,
+    /// The zones and concepts that are expanded in only one of the states. Within them, the places
+    /// of permits are compared by their stores alone.
+    expanded_once: BTreeSet<Place>,
 }
 
 /// The zones and concepts with a closed store. A permit names their open stores instead (AC-22).
-fn expanded_places(org: &OrgState) -> Vec<Place> {
+pub fn expanded_places(org: &OrgState) -> BTreeSet<Place> {
     let zones = org.zones.keys().cloned().map(Place::Zone);
     let concepts = org.concepts.keys().cloned().map(Place::Concept);
 
@@ -276,15 +276,23 @@ impl<'a> Answers<'a> {
             .into_iter()
             .chain(same.into_iter().map(Some))
             .collect();
-        let stores_only = expanded_places(orgs[0]) != expanded_places(orgs[1]);
-        Self { before, after, org, asked: Vec::from_iter(asked), places, flipping, stores_only }
+        let expanded_once = &expanded_places(orgs[0]) ^ &expanded_places(orgs[1]);
+        Self { before, after, org, asked: Vec::from_iter(asked), places, flipping, expanded_once }
     }
 
     /// Also asks at the places that open or close.
     fn everywhere(mut self) -> Self {
         self.places.extend(self.flipping.iter().cloned().map(Some));
-        self.stores_only = false;
+        self.expanded_once.clear();
         self
+    }
+
+    /// Whether a place lies in one of `expanded_once`, in either state.
+    fn is_in_expanded_place(&self, place: &str) -> bool {
+        let Ok(place) = place.parse::<Place>() else { return false };
+        [self.before, self.after].iter().any(|state| {
+            self.expanded_once.iter().any(|outer| outer.covers(&state.orgs[self.org], &place))
+        })
     }
 
     /// Returns whether a different answer at this place must be reported for its subject. A zone,
@@ -334,9 +342,10 @@ impl<'a> Answers<'a> {
         };
         let mut limited: BTreeSet<&str> =
             self.places.iter().flatten().map(String::as_str).filter(covered).collect();
-        limited.retain(|place| !self.stores_only || place.starts_with("store:"));
+        limited.retain(|place| place.starts_with("store:") || !self.is_in_expanded_place(place));
 
-        let is_empty = if self.stores_only { limited.is_empty() } else { limits.is_empty() };
+        let is_empty =
+            if self.expanded_once.is_empty() { limits.is_empty() } else { limited.is_empty() };
         let somewhere = !decision.obligations.contains(Obligations::PLACES) || !is_empty;
         (decision.verdict() == Verdict::Permit && somewhere)
             .then_some((decision.obligations, limited))
