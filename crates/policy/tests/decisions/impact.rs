@@ -99,13 +99,18 @@ fn without_shadowed(mut impact: Impact, shadowed: &BTreeSet<EndpointId>) -> Impa
     let is_shadowed =
         |one: &Entitlement| matches!(&one.what, What::Endpoint(id) if shadowed.contains(id));
     impact.people.retain_mut(|row| {
+        if !row.gained_examples.iter().chain(&row.lost_examples).any(is_shadowed) {
+            return true;
+        }
+
         row.gained_examples.retain(|one| !is_shadowed(one));
         row.lost_examples.retain(|one| !is_shadowed(one));
         !row.gained_examples.is_empty() || !row.lost_examples.is_empty()
     });
 
     impact.rows.retain(|row| {
-        row.gained_examples.iter().chain(&row.lost_examples).any(|id| !shadowed.contains(id))
+        let examples = Vec::from_iter(row.gained_examples.iter().chain(&row.lost_examples));
+        examples.is_empty() || examples.iter().any(|id| !shadowed.contains(*id))
     });
     impact
 }
