@@ -641,6 +641,21 @@ fn reopening_the_place_of_a_grant_that_narrows_a_list_comes_with_a_warning() {
 }
 
 #[test]
+fn the_first_closed_store_of_a_zone_comes_with_a_warning() {
+    let file = OWN_LISTS.replace("CONTROLS", "{id: cards, at: ['zone:upper']}");
+    let fake = Fake::acme();
+    apply(&fake, &file);
+
+    for (store, is_first) in [("first", true), ("second", false)] {
+        let stores =
+            format!("stores: {{{store}: {{name: {store}, zone: upper, suspended: true}}}}");
+        let seen = apply(&fake, &format!("{file}\n{stores}"));
+        let warns = seen.stderr.contains("limited to `zone:upper` will cover only the open stores");
+        assert_eq!(warns, is_first, "{}", seen.stderr);
+    }
+}
+
+#[test]
 fn a_grant_that_shares_no_store_with_its_user_comes_with_a_warning() {
     let file = OWN_LISTS.replace("places: [org]", "places: ['zone:upper']");
     let fake = Fake::acme();

@@ -8,11 +8,13 @@
 //! doesn't count (AG-33). An application without a key in force keeps its access where tokens of an
 //! identity provider can name it.
 //!
-//! Two kinds of loss are not counted: calls that a new endpoint makes ambiguous, and own instances
-//! that a list no longer shows (`own_lists`). A preview warns of them instead (`notes`).
+//! Three kinds of loss are not counted: calls that a new endpoint makes ambiguous, own instances
+//! that a list no longer shows (`own_lists`), and a zone or concept that a permit replaces with its
+//! open stores (`moves`). A preview warns of them instead (`notes`).
 //!
 //! Rules are compared as if a store could be open or closed at any time, so a rule with `store is
-//! open` is a gain even at a store that has no opening hours yet.
+//! open` is a gain even at a store that has no opening hours yet. Likewise, the grant of an
+//! endpoint counts even if other templates take all of its calls.
 
 use std::collections::BTreeSet;
 use std::fmt::{Debug, Display};
@@ -329,6 +331,9 @@ impl ImpactBuilder {
         impact.rows.extend(stores::rows(before, after, &calls, &named, omitted));
         impact.people.extend(people::rows(before, after, &calls, changes, omitted, notes));
         impact.places.extend(places::rows(before, after, changes, &named, omitted));
+
+        let expanded = moves::newly_expanded_places([before.org, after.org], changes);
+        notes.expanded_places.extend(expanded.iter().map(|place| format!("`{place}`")));
     }
 
     /// Sorts the classes of stores and tills, the largest first, and adds up their totals.

@@ -6,11 +6,12 @@ use std::collections::BTreeSet;
 use bailiwick_policy::decide::evaluate::endpoints;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::{EndpointId, ObjectId, OrgCode, Tick};
-use bailiwick_policy::impact::{Impact, impact};
+use bailiwick_policy::impact::Impact;
 use bailiwick_policy::object::{Clock, Entity, Meta, User, UserType};
-use bailiwick_policy::state::State;
+use bailiwick_policy::preview::Preview;
+use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::Stored;
-use bailiwick_testkit::answers::{check_impact, reached};
+use bailiwick_testkit::answers::{check_impact, expanded_places, reached};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -54,7 +55,7 @@ fn remove_tills_without_store(state: &mut State, org: &str) {
 }
 
 /// Applies steps to the org of the first of them. The other orgs are removed.
-fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Impact) {
+fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Preview) {
     let of = |act: &Act| match act {
         Act::Put(object) => object.org().cloned(),
         Act::Remove(id) => id.org().cloned().or_else(|| before.get(id)?.org().cloned()),
@@ -79,8 +80,9 @@ fn played(mut before: State, acts: Vec<Act>) -> (State, State, String, Impact) {
 
     let mut after = before.clone();
     let changes = play(&mut after, &acts);
-    let found = impact(&before, &after, &changes);
-    (before, after, org, found)
+    let mut preview = Preview { changes, ..Preview::default() };
+    preview.add_impact(&before, &after);
+    (before, after, org, preview)
 }
 
 /// The endpoints of both states that no call reaches, like `/{rest+}` beside `/{id}` and
@@ -115,12 +117,27 @@ fn without_shadowed(mut impact: Impact, shadowed: &BTreeSet<EndpointId>) -> Impa
     impact
 }
 
+/// Whether a zone or concept that stays open gets its first closed store. Owners are never limited
+/// to places, so that matters only if there are other users.
+fn expands_a_place(old: &OrgState, new: &OrgState) -> bool {
+    let mut places = &expanded_places(new) - &expanded_places(old);
+    places.retain(|place| {
+        place.is_known(old) && old.is_place_open(place) && new.is_place_open(place)
+    });
+
+    !places.is_empty() && old.users.values().any(|user| user.user_type != UserType::Owner)
+}
+
 proptest! {
     /// AG-21, UM-10, AC-9, AC-10, APP-16: an impact leaves nothing out, and adds nothing.
     #[test]
     fn nobodys_access_changes_exactly_when_no_answer_differs(before in state(), acts in vec(act(), 1..4), first in 0usize..50) {
-        let (before, after, org, found) = played(before, acts);
-        let found = without_shadowed(found, &shadowed_endpoints(&before, &after, &org));
+        let (before, after, org, preview) = played(before, acts);
+        let found = without_shadowed(preview.impact, &shadowed_endpoints(&before, &after, &org));
         check_impact((&before, &after), &org, &found, &at, (50, first))?;
+
+        let warns = preview.warnings.iter().any(|warning| warning.contains("only the open stores"));
+        let [old, new] = [&before, &after].map(|state| &state.orgs[org.as_str()]);
+        prop_assert_eq!(warns, expands_a_place(old, new));
     }
 }

@@ -42,10 +42,7 @@ impl Moves {
     /// Finds the places that grow or shrink because others move, open or close. Until then, the
     /// moves affect no user and no rule.
     pub fn find_resized(&mut self, orgs: [&OrgState; 2], changes: &[&Delta]) {
-        let roots = changed_places(changes)
-            .filter(|place| has_moved(orgs, place) || opens_or_closes(orgs, place));
-
-        for place in with_descendants(orgs, roots) {
+        for place in moved_opened_or_closed(orgs, changes) {
             let [was, is] = orgs.map(|org| places_covering(org, &place));
             self.surrounding.extend(was.union(&is).cloned());
             if opens_or_closes(orgs, &place) {
@@ -136,6 +133,36 @@ pub fn users_at_reopened_places(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTr
             || new.memberships_of(user).any(|membership| groups.contains(membership.group))
     });
     users.map(|user| user.id.clone()).collect()
+}
+
+/// Returns the zones and concepts that stay open, but get their first closed store. A permit that
+/// named such a place names its open stores from then on (AC-22).
+pub fn newly_expanded_places(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTreeSet<Place> {
+    let [old, new] = orgs;
+    let has_limited_users = old.users.values().any(|user| user.user_type != UserType::Owner);
+    if !has_limited_users {
+        return BTreeSet::new();
+    }
+
+    let closed_stores = moved_opened_or_closed(orgs, changes).into_iter().filter(|place| {
+        matches!(place, Place::Store(_)) && place.is_known(new) && !new.is_place_open(place)
+    });
+    let mut places = BTreeSet::from_iter(closed_stores.flat_map(|it| places_covering(new, &it)));
+
+    let was_open = |store: StoreCode| old.is_place_open(&Place::Store(store));
+    places.retain(|place| {
+        matches!(place, Place::Zone(_) | Place::Concept(_))
+            && orgs.iter().all(|org| place.is_known(org) && org.is_place_open(place))
+            && old.stores_in(place).into_iter().all(was_open)
+    });
+    places
+}
+
+/// The places that move, open or close, and all that lie in them.
+fn moved_opened_or_closed(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTreeSet<Place> {
+    let roots = changed_places(changes)
+        .filter(|place| has_moved(orgs, place) || opens_or_closes(orgs, place));
+    with_descendants(orgs, roots)
 }
 
 /// The user groups that have an access control or a permission set at any of these places.

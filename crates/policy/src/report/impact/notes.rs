@@ -23,6 +23,8 @@ pub(in crate::report) struct Notes {
     pub ambiguous: BTreeSet<String>,
     /// The scopes and endpoints whose lists lose some of a user's own instances.
     pub narrowed_lists: BTreeSet<String>,
+    /// The zones and concepts that permits replace with their open stores.
+    pub expanded_places: BTreeSet<String>,
     pub examples: RelevantExamples,
 }
 
@@ -41,6 +43,13 @@ impl Notes {
                 "{UNCOUNTED}: for some users, {lists} will list only the places where they may \
                  read all records, without their own records elsewhere; to list those, name the \
                  place in the request"
+            ));
+        }
+
+        if let Some(places) = listed(&self.expanded_places) {
+            warnings.push(format!(
+                "{UNCOUNTED}: lists that are limited to {places} will cover only the open stores \
+                 there; if your API has records of a zone or concept itself, use a list filter"
             ));
         }
 
