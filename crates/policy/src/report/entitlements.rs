@@ -19,7 +19,7 @@ use crate::decide::request::{Obligations, Subject};
 use crate::model::access::Level;
 use crate::model::bundles::{grants_of_set, rights_of, set_grants};
 use crate::model::ids::*;
-use crate::model::object::{Audience, Endpoint, Group, User, UserType};
+use crate::model::object::{Application, Audience, Endpoint, Group, User, UserType};
 use crate::model::permission::{ADMINISTRATION, Action, Permission};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
@@ -176,37 +176,35 @@ pub struct Held<'a> {
 impl<'a> Held<'a> {
     /// Returns what a subject holds; `None` if every check of it is denied.
     pub fn by_subject(state: &'a State, org: &'a OrgState, subject: Subject<'_>) -> Option<Self> {
-        let is_let_in = |holder: &Principal<'_>| {
-            org.org.active && holder.check_active(state, org.tokens_name_applications()).is_ok()
-        };
-        let holder = Principal::find(org, subject).ok().filter(is_let_in)?;
-        let (is_owner, is_application) = (false, false);
-        let mut held = Self {
+        if !org.org.active {
+            return None;
+        }
+        let principal = Principal::find(org, subject).ok()?;
+        principal.check_active(state, org.tokens_name_applications()).ok()?;
+
+        let mut held = Self::empty(state, org);
+        match principal {
+            Principal::Place => return None,
+            Principal::User(user) if user.user_type == UserType::Owner => held.add_everything(),
+            Principal::User(user) => held.add_user(user),
+            Principal::Application(application) => held.add_application(application),
+        }
+
+        held.widen_own_scopes();
+        Some(held)
+    }
+
+    fn empty(state: &'a State, org: &'a OrgState) -> Self {
+        Self {
             state,
             org,
-            is_owner,
-            is_application,
+            is_owner: false,
+            is_application: false,
             extents: BTreeMap::new(),
             privileges: BTreeSet::new(),
             own_places: vec![Place::Org],
             group: None,
-        };
-        match holder {
-            Principal::Place => return None,
-            Principal::User(user) if user.user_type == UserType::Owner => held.add_everything(),
-            Principal::User(user) => held.add_user(user),
-            Principal::Application(application) => {
-                held.is_application = true;
-                scopes::of_application(state, org, application)
-                    .iter()
-                    .for_each(|way| held.add_scope(&way.scope, &[Place::Org]));
-                held.privileges =
-                    rights_of(state, org, &application.roles).map(|(_, right)| right).collect();
-                held.group = own_group(org, application);
-            }
         }
-        held.lift_own_scopes();
-        Some(held)
     }
 
     fn add(&mut self, what: What, places: &[Place], obligations: Obligations) {
@@ -216,99 +214,123 @@ impl<'a> Held<'a> {
             .extend(places.iter().map(|place| (place.clone(), obligations)));
     }
 
+    /// Adds every scope, permission and navigation node, in the whole org.
     fn add_everything(&mut self) {
-        let (platform, org, everywhere) = (&self.state.platform, self.org, [Place::Org]);
+        let platform = &self.state.platform;
+        let org = self.org;
         self.is_owner = true;
-        let generated = org.entities.keys().flat_map(|entity| {
+
+        let of_platform = platform.scopes.iter().map(|scope| scope.id.clone());
+        let of_entities = org.entities.keys().flat_map(|entity| {
             ScopeLevel::ALL.into_iter().filter_map(|level| scopes::generated(entity, level))
         });
-        for scope in platform
-            .scopes
-            .iter()
-            .map(|scope| scope.id.clone())
-            .chain(org.scopes.keys().cloned())
-            .chain(generated)
-        {
-            self.add_scope(&scope, &everywhere);
+        for scope in of_platform.chain(org.scopes.keys().cloned()).chain(of_entities) {
+            self.add_scope(&scope, &[Place::Org]);
         }
-        for (module, action) in org
-            .modules(platform)
-            .iter()
-            .flat_map(|module| Action::ALL.map(|action| (module.id.clone(), action)))
-        {
-            self.add(
-                What::Permission(Permission { module, action }),
-                &everywhere,
-                Obligations::empty(),
-            );
+
+        for module in org.modules(platform).iter() {
+            for action in Action::ALL {
+                let permission = Permission { module: module.id.clone(), action };
+                self.add(What::Permission(permission), &[Place::Org], Obligations::empty());
+            }
         }
-        let nodes = platform
-            .domains
-            .iter()
-            .map(|domain| domain.id.as_str())
-            .chain(org.entities.keys().map(EntityId::as_str));
-        nodes.for_each(|node| self.add(What::Node(node.into()), &everywhere, Obligations::empty()));
-        self.extents
-            .values_mut()
-            .flatten()
-            .for_each(|(_, obligations)| *obligations = Obligations::empty());
+
+        let domains = platform.domains.iter().map(|domain| domain.id.as_str());
+        for node in domains.chain(org.entities.keys().map(EntityId::as_str)) {
+            self.add(What::Node(node.into()), &[Place::Org], Obligations::empty());
+        }
+
+        // Not even an own scope limits an owner to their own instances.
+        for (_, obligations) in self.extents.values_mut().flatten() {
+            *obligations = Obligations::empty();
+        }
+    }
+
+    fn add_application(&mut self, application: &'a Application) {
+        self.is_application = true;
+        self.group = own_group(self.org, application);
+
+        for granted in scopes::of_application(self.state, self.org, application) {
+            self.add_scope(&granted.scope, &[Place::Org]);
+        }
+
+        let rights = rights_of(self.state, self.org, &application.roles);
+        self.privileges = rights.map(|(_, privilege)| privilege).collect();
     }
 
     fn add_user(&mut self, user: &'a User) {
-        let (state, org) = (self.state, self.org);
-        let mut entities_at = BTreeSet::new();
-        for way in scopes::of_user(state, org, user) {
-            let places = Reach::of_grant(&way.places).places(org);
-            self.add_scope(&way.scope, &places);
-            if way.control.is_some() && user.audience() == Audience::Employee {
-                entities_at.extend(places);
-            }
-        }
-        let entities_at: Vec<Place> = if entities_at.contains(&Place::Org) {
-            vec![Place::Org]
-        } else {
-            entities_at.into_iter().collect()
-        };
-        org.entities.keys().for_each(|entity| {
-            self.add(What::Node(entity.as_str().into()), &entities_at, Obligations::EMPTY)
-        });
-        for set in org.sets_in_force(user, state.clock) {
-            let grant = set.grant;
-            let places = set.reach(org, user).places(org);
-            let listed = grants_of_set(state, org, &grant.set).iter();
-            let each = listed.flat_map(|one| {
-                one.actions.each().map(|action| Permission { module: one.module.clone(), action })
-            });
-            each.filter(|one| set_grants(state, org, grant, one))
-                .for_each(|one| self.add(What::Permission(one), &places, Obligations::empty()));
-        }
-        self.privileges =
-            rights_of(state, org, &user.more().roles).map(|(_, right)| right).collect();
-        let own = Reach::of_user(user).places(org);
-        if user.user_type == UserType::Admin {
-            self.add(What::StandardUsers, &own, Obligations::empty());
-        }
-        self.own_places = own;
+        self.add_scopes_and_nodes(user);
+        self.add_permissions(user);
         self.mask_profiles();
+
+        let rights = rights_of(self.state, self.org, &user.more().roles);
+        self.privileges = rights.map(|(_, privilege)| privilege).collect();
+
+        let own_places = Reach::of_user(user).places(self.org);
+        if user.user_type == UserType::Admin {
+            self.add(What::StandardUsers, &own_places, Obligations::empty());
+        }
+        self.own_places = own_places;
     }
 
-    /// A scope, and the node of its domain.
+    fn add_scopes_and_nodes(&mut self, user: &'a User) {
+        let mut control_places = BTreeSet::new();
+        for granted in scopes::of_user(self.state, self.org, user) {
+            let places = Reach::of_grant(&granted.places).places(self.org);
+            self.add_scope(&granted.scope, &places);
+            if granted.control.is_some() && user.audience() == Audience::Employee {
+                control_places.extend(places);
+            }
+        }
+
+        // Any access control lets an employee open the nodes of all custom entities, but without
+        // their content (AC-14).
+        let places = if control_places.contains(&Place::Org) {
+            vec![Place::Org]
+        } else {
+            Vec::from_iter(control_places)
+        };
+        for entity in self.org.entities.keys() {
+            self.add(What::Node(entity.as_str().into()), &places, Obligations::EMPTY);
+        }
+    }
+
+    fn add_permissions(&mut self, user: &'a User) {
+        let Self { state, org, .. } = *self;
+        for set in org.sets_in_force(user, state.clock) {
+            let places = set.reach(org, user).places(org);
+            let listed = grants_of_set(state, org, &set.grant.set).iter().flat_map(|row| {
+                row.actions.each().map(|action| Permission { module: row.module.clone(), action })
+            });
+
+            for permission in listed {
+                if set_grants(state, org, set.grant, &permission) {
+                    self.add(What::Permission(permission), &places, Obligations::empty());
+                }
+            }
+        }
+    }
+
+    /// Adds a scope, and the navigation node of its domain.
     fn add_scope(&mut self, scope: &ScopeId, places: &[Place]) {
         let Some(info) = scopes::find(&self.state.platform, self.org, scope) else { return };
-        let own = if info.own { Obligations::OWN_ONLY } else { Obligations::empty() };
+
         // An entity of the org hides one of the platform with the same name.
         let is_hidden = |entity: &EntityId| {
             info.tier == Tier::Platform && self.org.entities.contains_key(entity)
         };
-        let opened = info.entity.filter(|entity| !is_hidden(entity));
-        self.add(What::Scope(scope.clone(), opened, info.level), places, own);
-        let is_node = |domain: &str| {
-            self.org.entities.contains_key(domain)
-                || self.state.platform.domains.iter().any(|node| node.id.as_str() == domain)
-        };
-        if is_node(&info.domain) {
+        let entity = info.entity.filter(|entity| !is_hidden(entity));
+        let obligations = if info.own { Obligations::OWN_ONLY } else { Obligations::empty() };
+        self.add(What::Scope(scope.clone(), entity, info.level), places, obligations);
+
+        if self.is_navigation_node(&info.domain) {
             self.add(What::Node(info.domain.into()), places, Obligations::empty());
         }
+    }
+
+    fn is_navigation_node(&self, domain: &str) -> bool {
+        self.org.entities.contains_key(domain)
+            || self.state.platform.domains.iter().any(|node| node.id.as_str() == domain)
     }
 
     /// Adds masking to customers' profiles wherever personal data isn't visible (UM-21).
@@ -316,33 +338,37 @@ impl<'a> Held<'a> {
         let permission = |module: &str, action| {
             module.parse().ok().map(|module| What::Permission(Permission { module, action }))
         };
-        let unmasked = permission(CUSTOMER_PII, Action::View)
-            .map(|seen| self.extents(&seen).to_vec())
+        let personal_data = permission(CUSTOMER_PII, Action::View)
+            .map(|what| self.extents(&what).to_vec())
             .unwrap_or_default();
-        for profile in [Action::View, Action::Edit]
-            .into_iter()
-            .filter_map(|action| permission(CUSTOMER_PROFILE, action))
-        {
+
+        for action in [Action::View, Action::Edit] {
+            let Some(profile) = permission(CUSTOMER_PROFILE, action) else { continue };
             let Some(extents) = self.extents.get_mut(&profile) else { continue };
-            let clear = within_both(self.org, extents, &unmasked);
-            extents.iter_mut().for_each(|(_, obligations)| *obligations |= Obligations::MASK);
-            extents.extend(clear);
+
+            let unmasked = within_both(self.org, extents, &personal_data);
+            for (_, obligations) in extents.iter_mut() {
+                *obligations |= Obligations::MASK;
+            }
+            extents.extend(unmasked);
         }
     }
 
     /// Where a scope for all instances is held, the own scope that it includes covers all instances
     /// too (AC-17).
-    fn lift_own_scopes(&mut self) {
-        let lifted = |what: &What| match what {
-            What::Scope(scope, ..) => scopes::wider(&self.state.platform, self.org, scope)
-                .iter()
-                .flat_map(|wide| self.extents_of_scope(wide))
-                .cloned()
-                .collect(),
-            _other => Vec::new(),
-        };
-        let all: Vec<Vec<Extent>> = self.extents.keys().map(lifted).collect();
-        self.extents.values_mut().zip(all).for_each(|(extents, more)| extents.extend(more));
+    fn widen_own_scopes(&mut self) {
+        let additions = Vec::from_iter(self.extents.keys().map(|what| self.wider_extents(what)));
+        for (extents, added) in self.extents.values_mut().zip(additions) {
+            extents.extend(added);
+        }
+    }
+
+    /// Returns the extents of the scopes that include an own scope.
+    fn wider_extents(&self, what: &What) -> Vec<Extent> {
+        let What::Scope(scope, ..) = what else { return Vec::new() };
+
+        let wider = scopes::wider(&self.state.platform, self.org, scope);
+        wider.iter().flat_map(|scope| self.extents_of_scope(scope)).cloned().collect()
     }
 
     fn extents(&self, what: &What) -> &[Extent] {
