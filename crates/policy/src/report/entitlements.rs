@@ -19,7 +19,7 @@ use crate::decide::request::{Obligations, Subject};
 use crate::model::access::Level;
 use crate::model::bundles::{grants_of_set, rights_of, set_grants};
 use crate::model::ids::*;
-use crate::model::object::{Application, Audience, Endpoint, Group, User, UserType};
+use crate::model::object::{Application, Audience, Endpoint, Group, Routes, User, UserType};
 use crate::model::permission::{ADMINISTRATION, Action, Permission};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
@@ -433,80 +433,110 @@ impl<'a> Held<'a> {
         covering.map(at_place).min_by_key(|call| call.obligations)
     }
 
-    /// Returns the permitted calls of an endpoint, reported under the given id.
+    /// Returns the permitted calls of an endpoint, reported under the given ID.
     pub fn endpoint(&self, id: &EndpointId, called: &MatchedEndpoint<'_>) -> Vec<Entitlement> {
-        let by_group = self.group.is_some_and(|group| {
-            called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
-        });
-        let is_open = called.routes().is_some_and(|routes| routes.open);
-        let always = || {
-            let omits = self.is_application && called.leaves_out_card_data(&self.state.platform);
-            if omits { Obligations::OMIT_PCI } else { Obligations::empty() }
-        };
-        let mut extents = Vec::new();
-        if is_open {
-            let all = Entitlement::new(What::Endpoint(id.clone()), Place::Org, always());
-            return vec![Entitlement { open: true, ..all.clone() }, all];
+        let what = What::Endpoint(id.clone());
+
+        // A public endpoint counts as an ordinary grant too, so making it public loses nothing.
+        if called.routes().is_some_and(|routes| routes.open) {
+            let granted = Entitlement::new(what, Place::Org, self.card_data_obligation(called));
+            return vec![Entitlement { open: true, ..granted.clone() }, granted];
         }
-        if self.has_privilege(called) {
-            extents.extend(
-                self.own_places
-                    .iter()
-                    .map(|place| looking(&(place.clone(), Obligations::empty()), called.is_read())),
-            );
-        }
-        if by_group || (self.is_owner && !called.is_unmapped(self.org)) {
-            extents.push((Place::Org, Obligations::empty()));
-        }
-        if let (MatchedEndpoint::Own(endpoint), Some(routes)) = (called, called.routes()) {
-            let looks = endpoint.level == Level::Read;
-            // Whoever creates an instance owns it, so the obligation doesn't apply (AC-18). A scope
-            // for reading creates none.
-            let creates = &*endpoint.method == "POST" && !routes.instance && !looks;
-            let searches = |scope| {
-                scopes::find(&self.state.platform, self.org, scope)
-                    .is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn))
-            };
-            let each = routes.scopes.iter().map(|scope| {
-                let dropped = if creates && !searches(scope) {
-                    Obligations::OWN_ONLY
-                } else {
-                    Obligations::empty()
-                };
-                self.extents_of_scope(scope)
-                    .iter()
-                    .map(|(place, obligations)| (place.clone(), *obligations - dropped))
-                    .collect::<Vec<_>>()
-            });
-            let by_scopes = if routes.all_scopes {
-                each.reduce(|a, b| within_both(self.org, &a, &b)).unwrap_or_default()
-            } else {
-                each.flatten().collect()
-            };
-            extents.extend(
-                by_scopes
-                    .into_iter()
-                    .map(|(place, obligations)| looking(&(place, obligations), looks)),
-            );
-            for permission in &routes.permissions {
-                let held = self.extents(&What::Permission(permission.clone()));
-                extents
-                    .extend(held.iter().map(|one| looking(one, permission.action == Action::View)));
-            }
-        }
+
+        let mut extents = self.extents_of_endpoint(called);
         if extents.is_empty() {
             return Vec::new();
         }
-        let always = always();
-        extents.iter_mut().for_each(|(_, obligations)| *obligations |= always);
-        let by_type = self.is_application
+        for (_, obligations) in &mut extents {
+            *obligations |= self.card_data_obligation(called);
+        }
+
+        let mut calls = self.entitlements_for(&what, extents);
+        for call in &mut calls {
+            call.by_instance = self.depends_on_instance(called, call.obligations);
+        }
+        calls
+    }
+
+    /// Returns where any kind of grant permits an endpoint.
+    fn extents_of_endpoint(&self, called: &MatchedEndpoint<'_>) -> Vec<Extent> {
+        let mut extents = Vec::new();
+        if self.has_privilege(called) {
+            for place in &self.own_places {
+                extents.push(looking(&(place.clone(), Obligations::empty()), called.is_read()));
+            }
+        }
+
+        if self.has_group_grant(called) || (self.is_owner && !called.is_unmapped(self.org)) {
+            extents.push((Place::Org, Obligations::empty()));
+        }
+
+        if let (MatchedEndpoint::Own(endpoint), Some(routes)) = (called, called.routes()) {
+            for extent in self.extents_by_scopes(endpoint, routes) {
+                extents.push(looking(&extent, endpoint.level == Level::Read));
+            }
+            for permission in &routes.permissions {
+                for extent in self.extents(&What::Permission(permission.clone())) {
+                    extents.push(looking(extent, permission.action == Action::View));
+                }
+            }
+        }
+        extents
+    }
+
+    fn has_group_grant(&self, called: &MatchedEndpoint<'_>) -> bool {
+        let Some(group) = self.group else { return false };
+        called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
+    }
+
+    /// Returns where any of an endpoint's scopes is held, or all of them if it requires that.
+    fn extents_by_scopes(&self, endpoint: &Endpoint, routes: &Routes) -> Vec<Extent> {
+        let creates_instance =
+            &*endpoint.method == "POST" && !routes.instance && endpoint.level != Level::Read;
+        let per_scope =
+            routes.scopes.iter().map(|scope| self.extents_by_scope(scope, creates_instance));
+
+        if routes.all_scopes {
+            per_scope.reduce(|all, next| within_both(self.org, &all, &next)).unwrap_or_default()
+        } else {
+            per_scope.flatten().collect()
+        }
+    }
+
+    fn extents_by_scope(&self, scope: &ScopeId, creates_instance: bool) -> Vec<Extent> {
+        let mut extents = self.extents_of_scope(scope).to_vec();
+
+        // Whoever creates an instance owns it, so the obligation doesn't apply (AC-18). A scope
+        // for reading creates none.
+        if creates_instance && !self.is_read_own_scope(scope) {
+            for (_, obligations) in &mut extents {
+                obligations.remove(Obligations::OWN_ONLY);
+            }
+        }
+        extents
+    }
+
+    fn is_read_own_scope(&self, scope: &ScopeId) -> bool {
+        scopes::find(&self.state.platform, self.org, scope)
+            .is_some_and(|info| info.level == Some(ScopeLevel::ReadOwn))
+    }
+
+    /// Some endpoints omit card data for applications, whichever grant permits the call.
+    fn card_data_obligation(&self, called: &MatchedEndpoint<'_>) -> Obligations {
+        if self.is_application && called.leaves_out_card_data(&self.state.platform) {
+            Obligations::OMIT_PCI
+        } else {
+            Obligations::empty()
+        }
+    }
+
+    /// Whether the decision depends on the instance's type (APP-4) or its owner (AC-18).
+    fn depends_on_instance(&self, called: &MatchedEndpoint<'_>, obligations: Obligations) -> bool {
+        let depends_on_type = self.is_application
             && matches!(called, MatchedEndpoint::Platform(endpoint) if endpoint.by_type);
-        let instance = called.routes().is_some_and(|routes| routes.instance);
-        let mut told = self.entitlements_for(&What::Endpoint(id.clone()), extents);
-        told.iter_mut().for_each(|one| {
-            one.by_instance = by_type || instance && one.obligations.contains(Obligations::OWN_ONLY)
-        });
-        told
+        let depends_on_owner = obligations.contains(Obligations::OWN_ONLY)
+            && called.routes().is_some_and(|routes| routes.instance);
+        depends_on_type || depends_on_owner
     }
 
     /// Returns the places that matter. Leaves out places that another one covers with no more
