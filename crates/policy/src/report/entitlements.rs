@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::slice;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -95,16 +96,19 @@ impl fmt::Display for Entitlement {
         if self.place != Place::Org {
             write!(f, " at {}", self.place)?;
         }
+
         let words = [
             (Obligations::OWN_ONLY, "own records only"),
             (Obligations::MASK, "masked"),
             (Obligations::OMIT_PCI, "without card data"),
             (Obligations::EMPTY, "empty"),
         ];
-        words
-            .iter()
-            .filter(|(flag, _)| self.obligations.contains(*flag))
-            .try_for_each(|(_, word)| write!(f, ", {word}"))?;
+        for (obligation, word) in words {
+            if self.obligations.contains(obligation) {
+                write!(f, ", {word}")?;
+            }
+        }
+
         if self.open { f.write_str(", public") } else { Ok(()) }
     }
 }
@@ -117,6 +121,7 @@ pub fn entitlements(state: &State, org: &OrgState, subject: Subject<'_>) -> BTre
     if held.is_owner {
         return BTreeSet::from([Entitlement::everything()]);
     }
+
     let mut all = held.facts();
     all.extend(
         endpoints(&state.platform, org).flat_map(|called| held.endpoint(called.id(), &called)),
@@ -384,13 +389,12 @@ impl<'a> Held<'a> {
 
     /// Returns everything that is held, apart from endpoints.
     pub fn facts(&self) -> BTreeSet<Entitlement> {
-        let of = |(what, extents): (&What, &Vec<Extent>)| {
-            self.entitlements_for(
-                what,
-                extents.iter().map(|one| looking(one, is_look(what))).collect(),
-            )
-        };
-        self.extents.iter().flat_map(of).collect()
+        let mut facts = Vec::new();
+        for (what, extents) in &self.extents {
+            let extents = extents.iter().map(|extent| with_list_limit(extent, is_read(what)));
+            facts.extend(self.entitlements_for(what, extents.collect()));
+        }
+        BTreeSet::from_iter(facts)
     }
 
     /// Whether something can be done at a place: at a closed one, only administration can.
@@ -427,7 +431,7 @@ impl<'a> Held<'a> {
         });
         let at_place = |call: &Entitlement| Entitlement {
             place: place.clone(),
-            obligations: call.obligations - Obligations::PLACES,
+            obligations: at_named_place(call.obligations),
             ..call.clone()
         };
         covering.map(at_place).min_by_key(|call| call.obligations)
@@ -463,7 +467,10 @@ impl<'a> Held<'a> {
         let mut extents = Vec::new();
         if self.has_privilege(called) {
             for place in &self.own_places {
-                extents.push(looking(&(place.clone(), Obligations::empty()), called.is_read()));
+                extents.push(with_list_limit(
+                    &(place.clone(), Obligations::empty()),
+                    called.is_read(),
+                ));
             }
         }
 
@@ -473,11 +480,11 @@ impl<'a> Held<'a> {
 
         if let (MatchedEndpoint::Own(endpoint), Some(routes)) = (called, called.routes()) {
             for extent in self.extents_by_scopes(endpoint, routes) {
-                extents.push(looking(&extent, endpoint.level == Level::Read));
+                extents.push(with_list_limit(&extent, endpoint.level == Level::Read));
             }
             for permission in &routes.permissions {
                 for extent in self.extents(&What::Permission(permission.clone())) {
-                    extents.push(looking(extent, permission.action == Action::View));
+                    extents.push(with_list_limit(extent, permission.action == Action::View));
                 }
             }
         }
@@ -539,33 +546,29 @@ impl<'a> Held<'a> {
         depends_on_type || depends_on_owner
     }
 
-    /// Returns the places that matter. Leaves out places that another one covers with no more
-    /// obligations, and closed places, except for administration.
-    fn entitlements_for(&self, what: &What, mut extents: Vec<Extent>) -> Vec<Entitlement> {
-        let looks = Obligations::PLACES;
+    /// Returns an entitlement for each extent that can decide a request. An extent can't if another
+    /// one covers it with no more obligations.
+    fn entitlements_for(&self, what: &What, extents: Vec<Extent>) -> Vec<Entitlement> {
+        let extents = best_per_place(extents);
 
-        // Keep the best grant at each place. `places` is no obligation of a request that names one.
-        extents.sort_by_key(|(place, obligations)| (place.clone(), *obligations - looks));
-        extents.dedup_by(|next, kept| {
-            let same = next.0 == kept.0;
-            kept.1 |= if same { next.1 & looks } else { Obligations::empty() };
-            same
-        });
+        // A store covers no other place.
+        let wide =
+            Vec::from_iter(extents.iter().filter(|(place, _)| !matches!(place, Place::Store(_))));
 
-        let wide: Vec<Extent> = extents
-            .iter()
-            .filter(|(place, _)| !matches!(place, Place::Store(_)))
-            .cloned()
-            .collect();
-        let covered = |(place, obligations): &Extent, (by, less): &Extent| {
-            by != place && covers(self.org, (by, *less), (place, *obligations))
-        };
-        let counts = |(place, obligations): &Extent| {
-            self.is_open(what, place) || (administers(what) && obligations.contains(looks))
-        };
-        extents.retain(|one| counts(one) && !wide.iter().any(|by| covered(one, by)));
-        let told = |(place, obligations)| Entitlement::new(what.clone(), place, obligations);
-        extents.into_iter().map(told).collect()
+        let mut entitlements = Vec::new();
+        for (place, obligations) in &extents {
+            let is_covered = wide.iter().any(|(outer, of_outer)| {
+                outer != place && covers(self.org, (outer, *of_outer), (place, *obligations))
+            });
+            // An administrative list is permitted even if its place no longer exists.
+            let is_usable = self.is_open(what, place)
+                || (administers(what) && obligations.contains(Obligations::PLACES));
+
+            if is_usable && !is_covered {
+                entitlements.push(Entitlement::new(what.clone(), place.clone(), *obligations));
+            }
+        }
+        entitlements
     }
 }
 
@@ -577,21 +580,7 @@ fn administers(what: &What) -> bool {
     }
 }
 
-/// Returns whether what is held at one place also holds at another, with no more obligations.
-fn covers(
-    org: &OrgState,
-    (by, less): (&Place, Obligations),
-    (place, obligations): (&Place, Obligations),
-) -> bool {
-    let looks = Obligations::PLACES;
-    less - looks <= obligations - looks
-        && (*by == Place::Org || less.contains(looks) || !obligations.contains(looks))
-        && by.covers(org, place)
-}
-
-/// Returns whether it only reads. Such a request without a place is permitted for the places where
-/// it holds (AC-22).
-fn is_look(what: &What) -> bool {
+fn is_read(what: &What) -> bool {
     match what {
         What::Scope(_, _, level) => matches!(level, Some(ScopeLevel::Read | ScopeLevel::ReadOwn)),
         What::Permission(permission) => permission.action == Action::View,
@@ -600,20 +589,56 @@ fn is_look(what: &What) -> bool {
     }
 }
 
-fn looking((place, obligations): &Extent, looks: bool) -> Extent {
-    let limited =
-        if looks && *place != Place::Org { Obligations::PLACES } else { Obligations::empty() };
-    (place.clone(), *obligations | limited)
+/// Returns whether what is held at one place also holds at another, with no stricter obligations.
+fn covers(
+    org: &OrgState,
+    (outer, of_outer): (&Place, Obligations),
+    (inner, of_inner): (&Place, Obligations),
+) -> bool {
+    let is_no_stricter = at_named_place(of_outer) <= at_named_place(of_inner);
+
+    // A list is a request without a place.
+    let inner_permits_lists = of_inner.contains(Obligations::PLACES);
+    let outer_permits_lists = *outer == Place::Org || of_outer.contains(Obligations::PLACES);
+
+    is_no_stricter && (outer_permits_lists || !inner_permits_lists) && outer.covers(org, inner)
+}
+
+/// Keeps the least strict extent at each place. It permits lists if any extent there did.
+fn best_per_place(mut extents: Vec<Extent>) -> Vec<Extent> {
+    extents.sort_by_key(|(place, obligations)| (place.clone(), at_named_place(*obligations)));
+    extents.dedup_by(|(place, obligations), (kept_place, kept)| {
+        let is_same_place = place == kept_place;
+        if is_same_place {
+            *kept |= *obligations & Obligations::PLACES;
+        }
+        is_same_place
+    });
+    extents
+}
+
+/// Returns the obligations that remain for a request that names its place.
+fn at_named_place(obligations: Obligations) -> Obligations {
+    obligations - Obligations::PLACES
+}
+
+/// Adds the `places` obligation to a read below the org: a request without a place is permitted,
+/// but limited to where the read is held (AC-22).
+fn with_list_limit((place, obligations): &Extent, is_read: bool) -> Extent {
+    let limit =
+        if is_read && *place != Place::Org { Obligations::PLACES } else { Obligations::empty() };
+    (place.clone(), *obligations | limit)
 }
 
 /// Returns where both are held, with the obligations of both.
 fn within_both(org: &OrgState, left: &[Extent], right: &[Extent]) -> Vec<Extent> {
-    let pairs = left.iter().flat_map(|a| right.iter().map(move |b| (a, b)));
-    let both = |((a, of_a), (b, of_b)): (&Extent, &Extent)| {
-        intersection(org, std::slice::from_ref(a), std::slice::from_ref(b))
-            .into_iter()
-            .map(|place| (place, *of_a | *of_b))
-            .collect::<Vec<_>>()
-    };
-    pairs.flat_map(both).collect()
+    let mut extents = Vec::new();
+    for (left_place, of_left) in left {
+        for (right_place, of_right) in right {
+            let common =
+                intersection(org, slice::from_ref(left_place), slice::from_ref(right_place));
+            extents.extend(common.into_iter().map(|place| (place, *of_left | *of_right)));
+        }
+    }
+    extents
 }
