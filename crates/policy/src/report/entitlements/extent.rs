@@ -1,0 +1,65 @@
+//! Compares and combines the places where something is held.
+
+use std::slice;
+
+use crate::decide::request::Obligations;
+use crate::model::place::Place;
+use crate::model::reach::intersection;
+use crate::model::state::OrgState;
+
+/// A place where something is held, and the obligations of a permit there.
+pub(super) type Extent = (Place, Obligations);
+
+/// Returns whether what is held at one place also holds at another, with no stricter obligations.
+pub(super) fn covers(
+    org: &OrgState,
+    (outer, of_outer): (&Place, Obligations),
+    (inner, of_inner): (&Place, Obligations),
+) -> bool {
+    let is_no_stricter = at_named_place(of_outer) <= at_named_place(of_inner);
+
+    // A list is a request without a place.
+    let inner_permits_lists = of_inner.contains(Obligations::PLACES);
+    let outer_permits_lists = *outer == Place::Org || of_outer.contains(Obligations::PLACES);
+
+    is_no_stricter && (outer_permits_lists || !inner_permits_lists) && outer.covers(org, inner)
+}
+
+/// Keeps the least strict extent at each place. It permits lists if any extent there did.
+pub(super) fn best_per_place(mut extents: Vec<Extent>) -> Vec<Extent> {
+    extents.sort_by_key(|(place, obligations)| (place.clone(), at_named_place(*obligations)));
+    extents.dedup_by(|(place, obligations), (kept_place, kept)| {
+        let is_same_place = place == kept_place;
+        if is_same_place {
+            *kept |= *obligations & Obligations::PLACES;
+        }
+        is_same_place
+    });
+    extents
+}
+
+/// Returns the obligations that remain for a request that names its place.
+pub(super) fn at_named_place(obligations: Obligations) -> Obligations {
+    obligations - Obligations::PLACES
+}
+
+/// Adds the `places` obligation to a read below the org: a request without a place is permitted,
+/// but limited to where the read is held (AC-22).
+pub(super) fn with_list_limit((place, obligations): &Extent, is_read: bool) -> Extent {
+    let limit =
+        if is_read && *place != Place::Org { Obligations::PLACES } else { Obligations::empty() };
+    (place.clone(), *obligations | limit)
+}
+
+/// Returns where both are held, with the obligations of both.
+pub(super) fn within_both(org: &OrgState, left: &[Extent], right: &[Extent]) -> Vec<Extent> {
+    let mut extents = Vec::new();
+    for (left_place, of_left) in left {
+        for (right_place, of_right) in right {
+            let common =
+                intersection(org, slice::from_ref(left_place), slice::from_ref(right_place));
+            extents.extend(common.into_iter().map(|place| (place, *of_left | *of_right)));
+        }
+    }
+    extents
+}

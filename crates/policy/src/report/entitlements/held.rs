@@ -1,0 +1,113 @@
+//! What one subject holds, and the entitlements that follow from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::extent::{Extent, best_per_place, covers, with_list_limit};
+use super::{Entitlement, What};
+use crate::decide::request::Obligations;
+use crate::model::ids::{PrivilegeId, ScopeId};
+use crate::model::object::Group;
+use crate::model::permission::{ADMINISTRATION, Action};
+use crate::model::place::Place;
+use crate::model::platform::ScopeLevel;
+use crate::model::state::{OrgState, State};
+
+mod calls;
+mod collect;
+
+/// What a user or an application holds at the state's time. Used to find out what that permits.
+pub struct Held<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    /// Whether the subject is an owner, who holds everything.
+    pub is_owner: bool,
+    is_application: bool,
+    extents: BTreeMap<What, Vec<Extent>>,
+    privileges: BTreeSet<&'a PrivilegeId>,
+    /// The places where the privileges hold.
+    own_places: Vec<Place>,
+    group: Option<&'a Arc<Group>>,
+}
+
+impl Held<'_> {
+    fn extents(&self, what: &What) -> &[Extent] {
+        self.extents.get(what).map_or(&[], Vec::as_slice)
+    }
+
+    pub(in crate::report) fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
+        let first = self.extents.range(What::Scope(scope.clone(), None, None)..).next();
+        first
+            .filter(|(what, _)| matches!(what, What::Scope(of, ..) if of == scope))
+            .map_or(&[], |(_, extents)| extents)
+    }
+
+    /// Returns everything that is held, apart from endpoints.
+    pub fn facts(&self) -> BTreeSet<Entitlement> {
+        let mut facts = Vec::new();
+        for (what, extents) in &self.extents {
+            let extents = extents.iter().map(|extent| with_list_limit(extent, is_read(what)));
+            facts.extend(self.entitlements_for(what, extents.collect()));
+        }
+        BTreeSet::from_iter(facts)
+    }
+
+    /// Whether something can be done at a place: at a closed one, only administration can.
+    fn is_open(&self, what: &What, place: &Place) -> bool {
+        let is_gone = matches!(place, Place::Store(code) if !self.org.stores.contains_key(code));
+        if administers(what) { !is_gone } else { self.org.is_place_open(place) }
+    }
+
+    /// Returns what is held at a place, including what is held at places that cover it.
+    pub fn facts_at(&self, place: &Place) -> impl Iterator<Item = Entitlement> {
+        self.extents.iter().filter(|(what, _)| self.is_open(what, place)).filter_map(
+            move |(what, extents)| {
+                let covering = extents.iter().filter(|(of, _)| of.covers(self.org, place));
+                let obligations = covering.map(|(_, obligations)| *obligations).min()?;
+                Some(Entitlement::new(what.clone(), place.clone(), obligations))
+            },
+        )
+    }
+
+    /// Returns an entitlement for each extent that can decide a request. An extent can't if another
+    /// one covers it with no more obligations.
+    fn entitlements_for(&self, what: &What, extents: Vec<Extent>) -> Vec<Entitlement> {
+        let extents = best_per_place(extents);
+
+        // A store covers no other place.
+        let wide =
+            Vec::from_iter(extents.iter().filter(|(place, _)| !matches!(place, Place::Store(_))));
+
+        let mut entitlements = Vec::new();
+        for (place, obligations) in &extents {
+            let is_covered = wide.iter().any(|(outer, of_outer)| {
+                outer != place && covers(self.org, (outer, *of_outer), (place, *obligations))
+            });
+            // An administrative list is permitted even if its place no longer exists.
+            let is_usable = self.is_open(what, place)
+                || (administers(what) && obligations.contains(Obligations::PLACES));
+
+            if is_usable && !is_covered {
+                entitlements.push(Entitlement::new(what.clone(), place.clone(), *obligations));
+            }
+        }
+        entitlements
+    }
+}
+
+fn administers(what: &What) -> bool {
+    match what {
+        What::Permission(permission) => permission.module.as_str().starts_with(ADMINISTRATION),
+        What::StandardUsers => true,
+        What::Everything | What::Scope(..) | What::Node(_) | What::Endpoint(_) => false,
+    }
+}
+
+fn is_read(what: &What) -> bool {
+    match what {
+        What::Scope(_, _, level) => matches!(level, Some(ScopeLevel::Read | ScopeLevel::ReadOwn)),
+        What::Permission(permission) => permission.action == Action::View,
+        What::Node(_) => true,
+        What::Everything | What::Endpoint(_) | What::StandardUsers => false,
+    }
+}
