@@ -11,7 +11,7 @@ use crate::model::mutation::Mutation;
 use crate::model::outcome::Rejection;
 use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
-use crate::plan::{plan, plan_outcome};
+use crate::plan::{Plan, plan, plan_outcome};
 use crate::report::cancel;
 use crate::report::impact::{Impact, RelevantExamples, impact_with_notes};
 use crate::report::overview::schedules;
@@ -43,6 +43,24 @@ impl Preview {
         self.impact = impact;
         self.examples = notes.examples;
     }
+
+    /// Keeps one read of each object as it is in the state. Earlier commands of the batch may have
+    /// created, changed or removed others.
+    fn retain_reads_of(&mut self, state: &State) {
+        self.reads.retain(|(id, revision)| {
+            state.get(id).map_or(Revision(0), |object| object.meta().revision) == *revision
+        });
+        self.reads.sort();
+        self.reads.dedup();
+    }
+
+    fn remove_hidden_objects(&mut self, state: &State, actor: &Actor) {
+        let viewer = Viewer::of_actor(state, actor);
+        let is_shown = |id: &ObjectId| !is_hidden(state, viewer.as_ref(), id);
+
+        self.changes.retain(|change| change.id().is_none_or(|id| is_shown(&id)));
+        self.reads.retain(|(id, _)| is_shown(id));
+    }
 }
 
 /// Returns the command that takes effect in the end. For a proposal, and for the approval of one,
@@ -72,54 +90,70 @@ pub fn preview(
 ) -> Preview {
     let mut after = state.clone();
     let mut result = Preview::default();
-    for (place, command) in commands.iter().enumerate() {
+
+    for (index, command) in commands.iter().enumerate() {
         cancel::checkpoint();
-        let envelope = Envelope {
-            request_id: RequestId(0),
-            actor: actor.clone(),
-            proposed_at: now,
-            reads: Vec::new(),
-            // The real reason is only asked for when the command is executed.
-            reason: Some("preview".into()),
-            job: None,
-            command: command.clone(),
+        let envelope = preview_envelope(actor, command, now);
+        let planned = match plan_in_batch(state, &after, &envelope, index) {
+            Ok(planned) => planned,
+            Err(rejection) => return Preview { rejected: Some((index, rejection)), ..result },
         };
-        let now = now.max(state.tick);
-        let outcome = plan_outcome(&after, &envelope, now).and_then(|(outcome, is_deferred)| {
-            // Earlier proposals and schedules have not taken effect when this one is made.
-            if is_deferred && place > 0 {
-                plan(state, &envelope, now)?;
-            }
-            Ok(outcome)
-        });
-        match outcome {
-            Err(rejection) => {
-                result.rejected = Some((place, rejection));
-                return result;
-            }
-            Ok(plan) => {
-                if let Some(left) = plan.after {
-                    after = State { revision: Revision(after.revision.0 + 1), ..left };
-                }
-                result.changes.extend(plan.changes);
-                result.reads.extend(plan.reads);
-                result.warnings.extend(plan.warnings);
-                result.warnings.extend(warn_of_cancellation(state, actor, command));
-            }
+
+        if let Some(next) = planned.after {
+            after = State { revision: Revision(after.revision.0 + 1), ..next };
         }
+        result.changes.extend(planned.changes);
+        result.reads.extend(planned.reads);
+        result.warnings.extend(planned.warnings);
+        result.warnings.extend(warn_of_cancellation(state, actor, command));
     }
-    // Keeps only objects as they are in the state. Earlier commands of the batch may have created,
-    // changed or removed others.
-    result.reads.retain(|(id, revision)| {
-        state.get(id).map_or(Revision(0), |o| o.meta().revision) == *revision
-    });
-    result.reads.sort();
-    result.reads.dedup();
-    // An admin who closes a review also stores the items of users whom they do not see.
-    let viewer = Viewer::of_actor(state, actor);
-    let is_hidden = |id: &ObjectId| match id.classify() {
+
+    result.retain_reads_of(state);
+    result.remove_hidden_objects(state, actor);
+    if with_impact {
+        result.add_impact(state, &after);
+    }
+    result
+}
+
+fn preview_envelope(actor: &Actor, command: &Command, now: Tick) -> Envelope {
+    Envelope {
+        request_id: RequestId(0),
+        actor: actor.clone(),
+        proposed_at: now,
+        reads: Vec::new(),
+        // The real reason is only asked for when the command is executed.
+        reason: Some("preview".into()),
+        job: None,
+        command: command.clone(),
+    }
+}
+
+/// Plans the eventual effect of the command at `index`. The commands before it lead from `initial`
+/// to `current`.
+fn plan_in_batch(
+    initial: &State,
+    current: &State,
+    envelope: &Envelope,
+    index: usize,
+) -> Result<Plan, Rejection> {
+    let now = envelope.proposed_at.max(initial.tick);
+    let (planned, is_deferred) = plan_outcome(current, envelope, now)?;
+
+    // Earlier proposals and schedules have not taken effect when this one is made, so it must also
+    // be valid without them.
+    if is_deferred && index > 0 {
+        plan(initial, envelope, now)?;
+    }
+    Ok(planned)
+}
+
+/// Whether a preview omits an object that its commands read or change.
+fn is_hidden(state: &State, viewer: Option<&Viewer>, id: &ObjectId) -> bool {
+    match id.classify() {
+        // An admin who closes a review also stores the items of users whom they do not see.
         IdKind::Record(RecordId::ReviewedUser(..)) => {
-            viewer.as_ref().is_some_and(|viewer| !visible(viewer, state, id))
+            viewer.is_some_and(|viewer| !visible(viewer, state, id))
         }
         IdKind::Attachment(kind, _) => kind.is_internal(),
         IdKind::Object
@@ -129,13 +163,7 @@ pub fn preview(
         | IdKind::Tombstone(_)
         | IdKind::Erasure(_)
         | IdKind::AuditRetention => false,
-    };
-    result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));
-    result.reads.retain(|(id, _)| !is_hidden(id));
-    if with_impact {
-        result.add_impact(state, &after);
     }
-    result
 }
 
 /// Tells the approver of a cancellation what will not happen. The impact compares only the present
