@@ -9,7 +9,7 @@ use super::{RequestPath, byte_of};
 bitflags! {
     /// What a server does to a path besides splitting it at slashes and decoding it once.
     #[derive(Clone, Copy, PartialEq, Eq)]
-    struct Habits: u8 {
+    struct Quirks: u8 {
         /// Doesn't decode escapes of characters that need none: `%65` stays different from `e`.
         const KEEPS_ESCAPES = 1;
         /// Decodes twice, or has a proxy before it that decodes.
@@ -24,17 +24,17 @@ bitflags! {
 }
 
 /// The kinds of servers, each with the characters that it treats differently. The last row has all
-/// habits together.
-const SERVERS: [(Habits, &[char]); 5] = [
+/// quirks together.
+const SERVERS: [(Quirks, &[char]); 5] = [
     // Express and Envoy: every escape matters.
-    (Habits::KEEPS_ESCAPES, &[]),
+    (Quirks::KEEPS_ESCAPES, &[]),
     // Tomcat, Jetty and Spring.
-    (Habits::DROPS_PARAMETERS, &[';']),
+    (Quirks::DROPS_PARAMETERS, &[';']),
     // The same servers behind an nginx that decodes: they receive `%3B` as `;`.
-    (Habits::DROPS_PARAMETERS.union(Habits::DROPS_ENCODED_PARAMETERS), &[';']),
+    (Quirks::DROPS_PARAMETERS.union(Quirks::DROPS_ENCODED_PARAMETERS), &[';']),
     // IIS.
-    (Habits::AS_WINDOWS, &['\\', '.', ' ']),
-    (Habits::KEEPS_ESCAPES.complement(), &[';', '\\', '.', ' ', '%']),
+    (Quirks::AS_WINDOWS, &['\\', '.', ' ']),
+    (Quirks::KEEPS_ESCAPES.complement(), &[';', '\\', '.', ' ', '%']),
 ];
 
 /// Number of dots in the last segment that are looked at. No literal has more.
@@ -49,38 +49,48 @@ const DOTS_MAX: usize = 4;
 ///
 /// Callers must also ignore case when they match these paths, as Express and IIS do.
 pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
-    let ours = path.decoded();
-    let mut all = vec![ours.clone().into_owned()];
-    let mut add = |text: String| {
-        if !all.contains(&text) {
-            all.push(text);
+    let standard = path.decoded();
+    let mut all = vec![standard.to_string()];
+    let mut add = |reading: String| {
+        if !all.contains(&reading) {
+            all.push(reading);
         }
     };
+
     // nginx, Tomcat and Jetty can choose an endpoint by the path's prefix. To them a trailing slash
     // is one more segment.
     if path.slash {
-        add(format!("{ours}/"));
+        add(format!("{standard}/"));
     }
-    for (habits, signs) in SERVERS {
-        if if signs.is_empty() { path.body.contains('%') } else { ours.contains(signs) } {
-            add(habits.read(path.body)?);
+
+    for (quirks, special_characters) in SERVERS {
+        let may_differ = if quirks.contains(Quirks::KEEPS_ESCAPES) {
+            path.body.contains('%')
+        } else {
+            standard.contains(special_characters)
+        };
+        if may_differ {
+            add(quirks.read(path.body)?);
         }
     }
+
     // Fastify takes the first `;` for the beginning of the query.
-    for text in [path.body, &*ours] {
+    for text in [path.body, &*standard] {
         if let Some((before, _)) = text.split_once(';') {
-            add(Habits::empty().read(before)?);
+            add(Quirks::empty().read(before)?);
         }
     }
+
     if by_suffix {
-        let shorter: Vec<String> = all
-            .iter()
-            .flat_map(|text| suffixes(text))
-            .filter_map(|(at, text)| Some(text.get(..at)?.to_owned()))
-            .collect();
-        all.extend(shorter);
+        all.extend(without_suffixes(&all));
     }
     Some(all)
+}
+
+/// Cuts each path at each of its suffixes: `a.b.c` gives `a` and `a.b`.
+fn without_suffixes(paths: &[String]) -> Vec<String> {
+    let dots = paths.iter().flat_map(|path| suffixes(path));
+    dots.filter_map(|(dot, path)| path.get(..dot)).map(str::to_owned).collect()
 }
 
 /// Returns the positions of the dots in a path's last segment that have text before them, each with
@@ -93,37 +103,45 @@ pub fn suffixes(path: &str) -> impl Iterator<Item = (usize, &str)> {
         .take(DOTS_MAX)
 }
 
-impl Habits {
+impl Quirks {
+    /// Returns the path as such a server routes it; `None` if it then has a `.` or `..` segment.
     fn read(self, path: &str) -> Option<String> {
+        let rewritten = self.rewrite(path);
+
+        let mut segments = Vec::new();
+        for mut segment in rewritten.split('/') {
+            if matches!(segment, "." | "..") {
+                return None;
+            }
+            if self.contains(Self::AS_WINDOWS) {
+                segment = segment.trim_end_matches(['.', ' ']);
+            }
+            if !segment.is_empty() {
+                segments.push(segment);
+            }
+        }
+        Some(segments.join("/"))
+    }
+
+    /// Applies what the server does before it splits a path into segments.
+    fn rewrite(self, path: &str) -> String {
         let mut text = path.to_owned();
         if self.contains(Self::DROPS_PARAMETERS) {
             text = without_parameters(&text);
         }
+
         text = decoded(&text, self.contains(Self::KEEPS_ESCAPES));
         if self.contains(Self::DECODES_TWICE) {
             text = decoded(&text, false);
         }
+
         if self.contains(Self::DROPS_ENCODED_PARAMETERS) {
             text = without_parameters(&text);
         }
         if self.contains(Self::AS_WINDOWS) {
             text = text.replace('\\', "/");
         }
-        let mut read = Vec::new();
-        for segment in text.split('/') {
-            if matches!(segment, "." | "..") {
-                return None;
-            }
-            let segment = if self.contains(Self::AS_WINDOWS) {
-                segment.trim_end_matches(['.', ' '])
-            } else {
-                segment
-            };
-            if !segment.is_empty() {
-                read.push(segment);
-            }
-        }
-        Some(read.join("/"))
+        text
     }
 }
 
@@ -133,18 +151,22 @@ fn without_parameters(path: &str) -> String {
     segments.join("/")
 }
 
-/// Decodes a path. Broken escapes stay. With `keeps`, escapes of characters that need none stay
-/// too.
-fn decoded(text: &str, keeps: bool) -> String {
-    let (mut bytes, mut rest) = (Vec::with_capacity(text.len()), text.as_bytes());
-    while let [first, behind @ ..] = rest {
-        let escape = behind
-            .first_chunk()
-            .filter(|_| *first == b'%')
-            .and_then(|[high, low]: &[u8; 2]| byte_of(*high, *low));
-        let escape = escape.filter(|byte| !(keeps && needs_no_escape(*byte)));
-        bytes.push(escape.unwrap_or(*first));
-        rest = if escape.is_some() { behind.get(2..).unwrap_or_default() } else { behind };
+/// Decodes a path. Invalid escapes stay as they are.
+fn decoded(text: &str, keeps_needless_escapes: bool) -> String {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
+
+    while let [first, after_first @ ..] = rest {
+        if let [b'%', high, low, after_escape @ ..] = rest
+            && let Some(byte) = byte_of(*high, *low)
+            && !(keeps_needless_escapes && needs_no_escape(byte))
+        {
+            bytes.push(byte);
+            rest = after_escape;
+        } else {
+            bytes.push(*first);
+            rest = after_first;
+        }
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }
@@ -161,8 +183,8 @@ pub fn fold(text: &str) -> String {
         return text.to_ascii_lowercase();
     }
     let folded = |c: char| {
-        let mut signs = c.to_uppercase().flat_map(char::to_lowercase);
-        match (signs.next(), signs.next()) {
+        let mut characters = c.to_uppercase().flat_map(char::to_lowercase);
+        match (characters.next(), characters.next()) {
             _ if c == 'İ' => 'i',
             (Some(single), None) => single,
             _several => c,
