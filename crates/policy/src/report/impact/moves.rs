@@ -1,6 +1,7 @@
 //! Finds the places that move in the trees, and the users for whom that can matter.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::covering::places_covering;
 use crate::decide::request::Subject;
@@ -105,14 +106,9 @@ impl Moves {
     /// Only the assignments after the change are read, because a user whose assignments change is
     /// compared in any case.
     pub fn affected_users(&self, org: &OrgState) -> Vec<UserId> {
-        let groups = groups_naming(org, &self.resized);
         let mut users = org.users_with_places(&self.surrounding);
         users.retain(|user| user.user_type != UserType::Owner);
-        users.retain(|user| {
-            names_any(org, user, &self.resized)
-                || org.memberships_of(user).any(|membership| groups.contains(membership.group))
-        });
-        users.into_iter().map(|user| user.id.clone()).collect()
+        users_naming(org, users, &self.resized)
     }
 }
 
@@ -127,20 +123,16 @@ pub fn users_at_reopened_places(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTr
         return BTreeSet::new();
     }
 
-    let groups = groups_naming(new, &reopened);
-    let users = new.users.values().filter(|user| {
-        names_any(new, user, &reopened)
-            || new.memberships_of(user).any(|membership| groups.contains(membership.group))
-    });
-    users.map(|user| user.id.clone()).collect()
+    BTreeSet::from_iter(users_naming(new, new.users.values(), &reopened))
 }
 
 /// Returns the zones and concepts that stay open, but get their first closed store. A permit that
 /// named such a place names its open stores from then on (AC-22).
 pub fn newly_expanded_places(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTreeSet<Place> {
     let [old, new] = orgs;
-    let has_limited_users = old.users.values().any(|user| user.user_type != UserType::Owner);
-    if !has_limited_users {
+
+    // An owner's permits are never limited to places.
+    if old.users.values().all(|user| user.user_type == UserType::Owner) {
         return BTreeSet::new();
     }
 
@@ -163,6 +155,20 @@ fn moved_opened_or_closed(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTreeSet<
     let roots = changed_places(changes)
         .filter(|place| has_moved(orgs, place) || opens_or_closes(orgs, place));
     with_descendants(orgs, roots)
+}
+
+/// Selects the users who name any of these places, either themselves or through a user group.
+fn users_naming<'a>(
+    org: &OrgState,
+    users: impl IntoIterator<Item = &'a Arc<User>>,
+    places: &BTreeSet<Place>,
+) -> Vec<UserId> {
+    let groups = groups_naming(org, places);
+    let selected = users.into_iter().filter(|user| {
+        names_any(org, user, places)
+            || org.memberships_of(user).any(|membership| groups.contains(membership.group))
+    });
+    selected.map(|user| user.id.clone()).collect()
 }
 
 /// The user groups that have an access control or a permission set at any of these places.
