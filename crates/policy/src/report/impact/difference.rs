@@ -1,6 +1,6 @@
 //! Compares the entitlements of one user or application before and after a change.
 
-use std::cell::{LazyCell, RefCell};
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::Side;
@@ -26,6 +26,15 @@ pub struct Difference {
     pub gained: BTreeSet<Entitlement>,
 }
 
+/// How a change affects one subject.
+#[derive(Default)]
+pub struct Effect {
+    /// Each difference once, with whether it arises only later.
+    pub differences: Vec<(bool, Difference)>,
+    /// The scopes and endpoints whose lists lose some of the subject's own instances.
+    pub narrowed_lists: BTreeSet<String>,
+}
+
 /// Which entitlements of a subject are compared.
 #[derive(Clone, Copy)]
 pub enum Compared {
@@ -43,30 +52,30 @@ pub struct Comparer<'a> {
     pub actions: &'a [Action<'a>],
     /// The actions that are edited, or that have a rule which `places` affect.
     pub changed: &'a [&'a Action<'a>],
-    /// Collects the lists that the change narrows for any of the compared subjects.
-    pub narrowed_lists: RefCell<BTreeSet<String>>,
 }
 
 impl Comparer<'_> {
     /// Returns how a subject's access changes, now and at each moment when one of its time limits
-    /// begins or ends. Each difference is reported once, with whether it arises only later.
-    pub fn differences(&self, subject: Subject<'_>, compared: Compared) -> Vec<(bool, Difference)> {
+    /// begins or ends.
+    pub fn effect_on(&self, subject: Subject<'_>, compared: Compared) -> Effect {
         let later = self.later_moments(subject).into_iter().map(Some);
 
         let mut reported = Difference::default();
-        let mut all = Vec::new();
+        let mut effect = Effect::default();
         for moment in [None].into_iter().chain(later) {
             cancel::checkpoint();
-            let Difference { lost, gained } = self.difference_at(moment, subject, compared);
+            let Difference { lost, gained } =
+                self.difference_at(moment, subject, compared, &mut effect.narrowed_lists);
+
             let fresh =
                 Difference { lost: &lost - &reported.lost, gained: &gained - &reported.gained };
             if fresh != Difference::default() {
-                all.push((moment.is_some(), fresh));
+                effect.differences.push((moment.is_some(), fresh));
             }
             reported.lost.extend(lost);
             reported.gained.extend(gained);
         }
-        all
+        effect
     }
 
     fn later_moments(&self, subject: Subject<'_>) -> BTreeSet<Tick> {
@@ -86,6 +95,7 @@ impl Comparer<'_> {
         moment: Option<Tick>,
         subject: Subject<'_>,
         compared: Compared,
+        narrowed_lists: &mut BTreeSet<String>,
     ) -> Difference {
         let old_state = projected(&self.before, moment, subject);
         let new_state = projected(&self.after, moment, subject);
@@ -93,7 +103,9 @@ impl Comparer<'_> {
         let after = self.after.within(&new_state);
 
         let mut difference = match compared {
-            Compared::Everything => self.compare_everything(&before, &after, subject),
+            Compared::Everything => {
+                self.compare_everything(&before, &after, subject, narrowed_lists)
+            }
             Compared::ChangedActions => self.compare_changed_actions(&before, &after, subject),
         };
         drop_covered_losses(&mut difference, after.org);
@@ -130,6 +142,7 @@ impl Comparer<'_> {
         before: &Side<'_>,
         after: &Side<'_>,
         subject: Subject<'_>,
+        narrowed_lists: &mut BTreeSet<String>,
     ) -> Difference {
         let was = Held::by_subject(before.state, before.org, subject);
         let is = Held::by_subject(after.state, after.org, subject);
@@ -150,7 +163,7 @@ impl Comparer<'_> {
 
         let rights = held.map(|held| facts(held, &moved));
         self.add_missing(&mut difference, &rights);
-        let mut narrowed = own_lists::narrowed(&lists, &rights, [None, None]);
+        narrowed_lists.extend(own_lists::narrowed(&lists, &rights, [None, None]));
 
         for call in self.calls {
             let sides = [was.as_ref().zip(call.before), is.as_ref().zip(call.after)];
@@ -159,9 +172,9 @@ impl Comparer<'_> {
 
             let permitted = sides.map(|side| calls(side, call.id, moved));
             self.add_missing(&mut difference, &permitted);
-            narrowed.extend(own_lists::narrowed(&lists, &permitted, [call.before, call.after]));
+            let endpoints = [call.before, call.after];
+            narrowed_lists.extend(own_lists::narrowed(&lists, &permitted, endpoints));
         }
-        self.narrowed_lists.borrow_mut().extend(narrowed);
 
         let holders =
             [Holder::new(before, subject, was.as_ref()), Holder::new(after, subject, is.as_ref())];

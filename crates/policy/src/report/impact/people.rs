@@ -1,7 +1,6 @@
 //! Finds users and applications whose decisions change, now or later, and combines those for whom
 //! the same changes. Users who are alike in what a change concerns are evaluated once.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -135,46 +134,55 @@ pub(super) fn rows(
         places,
         actions: &actions,
         changed: &changed,
-        narrowed_lists: RefCell::default(),
     };
-    let differences = group_by_difference(&comparer, classes, &touched.applications);
-    note_narrowed_lists(&comparer, &(&users_at_reopened_places(orgs, changes) - &touched.users));
+    let differences = group_by_difference(&comparer, classes, &touched.applications, notes);
+
+    // What users gain at a place that opens is reported as a place, so only their lists matter.
+    let reopened = &users_at_reopened_places(orgs, changes) - &touched.users;
+    notes.narrowed_lists.extend(narrowed_lists(&comparer, &reopened));
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));
-    notes.narrowed_lists.extend(comparer.narrowed_lists.take());
     sorted_rows(after, differences, omitted, notes)
 }
 
-/// Compares one user of each class, and each application.
+/// Compares one user of each class, and each application. Adds their narrowed lists to `notes`.
 fn group_by_difference<'a>(
     comparer: &Comparer<'_>,
     classes: Vec<(Vec<&'a UserId>, Compared)>,
     applications: &'a BTreeSet<ApplicationId>,
+    notes: &mut Notes,
 ) -> Differences<'a> {
     let mut differences = Differences::new();
     for (users, compared) in classes {
         let Some(first) = users.first() else { continue };
-        for difference in comparer.differences(Subject::User(first.as_str()), compared) {
+        let effect = comparer.effect_on(Subject::User(first.as_str()), compared);
+        notes.narrowed_lists.extend(effect.narrowed_lists);
+        for difference in effect.differences {
             differences.entry(difference).or_default().users.extend(users.iter().copied());
         }
     }
 
     for id in applications {
-        let subject = Subject::Application(id.as_str());
-        for difference in comparer.differences(subject, Compared::Everything) {
+        let effect = comparer.effect_on(Subject::Application(id.as_str()), Compared::Everything);
+        notes.narrowed_lists.extend(effect.narrowed_lists);
+        for difference in effect.differences {
             differences.entry(difference).or_default().applications.push(id);
         }
     }
     differences
 }
 
-/// Compares users only for their lists. What they gain at a place that opens is reported as a place.
-fn note_narrowed_lists(comparer: &Comparer<'_>, users: &BTreeSet<UserId>) {
+/// Returns the lists that the change narrows for any of these users.
+fn narrowed_lists(comparer: &Comparer<'_>, users: &BTreeSet<UserId>) -> BTreeSet<String> {
     let classes = alike_users([comparer.before.org, comparer.after.org], users);
+
+    let mut lists = BTreeSet::new();
     for user in classes.iter().filter_map(|class| class.first()) {
-        comparer.differences(Subject::User(user.as_str()), Compared::Everything);
+        let effect = comparer.effect_on(Subject::User(user.as_str()), Compared::Everything);
+        lists.extend(effect.narrowed_lists);
     }
+    lists
 }
 
 /// Returns a row for each difference: immediate ones first, and then by the number of subjects.
