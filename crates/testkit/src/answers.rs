@@ -89,7 +89,7 @@ pub struct Answers<'a> {
     pub flipping: BTreeSet<String>,
     /// The zones and concepts that are expanded in only one of the states. Within them, the places
     /// of permits are compared by their stores alone.
-    expanded_once: BTreeSet<Place>,
+    expanded_in_one_state: BTreeSet<Place>,
 }
 
 /// The zones and concepts with a closed store. A permit names their open stores instead (AC-22).
@@ -276,22 +276,32 @@ impl<'a> Answers<'a> {
             .into_iter()
             .chain(same.into_iter().map(Some))
             .collect();
-        let expanded_once = &expanded_places(orgs[0]) ^ &expanded_places(orgs[1]);
-        Self { before, after, org, asked: Vec::from_iter(asked), places, flipping, expanded_once }
+        let expanded_in_one_state = &expanded_places(orgs[0]) ^ &expanded_places(orgs[1]);
+        Self {
+            before,
+            after,
+            org,
+            asked: Vec::from_iter(asked),
+            places,
+            flipping,
+            expanded_in_one_state,
+        }
     }
 
     /// Also asks at the places that open or close.
     fn everywhere(mut self) -> Self {
         self.places.extend(self.flipping.iter().cloned().map(Some));
-        self.expanded_once.clear();
+        self.expanded_in_one_state.clear();
         self
     }
 
-    /// Whether a place lies in one of `expanded_once`, in either state.
+    /// Whether a place lies in one of `expanded_in_one_state`, in either state.
     fn is_in_expanded_place(&self, place: &str) -> bool {
         let Ok(place) = place.parse::<Place>() else { return false };
         [self.before, self.after].iter().any(|state| {
-            self.expanded_once.iter().any(|outer| outer.covers(&state.orgs[self.org], &place))
+            self.expanded_in_one_state
+                .iter()
+                .any(|outer| outer.covers(&state.orgs[self.org], &place))
         })
     }
 
@@ -344,8 +354,11 @@ impl<'a> Answers<'a> {
             self.places.iter().flatten().map(String::as_str).filter(covered).collect();
         limited.retain(|place| place.starts_with("store:") || !self.is_in_expanded_place(place));
 
-        let is_empty =
-            if self.expanded_once.is_empty() { limits.is_empty() } else { limited.is_empty() };
+        let is_empty = if self.expanded_in_one_state.is_empty() {
+            limits.is_empty()
+        } else {
+            limited.is_empty()
+        };
         let somewhere = !decision.obligations.contains(Obligations::PLACES) || !is_empty;
         (decision.verdict() == Verdict::Permit && somewhere)
             .then_some((decision.obligations, limited))
