@@ -28,8 +28,10 @@ impl Held<'_> {
         if extents.is_empty() {
             return Vec::new();
         }
+
+        let card_data = self.card_data_obligation(called);
         for (_, obligations) in &mut extents {
-            *obligations |= self.card_data_obligation(called);
+            *obligations |= card_data;
         }
 
         let mut calls = self.entitlements_for(&what, extents);
