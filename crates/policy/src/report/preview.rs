@@ -44,9 +44,9 @@ impl Preview {
         self.examples = notes.examples;
     }
 
-    /// Keeps one read of each object as it is in the state. Earlier commands of the batch may have
-    /// created, changed or removed others.
-    fn retain_reads_of(&mut self, state: &State) {
+    /// Drops duplicate reads, and reads of revisions that `state` lacks because an earlier command
+    /// of the batch made them.
+    fn retain_initial_reads(&mut self, state: &State) {
         self.reads.retain(|(id, revision)| {
             state.get(id).map_or(Revision(0), |object| object.meta().revision) == *revision
         });
@@ -108,7 +108,7 @@ pub fn preview(
         result.warnings.extend(warn_of_cancellation(state, actor, command));
     }
 
-    result.retain_reads_of(state);
+    result.retain_initial_reads(state);
     result.remove_hidden_objects(state, actor);
     if with_impact {
         result.add_impact(state, &after);

@@ -24,7 +24,7 @@ bitflags! {
 }
 
 /// The kinds of servers, each with the characters that it treats differently. The last row has all
-/// quirks together.
+/// quirks together, except `KEEPS_ESCAPES`.
 const SERVERS: [(Quirks, &[char]); 5] = [
     // Express and Envoy: every escape matters.
     (Quirks::KEEPS_ESCAPES, &[]),
@@ -87,7 +87,7 @@ pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
     Some(all)
 }
 
-/// Cuts each path at each of its suffixes: `a.b.c` gives `a` and `a.b`.
+/// Cuts each path at the dots that [`suffixes`] finds: `a.b.c` gives `a` and `a.b`.
 fn without_suffixes(paths: &[String]) -> Vec<String> {
     let dots = paths.iter().flat_map(|path| suffixes(path));
     dots.filter_map(|(dot, path)| path.get(..dot)).map(str::to_owned).collect()
@@ -151,7 +151,8 @@ fn without_parameters(path: &str) -> String {
     segments.join("/")
 }
 
-/// Decodes a path. Invalid escapes stay as they are.
+/// Decodes a path. Invalid escapes stay as they are. An escape is needless if its character may
+/// appear unescaped.
 fn decoded(text: &str, keeps_needless_escapes: bool) -> String {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();

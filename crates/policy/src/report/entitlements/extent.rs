@@ -1,4 +1,7 @@
 //! Compares and combines the places where something is held.
+//!
+//! Of two sets of obligations, the less strict is the one that [`Obligations::either`] chooses. It
+//! need not be a subset of the other.
 
 use std::slice;
 
@@ -18,11 +21,11 @@ pub(super) fn covers(
 ) -> bool {
     let is_no_stricter = at_named_place(of_outer) <= at_named_place(of_inner);
 
-    // A list is a request without a place.
-    let inner_permits_lists = of_inner.contains(Obligations::PLACES);
+    // A list is a read without a place. Below the org, only an extent with `places` permits one.
+    let inner_has_limited_lists = of_inner.contains(Obligations::PLACES);
     let outer_permits_lists = *outer == Place::Org || of_outer.contains(Obligations::PLACES);
 
-    is_no_stricter && (outer_permits_lists || !inner_permits_lists) && outer.covers(org, inner)
+    is_no_stricter && (outer_permits_lists || !inner_has_limited_lists) && outer.covers(org, inner)
 }
 
 /// Keeps the least strict extent at each place. It permits lists if any extent there did.

@@ -35,6 +35,7 @@ impl Held<'_> {
         self.extents.get(what).map_or(&[], Vec::as_slice)
     }
 
+    /// Returns where a scope is held, whichever entity and level it has.
     pub(in crate::report) fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
         let first = self.extents.range(What::Scope(scope.clone(), None, None)..).next();
         first
@@ -69,8 +70,8 @@ impl Held<'_> {
         )
     }
 
-    /// Returns an entitlement for each extent that can decide a request. An extent can't if another
-    /// one covers it with no more obligations.
+    /// Returns an entitlement for each extent that can decide a request. Omits extents that another
+    /// one covers, and closed places, except for administration.
     fn entitlements_for(&self, what: &What, extents: Vec<Extent>) -> Vec<Entitlement> {
         let extents = best_per_place(extents);
 

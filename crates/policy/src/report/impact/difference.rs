@@ -89,7 +89,8 @@ impl Comparer<'_> {
         moments
     }
 
-    /// Compares at a later moment, or with `None` at the present.
+    /// Compares at a later moment, or with `None` at the present. A comparison of everything also
+    /// adds to `narrowed_lists`.
     fn difference_at(
         &self,
         moment: Option<Tick>,

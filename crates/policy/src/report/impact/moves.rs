@@ -157,7 +157,7 @@ fn moved_opened_or_closed(orgs: [&OrgState; 2], changes: &[&Delta]) -> BTreeSet<
     with_descendants(orgs, roots)
 }
 
-/// Selects the users who name any of these places, either themselves or through a user group.
+/// Selects the users whose own places, assignments or user groups name any of these places.
 fn users_naming<'a>(
     org: &OrgState,
     users: impl IntoIterator<Item = &'a Arc<User>>,

@@ -137,9 +137,10 @@ pub(super) fn rows(
     };
     let differences = group_by_difference(&comparer, classes, &touched.applications, notes);
 
-    // What users gain at a place that opens is reported as a place, so only their lists matter.
-    let reopened = &users_at_reopened_places(orgs, changes) - &touched.users;
-    notes.narrowed_lists.extend(narrowed_lists(&comparer, &reopened));
+    // A place that reopens gets a `PlacesRow` instead of rows for its users. But the grants that
+    // apply there again can narrow their lists.
+    let other_users = &users_at_reopened_places(orgs, changes) - &touched.users;
+    notes.narrowed_lists.extend(narrowed_lists(&comparer, &other_users));
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));

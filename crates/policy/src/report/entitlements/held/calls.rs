@@ -18,7 +18,8 @@ impl Held<'_> {
     pub fn endpoint(&self, id: &EndpointId, called: &MatchedEndpoint<'_>) -> Vec<Entitlement> {
         let what = What::Endpoint(id.clone());
 
-        // A public endpoint counts as an ordinary grant too, so making it public loses nothing.
+        // A public endpoint counts as an ordinary grant too, so that the impact reports no loss
+        // when an endpoint becomes public.
         if called.routes().is_some_and(|routes| routes.open) {
             let granted = Entitlement::new(what, Place::Org, self.card_data_obligation(called));
             return vec![Entitlement { open: true, ..granted.clone() }, granted];
@@ -58,7 +59,7 @@ impl Held<'_> {
         }
 
         if let (MatchedEndpoint::Own(endpoint), Some(routes)) = (called, called.routes()) {
-            for extent in self.extents_by_scopes(endpoint, routes) {
+            for extent in self.extents_of_required_scopes(endpoint, routes) {
                 extents.push(with_list_limit(&extent, endpoint.level == Level::Read));
             }
             for permission in &routes.permissions {
@@ -76,11 +77,11 @@ impl Held<'_> {
     }
 
     /// Returns where any of an endpoint's scopes is held, or all of them if it requires that.
-    fn extents_by_scopes(&self, endpoint: &Endpoint, routes: &Routes) -> Vec<Extent> {
+    fn extents_of_required_scopes(&self, endpoint: &Endpoint, routes: &Routes) -> Vec<Extent> {
         let creates_instance =
             &*endpoint.method == "POST" && !routes.instance && endpoint.level != Level::Read;
         let per_scope =
-            routes.scopes.iter().map(|scope| self.extents_by_scope(scope, creates_instance));
+            routes.scopes.iter().map(|scope| self.calls_permitted_by(scope, creates_instance));
 
         if routes.all_scopes {
             per_scope.reduce(|all, next| within_both(self.org, &all, &next)).unwrap_or_default()
@@ -89,11 +90,12 @@ impl Held<'_> {
         }
     }
 
-    fn extents_by_scope(&self, scope: &ScopeId, creates_instance: bool) -> Vec<Extent> {
+    /// Returns where one scope permits a call, with the obligations of that call.
+    fn calls_permitted_by(&self, scope: &ScopeId, creates_instance: bool) -> Vec<Extent> {
         let mut extents = self.extents_of_scope(scope).to_vec();
 
-        // Whoever creates an instance owns it, so the obligation doesn't apply (AC-18). A scope
-        // for reading creates none.
+        // Whoever creates an instance owns it, so `own_only` doesn't apply (AC-18). With a
+        // `readOwn` scope the POST is a search, which keeps the obligation.
         if creates_instance && !self.is_read_own_scope(scope) {
             for (_, obligations) in &mut extents {
                 obligations.remove(Obligations::OWN_ONLY);

@@ -85,7 +85,7 @@ impl<'a> Held<'a> {
             self.add(What::Node(node.into()), &[Place::Org], Obligations::empty());
         }
 
-        // Not even an own scope limits an owner to their own instances.
+        // The org's owner has no obligations, not even the `own_only` that `add_scope` sets.
         for (_, obligations) in self.extents.values_mut().flatten() {
             *obligations = Obligations::empty();
         }
@@ -178,7 +178,8 @@ impl<'a> Held<'a> {
             || self.state.platform.domains.iter().any(|node| node.id.as_str() == domain)
     }
 
-    /// Adds masking to customers' profiles wherever personal data isn't visible (UM-21).
+    /// Adds masking to customers' profiles wherever personal data isn't visible (UM-21). All
+    /// permissions must have been added before.
     fn mask_profiles(&mut self) {
         let permission = |module: &str, action| {
             module.parse().ok().map(|module| What::Permission(Permission { module, action }))
