@@ -96,7 +96,10 @@ pub fn preview(
         let envelope = preview_envelope(actor, command, now);
         let planned = match plan_in_batch(state, &after, &envelope, index) {
             Ok(planned) => planned,
-            Err(rejection) => return Preview { rejected: Some((index, rejection)), ..result },
+            Err(rejection) => {
+                result.rejected = Some((index, rejection));
+                break;
+            }
         };
 
         if let Some(next) = planned.after {
@@ -108,9 +111,11 @@ pub fn preview(
         result.warnings.extend(warn_of_cancellation(state, actor, command));
     }
 
+    // The preview of a rejected batch still lists what its earlier commands read and change.
     result.retain_initial_reads(state);
     result.remove_hidden_objects(state, actor);
-    if with_impact {
+
+    if with_impact && result.rejected.is_none() {
         result.add_impact(state, &after);
     }
     result

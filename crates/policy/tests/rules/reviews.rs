@@ -325,6 +325,28 @@ fn um_37_an_admin_opens_a_review_without_seeing_the_other_users() {
 }
 
 #[test]
+fn um_37_a_rejected_batch_shows_no_more_than_its_valid_commands() {
+    for version in [ClusterVersion::V2, world().state.cluster_version] {
+        let mut world = world();
+        world.state.cluster_version = version;
+
+        for valid in [create("zone:North"), close()] {
+            let batch = [valid.clone(), remove(user_id("nobody"))];
+            let alone = preview(&world.state, &by("acme-nor"), &batch[..1], Tick(0), true);
+            let rejected = preview(&world.state, &by("acme-nor"), &batch, Tick(0), true);
+            assert!(matches!(rejected.rejected, Some((1, _))), "{rejected:?}");
+
+            let shown = format!("{:?} {:?}", rejected.changes, rejected.reads);
+            assert!(shown.contains("q4") && !shown.contains("q4/adm"), "{version}: {shown}");
+            assert_eq!(rejected.changes, alone.changes);
+            assert_eq!(rejected.reads, alone.reads);
+
+            done(&mut world, "nor", valid);
+        }
+    }
+}
+
+#[test]
 fn um_37_the_cluster_records_the_rights_that_the_opening_left() {
     let mut world = world();
     let admin = |n: usize| typed(UserType::Admin, user_row(&format!("u{n}"), &["org"]));
