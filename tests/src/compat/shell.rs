@@ -20,7 +20,7 @@
 //! | `$CLIENT`, `$WEB` | The addresses of the first node |
 //! | `$MUTE` | The address of a node that never answers a write |
 //! | `save:NAME=POINTER` | Sets `$NAME` to the value at a JSON pointer of the output |
-//! | `until:POINTER=VALUE` | Repeats the step until its output has that value |
+//! | `until:POINTER=VALUE` | Repeats the step until its output has that value, and records the next run |
 //! | `env:NAME=VALUE` | Sets an environment variable, or removes it if the value is empty |
 //! | `< FILE` or `> FILE` at the end | Standard input; a copy of standard output |
 
@@ -103,20 +103,20 @@ impl<'a> Shell<'a> {
         let [saves, conditions, environment] =
             ["save:", "until:", "env:"].map(|prefix| take_pairs(&mut words, prefix));
 
-        let Observed { mut result, output } = match conditions.first() {
-            None => self.observe(&words, &environment).await,
-            Some(&(pointer, value)) => {
-                until(input, BOUND, async || {
-                    let observed = self.observe(&words, &environment).await;
-                    if text_at(&observed.output, pointer).as_deref() == Some(value) {
-                        Ok(observed)
-                    } else {
-                        Err(observed.output.to_string())
-                    }
-                })
-                .await
-            }
-        };
+        // The run that first meets a condition may overlap the transition: a credential that expires
+        // after connecting gets another error than an expired one. So the next run is recorded.
+        if let Some(&(pointer, value)) = conditions.first() {
+            until(input, BOUND, async || {
+                let output = self.observe(&words, &environment).await.output;
+                if text_at(&output, pointer).as_deref() == Some(value) {
+                    Ok(())
+                } else {
+                    Err(output.to_string())
+                }
+            })
+            .await;
+        }
+        let Observed { mut result, output } = self.observe(&words, &environment).await;
 
         let id = output["request_id"].as_str().and_then(|id| id.parse::<RequestId>().ok());
         if let Some(id) = id.filter(|_| input.contains("$ID")) {
