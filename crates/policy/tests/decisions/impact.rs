@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::decide::evaluate::endpoints;
+use bailiwick_policy::decide::evaluate::{MatchedEndpoint, endpoints};
+use bailiwick_policy::decision::Obligations;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::{EndpointId, ObjectId, OrgCode, Tick};
 use bailiwick_policy::impact::Impact;
@@ -96,17 +97,44 @@ fn shadowed_endpoints(before: &State, after: &State, org: &str) -> BTreeSet<Endp
     old.intersection(&new).copied().filter(|id| !called.contains(id.as_str())).cloned().collect()
 }
 
-/// An impact counts the grant of a shadowed endpoint, although no answer can confirm it.
-fn without_shadowed(mut impact: Impact, shadowed: &BTreeSet<EndpointId>) -> Impact {
-    let is_shadowed =
-        |one: &Entitlement| matches!(&one.what, What::Endpoint(id) if shadowed.contains(id));
+/// The new or removed templates that overlap an endpoint about registrations only at an ID that is
+/// forbidden to applications, like `/a.b/{id}` beside `/{registration}/b` (APP-4).
+fn forbidden_overlaps(before: &State, after: &State, org: &str) -> BTreeSet<String> {
+    let mut templates = BTreeSet::new();
+    for ([old, new], (method, path)) in reached(before, after, org) {
+        if old == new {
+            continue;
+        }
+
+        for (state, other_template) in [(before, new), (after, old)] {
+            let org = &state.orgs[org];
+            let matched = MatchedEndpoint::find(&state.platform, org, &method, &path);
+            if matched.is_ok_and(|it| it.is_forbidden(org, &path, Some("extension"))) {
+                templates.extend(other_template);
+            }
+        }
+    }
+    templates
+}
+
+/// Removes what an impact counts although no answer can confirm it: the grant of a shadowed
+/// endpoint, and one that depends on an instance which is forbidden.
+fn without_unreachable(mut impact: Impact, before: &State, after: &State, org: &str) -> Impact {
+    let shadowed = shadowed_endpoints(before, after, org);
+    let forbidden = forbidden_overlaps(before, after, org);
+    let is_unreachable = |one: &Entitlement| {
+        let What::Endpoint(id) = &one.what else { return false };
+        let depends_on_type = one.by_instance && !one.obligations.contains(Obligations::OWN_ONLY);
+        shadowed.contains(id) || (depends_on_type && forbidden.contains(id.as_str()))
+    };
+
     impact.people.retain_mut(|row| {
-        if !row.gained_examples.iter().chain(&row.lost_examples).any(is_shadowed) {
+        if !row.gained_examples.iter().chain(&row.lost_examples).any(is_unreachable) {
             return true;
         }
 
-        row.gained_examples.retain(|one| !is_shadowed(one));
-        row.lost_examples.retain(|one| !is_shadowed(one));
+        row.gained_examples.retain(|one| !is_unreachable(one));
+        row.lost_examples.retain(|one| !is_unreachable(one));
         !row.gained_examples.is_empty() || !row.lost_examples.is_empty()
     });
 
@@ -133,7 +161,7 @@ proptest! {
     #[test]
     fn nobodys_access_changes_exactly_when_no_answer_differs(before in state(), acts in vec(act(), 1..4), first in 0usize..50) {
         let (before, after, org, preview) = played(before, acts);
-        let found = without_shadowed(preview.impact, &shadowed_endpoints(&before, &after, &org));
+        let found = without_unreachable(preview.impact, &before, &after, &org);
         check_impact((&before, &after), &org, &found, &at, (50, first))?;
 
         let warns = preview.warnings.iter().any(|warning| warning.contains("only the open stores"));
