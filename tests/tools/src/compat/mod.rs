@@ -5,6 +5,7 @@ mod rolling;
 
 use std::path::PathBuf;
 
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_tests::compat::{
     Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed,
     newer_objects, options, requests,
@@ -82,7 +83,10 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
 
         stage("a new follower of an old node");
         follower::check_live(release, old, new).await;
+    }
 
+    // The objects of these checks are those of cluster version 4.
+    if release.has(follower::FOLLOWER) && old.cluster_version().await < ClusterVersion::V4 {
         stage("an old follower and an old CLI beside objects that they do not know");
         newer_objects::check_follower(release, old, new).await;
         newer_objects::check_export(release, old, new).await;
