@@ -26,6 +26,12 @@ mod api_f7ab172e;
 #[path = "../../compat/f7ab172e/codes.rs"]
 mod codes_f7ab172e;
 
+#[rustfmt::skip]
+#[path = "../../compat/c19fc48d/api.rs"]
+mod api_c19fc48d;
+#[path = "../../compat/c19fc48d/codes.rs"]
+mod codes_c19fc48d;
+
 use std::collections::BTreeSet;
 
 use bailiwick_policy::attachment::AttachmentKind;
@@ -123,6 +129,7 @@ releases! {
     release_4a0de200: basic, later;
     release_e555e51f: basic, later;
     release_f7ab172e: basic, later, follower;
+    release_c19fc48d: basic, later, follower;
 }
 
 #[test]
@@ -162,6 +169,10 @@ const READS_SINCE_F7AB172E: &str = "\
     action_matrix actions audit_retention diagnostics followers list notices skipped summaries \
     tenures zone_groups";
 
+const READS_SINCE_C19FC48D: &str = "\
+    follower history_start hours lint_in_use list_in_use matrix_in_use may_assign overview_in_use \
+    placed_members rules schedule_objects test_checks undelivered";
+
 /// Returns the methods and reads that have a successful call in a release's recorded requests.
 fn recorded_methods(commit: &str) -> BTreeSet<String> {
     let steps = Release::new(commit).transcript(requests::REQUESTS).steps;
@@ -182,6 +193,8 @@ fn the_recorded_requests_call_every_method() {
     assert_eq!(recorded_methods("e555e51f"), all);
     all.extend(READS_SINCE_F7AB172E.split(' ').map(str::to_owned));
     assert_eq!(recorded_methods("f7ab172e"), all);
+    all.extend(READS_SINCE_C19FC48D.split(' ').map(str::to_owned));
+    assert_eq!(recorded_methods("c19fc48d"), all);
 }
 
 #[tokio::test]
@@ -228,7 +241,7 @@ async fn every_cluster_version_has_data_that_opens() {
     let node = data::start_from(&sandbox, data::STOPPED).await;
     let report = sandbox.client().version_report().await.expect("a report");
     node.stop().await;
-    let released = ClusterVersion::V3;
+    let released = ClusterVersion::V4;
     assert_eq!(report.cluster_version(), Some(released));
 
     let mut newest = data::objects(&sandbox.release, &programs()).await;

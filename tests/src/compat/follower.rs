@@ -1,4 +1,4 @@
-//! Records and checks a release's follower: its stored copy, its answers and its protocol.
+//! Records and checks a release's follower: its stored copy and blocks, its answers and its protocol.
 //!
 //! A follower runs in a sandbox of its own, the *shop*, on the HTTP addresses of node 1. Its cluster
 //! starts from the release's stopped data directory.
@@ -33,7 +33,11 @@ use crate::harness::{BOUND, until};
 pub const FOLLOWER: &str = "follower.txt";
 /// The transcript of the follower's requests to a node, with the bytes of both directions.
 const POLLS: &str = "polls.txt";
-/// The archive of the follower's data directory, with uses that it has not reported.
+/// The transcript that blocks users at the follower, if the release has blocks.
+const BLOCKS: &str = "blocks.txt";
+/// The transcript of what the cluster reports after [`POLLS`], if the release has it.
+const FLEET: &str = "fleet.txt";
+/// The archive of the follower's data directory, with its blocks, and uses that it has not reported.
 const COPY: &str = "copy.tar.gz";
 const CONFIG: &str = "follower.toml";
 /// The cluster's CA. It is archived with the copy, whose signature is verified as of its signing.
@@ -47,6 +51,7 @@ pub async fn record(release: &Release, programs: &Programs) {
     let upstream = &shop.addresses[0].peer;
 
     let (follower, mut steps) = tokio::join!(start(&shop, upstream), relay(&cluster, upstream, 1));
+    record_if_present(&shop, BLOCKS).await;
     commands::run(&shop, FOLLOWER, Detail::Shape).await;
     follower.stop().await;
     shop.pack(COPY, "copy").await;
@@ -55,6 +60,7 @@ pub async fn record(release: &Release, programs: &Programs) {
     commands::run(&shop, FOLLOWER, Detail::Shape).await.write(&release.directory);
     steps.extend(relay(&cluster, upstream, 2).await);
     Transcript { name: POLLS.to_owned(), steps }.write(&release.directory);
+    record_if_present(&cluster, FLEET).await;
 }
 
 /// Asserts that a follower without a cluster answers from the release's copy as recorded.
@@ -64,6 +70,9 @@ pub async fn check_copy(release: &Release, programs: &Programs) {
     reset_age(&shop);
     let follower = start(&shop, &shop.addresses[0].peer).await;
     release.assert_compatible(&commands::run(&shop, FOLLOWER, Detail::Shape).await);
+
+    // These steps come last, so that they cannot replace a stored block that was ignored.
+    check_if_present(&shop, BLOCKS).await;
     follower.stop().await;
 }
 
@@ -85,6 +94,9 @@ pub async fn check_protocol(release: &Release, programs: &Programs) {
             assert_eq!(observed["lease"], recorded["lease"]);
         }
     }
+
+    // A node ignores unknown fields of a poll, so only its reports show that it has read them.
+    check_if_present(&cluster, FLEET).await;
 }
 
 /// Asserts that a follower downloads a copy from a node, answers as recorded, reports its denials,
@@ -94,6 +106,7 @@ pub async fn check_live(release: &Release, node: &Programs, follower: &Programs)
     let _node = data::start_from(&cluster, data::STOPPED).await;
     let shop = create_shop(&cluster, follower).await;
     let follower = start(&shop, &cluster.addresses[0].web).await;
+    check_if_present(&shop, BLOCKS).await;
     release.assert_compatible(&commands::run(&shop, FOLLOWER, Detail::Shape).await);
 
     let mut shell = Shell::new(&cluster, Detail::Shape);
@@ -106,6 +119,18 @@ pub async fn check_live(release: &Release, node: &Programs, follower: &Programs)
         assert_eq!(shell.run(&format!("bailiwick {command}")).await["exit"], 0, "{command}");
     }
     wait_for_readiness(&shop, &follower, 503).await;
+}
+
+async fn record_if_present(sandbox: &Sandbox, transcript: &str) {
+    if sandbox.release.has(transcript) {
+        commands::run(sandbox, transcript, Detail::Shape).await.write(&sandbox.release.directory);
+    }
+}
+
+async fn check_if_present(sandbox: &Sandbox, transcript: &str) {
+    if sandbox.release.has(transcript) {
+        sandbox.release.assert_compatible(&commands::run(sandbox, transcript, Detail::Shape).await);
+    }
 }
 
 /// Prepares a sandbox with the cluster's tokens and CA.

@@ -6,10 +6,11 @@ use std::collections::BTreeSet;
 use bailiwick_client::new_request_id;
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::{
-    AbilitiesRequest, AuditQuery, CheckManyRequest, DeniesRequest, MemberRef, OverviewPart,
-    OverviewRequest, RightsRequest, WhoCanRequest,
+    AbilitiesRequest, AssumedCheck, AssumedChecksRequest, At, AuditQuery, CheckManyRequest,
+    DeniesRequest, MemberRef, OverviewPart, OverviewRequest, RightsRequest, SchedulesRequest,
+    WhoCanRequest,
 };
-use bailiwick_rpc::call::SummariesRequest;
+use bailiwick_rpc::call::{HistoryStartRequest, InUse, SummariesRequest};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde::Deserialize;
@@ -31,6 +32,8 @@ const LIBRARY: &str = "library";
 const LIBRARY_REPORTS: &str = "library reports";
 /// The step for the reads of the service `Calls` that only the console sends.
 const LIBRARY_CALLS: &str = "library calls";
+/// The step for the other reads that no recorded command sends, from release c19fc48d on.
+const LIBRARY_REMAINING: &str = "library remaining";
 
 /// The first byte of a compressed reply.
 const COMPRESSED: u8 = 0xc1;
@@ -54,6 +57,7 @@ pub async fn record(release: &Release, programs: &Programs) -> Transcript {
             LIBRARY => call_library(&sandbox, &proxy.address).await,
             LIBRARY_REPORTS => call_library_reports(&sandbox, &proxy.address).await,
             LIBRARY_CALLS => call_library_reads(&sandbox, &proxy.address).await,
+            LIBRARY_REMAINING => call_library_remaining(&sandbox, &proxy.address).await,
             input => _ = shell.run(input).await,
         }
         let mut calls: Vec<Value> = proxy.take().iter().flat_map(calls).collect();
@@ -128,6 +132,31 @@ async fn call_library_reads(sandbox: &Sandbox, address: &str) {
     let client = sandbox.client_of(vec![address.to_owned()]);
     let org = Some("harbour".parse().expect("a code"));
     client.call(SummariesRequest::new(org, vec![Revision(60)])).await.expect("summaries");
+}
+
+async fn call_library_remaining(sandbox: &Sandbox, address: &str) {
+    let client = sandbox.client_of(vec![address.to_owned()]);
+    let org = || Some("harbour".parse().expect("a code"));
+    client.call(HistoryStartRequest::new()).await.expect("the start of the history");
+
+    let request = OverviewRequest { org: org(), ..OverviewRequest::default() };
+    client.call(InUse(request)).await.expect("an overview");
+
+    let request = SchedulesRequest { org: org(), id: None, at: At::default() };
+    client.call(request).await.expect("schedules");
+
+    let check = AssumedCheck {
+        subject: "till:north-7/t1".to_owned(),
+        action: "GET".to_owned(),
+        resource: "/v2/customers/42".to_owned(),
+        ..AssumedCheck::default()
+    };
+    let request = AssumedChecksRequest {
+        org: Some("harbour".to_owned()),
+        checks: vec![check],
+        ..AssumedChecksRequest::default()
+    };
+    client.check_assuming(request).await.expect("decisions");
 }
 
 /// Pairs the requests of a connection with their replies.
