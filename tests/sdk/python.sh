@@ -34,7 +34,7 @@ python_lint() {
     need_script_linters
     python_tools
 
-    ruff check --quiet --no-cache "${sources[@]}"
+    ruff check --quiet --no-cache "${sources[@]}" tests/compat
     ruff format --quiet --no-cache --diff "${sources[@]}"
     MYPYPATH=sdk/python/src mypy --no-error-summary --cache-dir "$CARGO_TARGET_DIR/mypy-sdk" \
         --python-executable "$python_libraries/bin/python" "${sources[@]}"
@@ -80,6 +80,8 @@ python_test() {
     "$work/wheel/bin/python" -m pytest --quiet --basetemp "$work/tmp" "$work/repository/sdk/python"
     "$work/git/bin/python" -m pytest --quiet --basetemp "$work/tmp" \
         "$work/repository/examples/back-office"
+    "$work/wheel/bin/python" -m pytest --quiet --basetemp "$work/tmp" -p no:cacheprovider \
+        --import-mode importlib tests/compat/*/sdk
 }
 
 # python_bench WORKDIR

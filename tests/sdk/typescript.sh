@@ -35,14 +35,14 @@ typescript_pack() {
 
 typescript_lint() {
     need_script_linters
-    (cd "$top" && biome ci --error-on-warnings --colors off sdk/typescript)
+    (cd "$top" && biome ci --error-on-warnings --colors off sdk/typescript tests/compat)
     typescript_in_copy tsc --noEmit
 }
 
 # typescript_install WORKDIR: installs the built package in WORKDIR/app, and compiles the tests
 # there against its declarations.
 typescript_install() {
-    local app="$1/app"
+    local app="$1/app" program
     typescript_tools
     rm -rf "$app" "$1/node_modules"
     typescript_build "$app"
@@ -54,6 +54,9 @@ typescript_install() {
     (cd "$app" && npm install --offline --legacy-peer-deps --loglevel error --ignore-scripts --no-audit \
         --no-fund --no-update-notifier --no-package-lock ./bailiwick-*.tgz >/dev/null)
     cp -r "$top"/sdk/typescript/{tsconfig.json,test} "$app"
+    for program in "$top"/tests/compat/*/sdk/program.test.ts; do
+        cp "$program" "$app/test/$(basename "${program%/sdk/*}").test.ts"
+    done
 
     # The main entry point must load without the optional peers, which the link then provides.
     (cd "$app" && node --input-type module --eval 'import "bailiwick"')
