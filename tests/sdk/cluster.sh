@@ -8,6 +8,7 @@
 #
 #   node      a node that has sdk/cases/policy.yaml
 #   follower  its follower for the store `dover`
+#   blocking  another such follower, whose shop has blocked the user `manager`
 #   stopped   a node that has been stopped
 #   frozen    a follower that accepts connections, but never answers
 #
@@ -93,6 +94,16 @@ start_follower() {
     wait_until "$1" curl --silent --fail --noproxy '*' --max-time 5 "$url/readyz"
 }
 
+denies_manager() {
+    curl --silent --fail --noproxy '*' --max-time 5 "$url/access/v1/evaluation" \
+        --oauth2-bearer "$(cat "$work/node/dev-policy/application.key")" \
+        --header 'Content-Type: application/json' --data '{
+            "subject": {"type": "user", "id": "manager"},
+            "action": {"name": "view"},
+            "resource": {"type": "refund", "id": "1", "properties": {"place": "store:dover", "amount": 1}}
+        }' | grep '"decision":false'
+}
+
 start_postgres() {
     local port as_user=()
     port=$(free_port)
@@ -127,6 +138,10 @@ start_node node 18000
 node_url=$url
 start_follower follower
 follower_url=$url
+start_follower blocking
+blocking_url=$url
+bailiwick-node block --data "$work/blocking" user:manager >/dev/null
+wait_until blocking denies_manager
 start_follower frozen
 frozen_url=$url
 kill -STOP "$pid"
@@ -137,11 +152,12 @@ wait "$stopped_pid"
 servers=("${servers[@]:1}")
 
 jq --null-input --arg work "$work" --arg node "$node_url" --arg follower "$follower_url" \
-    --arg stopped "$stopped_url" --arg frozen "$frozen_url" '{
+    --arg stopped "$stopped_url" --arg frozen "$frozen_url" --arg blocking "$blocking_url" '{
         key_file: "\($work)/node/dev-policy/application.key",
         endpoints: {
             node: {url: $node, ca: "\($work)/node/dev-policy/ca.pem"},
             follower: {url: $follower},
+            blocking: {url: $blocking},
             stopped: {url: $stopped, ca: "\($work)/stopped/dev-policy/ca.pem"},
             frozen: {url: $frozen}
         }
