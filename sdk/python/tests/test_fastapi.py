@@ -5,12 +5,13 @@ from contextlib import contextmanager
 from typing import Annotated
 
 import pytest
-from fastapi import Depends, FastAPI, Header
+from fastapi import Depends, FastAPI, Header, WebSocket, WebSocketDisconnect
 from fastapi.testclient import TestClient
+from starlette.testclient import WebSocketDenialResponse
 
 from bailiwick import AsyncClient, Client, Decision, Endpoint, Resource
-from bailiwick.fastapi import Guard, add_error_handlers
-from support import ENDPOINTS, KEY_FILE, PERMIT, Response, Serve
+from bailiwick.fastapi import Guard, add_error_handlers, tracing
+from support import DENIAL, ENDPOINTS, KEY_FILE, PERMIT, Response, Serve
 
 Kind = type[Client] | type[AsyncClient]
 
@@ -47,6 +48,13 @@ def browse(kind: Kind, endpoint: Endpoint) -> Iterator[TestClient]:
     @app.get("/claims")
     def list_claims(permit: Annotated[Decision, Depends(claims)]) -> str:
         return permit.request_id
+
+    @app.websocket("/live", dependencies=[Depends(claims)])
+    async def live(socket: WebSocket) -> None:
+        await socket.accept()
+        await socket.send_text("open")
+        async with AsyncClient(endpoint, key_file=KEY_FILE) as own:
+            await own.require("manager", "view", refund("dover"), **tracing(socket))
 
     with TestClient(app, headers={"user": "manager"}) as browser:
         yield browser
@@ -91,3 +99,21 @@ def test_options_and_valid_tracing_headers_are_passed_on(kind: Kind, serve: Serv
     assert request.headers["traceparent"] == "00-1-2-01"
     assert request.headers["x-bailiwick-consistency"] == "linearizable"
     assert request.json["context"] == {"supported_obligations": ["custom"]}
+
+
+@pytest.mark.parametrize(
+    ("refusal", "status", "code"), [(DENIAL, 403, 1008), (Response(500), 503, 1013)]
+)
+def test_a_websocket_is_refused_or_closed(
+    kind: Kind, serve: Serve, refusal: Response, status: int, code: int
+) -> None:
+    with browse(kind, serve(PERMIT, refusal).endpoint) as browser:
+        with browser.websocket_connect("/live") as socket:
+            assert socket.receive_text() == "open"
+            with pytest.raises(WebSocketDisconnect) as closed:
+                socket.receive_text()
+
+        with pytest.raises(WebSocketDenialResponse) as refused, browser.websocket_connect("/live"):
+            pass
+
+    assert (closed.value.code, refused.value.status_code) == (code, status)
