@@ -8,7 +8,7 @@ from email.utils import formatdate
 import anyio
 import pytest
 
-from bailiwick import CannotDecideError, Resource, _client, _core, _failover
+from bailiwick import CannotDecideError, Resource, _attempt, _client, _core, _failover, _peer
 from support import (
     DENIAL,
     DISCONNECT,
@@ -47,7 +47,7 @@ class Clock:
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     clock = Clock()
-    for module in (_client, _core, _failover):
+    for module in (_attempt, _client, _core, _failover, _peer):
         monkeypatch.setattr(module, "time", clock)
     monkeypatch.setattr(anyio, "sleep", clock.async_sleep)
     return clock

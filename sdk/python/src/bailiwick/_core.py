@@ -11,8 +11,9 @@ from . import _decode, _encode
 from ._config import Key, header_text
 from ._decode import FilterPage
 from ._errors import CannotDecideError, DeniedError
-from ._failover import Call, Peer, Steps
+from ._failover import Call, Steps
 from ._model import Action, CallOptions, Check, Clause, Decision, Filter, Resource, Subject
+from ._peer import Peer
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -22,11 +23,10 @@ FILTER_RESTARTS_MAX = 2
 
 @dataclass(frozen=True)
 class Core:
-    """A client without its connections."""
+    """The settings and the endpoints of a client."""
 
     peers: Sequence[Peer]
     key: Key
-    timeout: float
     deadline: float
     consistency: str
 
@@ -117,7 +117,6 @@ class Core:
             request_id=request_id,
             context=options.get("context") or {},
             enforces=frozenset(list_of_names("enforces", options.get("enforces", ()))),
-            timeout=self.timeout,
             deadline=time.monotonic() + self.deadline,
         )
 

@@ -1,44 +1,28 @@
 """Chooses endpoints and retries.
 
-Nothing here touches the network. A call is a generator that yields each `Post` and `Sleep` to a
-client, which performs it and sends back the outcome.
+Nothing here touches the network. A call is a generator that yields each `Attempt` and `Sleep` to a
+client, which performs it. If the client itself fails, it sends back the error.
 """
 
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass
-from email.utils import mktime_tz, parsedate_tz
+from functools import partial
 from typing import TypeVar
 
 import httpx
 
+from ._attempt import Attempt
 from ._config import Endpoint, Key
 from ._decode import Reply
 from ._errors import CannotDecideError, Failure
+from ._peer import INVALID_REQUEST, TIMEOUTS, Peer, read_retry_after
 
 T = TypeVar("T")
 
-# For this long after a failure, an endpoint is tried last.
-COOLDOWN_SECONDS = 5.0
-# A misconfigured proxy must not be able to disable an endpoint for hours.
-RETRY_AFTER_SECONDS_MAX = 300.0
 ATTEMPTS_PER_ENDPOINT = 2
 MESSAGE_BYTES_MAX = 500
-
-# Every endpoint would refuse the same request.
-INVALID_REQUEST = {400, 413, 415, 422}
-# These statuses say nothing about an endpoint's health.
-REFUSED = {401, 403, 410}
-# The endpoint may only have closed an idle connection.
-DISCONNECTED = (httpx.ReadError, httpx.WriteError, httpx.RemoteProtocolError)
-
-
-@dataclass(frozen=True)
-class Post:
-    endpoint: Endpoint
-    request: httpx.Request
-    timeout: float
 
 
 @dataclass(frozen=True)
@@ -46,24 +30,7 @@ class Sleep:
     seconds: float
 
 
-Outcome = Reply | Exception | None
-Steps = Generator[Post | Sleep, Outcome, T]
-
-
-class Peer:
-    """An endpoint and its recent failures, which all calls of a client share."""
-
-    def __init__(self, endpoint: Endpoint) -> None:
-        self.endpoint = endpoint
-        self.urls = {
-            route: httpx.URL(f"{endpoint.url.rstrip('/')}/access/v1/{route}")
-            for route in ("evaluation", "evaluations", "filter")
-        }
-        # The end of its `Retry-After`.
-        self.busy_until = 0.0
-        # The end of its cooldown, for each consistency level. A follower that refuses a
-        # linearizable check must still get the local ones, because only it knows its shop's blocks.
-        self.failed_until = defaultdict[str, float](float)
+Steps = Generator[Attempt | Sleep, Exception | None, T]
 
 
 @dataclass
@@ -77,7 +44,6 @@ class Call:
     request_id: str
     context: Mapping[str, object]
     enforces: frozenset[str]
-    timeout: float
     deadline: float
     answered_by: Peer | None = None
 
@@ -89,18 +55,21 @@ class Call:
         attempts = Counter[Peer]()
         failures: list[Failure] = []
 
-        while candidates:
-            peer = min(candidates, key=self.rank)
-            if (wait := peer.busy_until - time.monotonic()) > 0 and peer.busy_until < self.deadline:
-                yield Sleep(wait)
-                continue
-            if max(peer.busy_until, time.monotonic()) >= self.deadline:
-                break
-
+        while peer := (yield from self.choose(candidates)):
             key = self.key.value
+            request = self.prepare(peer, route, body, key)
+            is_preferred = partial(self.is_preferred, peer, tuple(candidates))
+            attempt = Attempt(peer, self.level, request, self.deadline, is_preferred)
+
+            # The client's own failure, such as a lack of threads, is no reason to skip a follower.
+            if own_error := (yield attempt):
+                failures.append(Failure(peer.endpoint.url, f"not tried: {own_error!r}"))
+                raise CannotDecideError(failures, self.request_id) from own_error
+
+            outcome = attempt.outcome
+            if outcome is None:
+                continue
             attempts[peer] += 1
-            outcome = yield self.prepare(peer, route, body, key)
-            peer.failed_until[self.level] = 0.0
 
             if isinstance(outcome, Reply) and outcome.status == 200:
                 self.answered_by = peer
@@ -113,52 +82,46 @@ class Call:
 
             failure = describe(peer.endpoint, outcome, key)
             failures.append(failure)
-            may_retry = self.record(peer, outcome, key, attempts[peer] < ATTEMPTS_PER_ENDPOINT)
             if failure.status in INVALID_REQUEST:
                 raise CannotDecideError(failures, self.request_id)
-            if not may_retry:
+            if not self.may_retry(outcome, key) or attempts[peer] == ATTEMPTS_PER_ENDPOINT:
                 candidates.remove(peer)
 
         failures += [self.not_tried(peer) for peer in candidates if not attempts[peer]]
         raise CannotDecideError(failures, self.request_id, self.retry_after())
 
+    def choose(self, candidates: Sequence[Peer]) -> Steps[Peer | None]:
+        """Returns the best endpoint, after its `Retry-After`, provided that the deadline allows."""
+        while candidates:
+            peer = min(candidates, key=self.rank)
+            now = time.monotonic()
+            if max(peer.busy_until, now) >= self.deadline:
+                break
+            if peer.busy_until <= now:
+                return peer
+            yield Sleep(peer.busy_until - now)
+        return None
+
     def rank(self, peer: Peer) -> tuple[float, bool]:
         """Orders endpoints by when they may be contacted, and then by their health."""
-        now = time.monotonic()
-        return peer.busy_until if peer.busy_until > now else 0, peer.failed_until[self.level] > now
+        is_busy = peer.busy_until > time.monotonic()
+        return peer.busy_until if is_busy else 0, peer.health[self.level].has_failed()
 
-    def prepare(self, peer: Peer, route: str, body: bytes, key: str) -> Post:
-        now = time.monotonic()
-        timeout = max(min(self.timeout, self.deadline - now), 0.001)
+    def is_preferred(self, peer: Peer, candidates: Sequence[Peer]) -> bool:
+        return peer is min(candidates, key=self.rank) and peer.busy_until <= time.monotonic()
 
-        # Only one of many concurrent calls finds out whether an endpoint has recovered.
-        if peer.failed_until[self.level]:
-            peer.failed_until[self.level] = now + timeout
+    def prepare(self, peer: Peer, route: str, body: bytes, key: str) -> httpx.Request:
+        headers = {**self.headers, "Authorization": f"Bearer {key}"}
+        return httpx.Request("POST", peer.urls[route], headers=headers, content=body)
 
-        request = httpx.Request(
-            "POST",
-            peer.urls[route],
-            headers={**self.headers, "Authorization": f"Bearer {key}"},
-            content=body,
-            extensions={"timeout": httpx.Timeout(timeout).as_dict()},
-        )
-        return Post(peer.endpoint, request, timeout)
-
-    def record(self, peer: Peer, outcome: Outcome, key: str, has_attempts: bool) -> bool:
-        """Updates an endpoint's health after a failure. Returns whether to try it again."""
+    def may_retry(self, outcome: Reply | Exception, key: str) -> bool:
+        """Whether the same endpoint may answer with a rotated key, or after its `Retry-After`."""
         match outcome:
             case Reply(status=401):
                 self.key.reload()
-                return has_attempts and self.key.value != key
-            case Reply(status=429 | 503) if (seconds := read_retry_after(outcome)) is not None:
-                peer.busy_until = max(peer.busy_until, time.monotonic() + seconds)
-                return has_attempts
-            case Reply(status=status) if status in REFUSED | INVALID_REQUEST:
-                return False
-            case Exception() if isinstance(outcome, DISCONNECTED) and has_attempts:
-                return True
-
-        peer.failed_until[self.level] = time.monotonic() + COOLDOWN_SECONDS
+                return self.key.value != key
+            case Reply():
+                return read_retry_after(outcome) is not None
         return False
 
     def not_tried(self, peer: Peer) -> Failure:
@@ -171,23 +134,13 @@ class Call:
         return min(waits, default=None)
 
 
-def describe(endpoint: Endpoint, outcome: Outcome, key: str) -> Failure:
+def describe(endpoint: Endpoint, outcome: Reply | Exception, key: str) -> Failure:
     """Describes a failure in one line. It omits the key, which a proxy's error page may repeat."""
-    match outcome:
-        case Reply(status=status, body=body):
-            text = body.replace(key.encode(), b"[key]")[:MESSAGE_BYTES_MAX].decode(errors="replace")
-            return Failure(endpoint.url, " ".join(text.split()), status)
-        case TimeoutError() | httpx.TimeoutException():
-            return Failure(endpoint.url, "timed out")
+    if isinstance(outcome, Reply):
+        body = outcome.body.replace(key.encode(), b"[key]")[:MESSAGE_BYTES_MAX]
+        text = " ".join(body.decode(errors="replace").split())
+        return Failure(endpoint.url, text, outcome.status)
+
+    if isinstance(outcome, TIMEOUTS):
+        return Failure(endpoint.url, "timed out")
     return Failure(endpoint.url, str(outcome) or type(outcome).__name__)
-
-
-def read_retry_after(reply: Reply) -> float | None:
-    """Reads a number of seconds, or an HTTP date."""
-    value = reply.headers.get("Retry-After", "")
-    try:
-        date = parsedate_tz(value)
-        seconds = mktime_tz(date) - time.time() if date else int(value)
-    except (ValueError, OverflowError):
-        return None
-    return min(max(seconds, 0), RETRY_AFTER_SECONDS_MAX)
