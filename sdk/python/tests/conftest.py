@@ -1,4 +1,4 @@
-"""Fixtures that run a test with both clients, and that start mocks."""
+"""Fixtures that run a test with both clients, and that start mocks and proxies."""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -9,7 +9,8 @@ import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
 from bailiwick import AsyncClient, Client, Endpoint
-from support import KEY_FILE, Connect, Mock, Serve
+from proxy import Proxy
+from support import ENDPOINTS, KEY_FILE, Connect, Mock, Serve
 
 pytest_plugins = ["pytester"]
 
@@ -51,3 +52,15 @@ def connect(request: pytest.FixtureRequest, portal: BlockingPortal) -> Iterator[
 def serve() -> Iterator[Serve]:
     with ExitStack() as mocks:
         yield lambda *responses: mocks.enter_context(Mock(responses))
+
+
+@pytest.fixture
+def follower() -> Iterator[Proxy]:
+    with Proxy(ENDPOINTS["blocking"]) as proxy:
+        yield proxy
+
+
+@pytest.fixture
+def node() -> Iterator[Proxy]:
+    with Proxy(ENDPOINTS["node"]) as proxy:
+        yield proxy

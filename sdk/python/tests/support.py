@@ -3,7 +3,8 @@
 import json
 import os
 import threading
-from collections.abc import Iterable, Mapping
+import time
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -11,14 +12,30 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Protocol
 
-from bailiwick import Client, Endpoint
+from bailiwick import Client, Endpoint, Resource
 
 CASES = Path(os.environ["BAILIWICK_SDK_CASES"])
 FIXTURE = json.loads(Path(os.environ["BAILIWICK_SDK_FIXTURE"]).read_bytes())
 ENDPOINTS = {name: Endpoint(**fields) for name, fields in FIXTURE["endpoints"].items()}
 KEY_FILE = Path(FIXTURE["key_file"])
+# The user whom only the endpoint `blocking` denies.
+BLOCKED = "manager"
 
 Json = dict[str, Any]
+
+
+def refund(amount: int) -> Resource:
+    """A refund that `cashier` and `manager` may issue if its amount is at most 50."""
+    return Resource(
+        "refund", 7, place="store:dover", currency="GBP", created_by="auditor", amount=amount
+    )
+
+
+def wait_until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < deadline, "the condition was not met in time"
+        time.sleep(0.01)
 
 
 def load_cases(name: str) -> list[Json]:
