@@ -6,8 +6,8 @@
 typescript_tools() {
     local installed packages
     need_commands npm:npm jq:jq
-    mapfile -t packages < <(jq -r '.dependencies + .devDependencies | to_entries[] |
-        "\(.key)@\(.value | ltrimstr("^"))"' "$top/sdk/typescript/package.json")
+    mapfile -t packages < <(jq -r '.devDependencies | to_entries[] | "\(.key)@\(.value)"' \
+        "$top/sdk/typescript/package.json")
     need_pinned npm_install typescript-sdk "${packages[@]}"
     typescript_modules="$installed/node_modules"
 }
@@ -48,9 +48,6 @@ typescript_install() {
     typescript_build "$app"
     echo '{"private": true, "type": "module"}' >"$app/package.json"
 
-    # The tests run without a network, so npm must find the package's one dependency in place.
-    mkdir "$app/node_modules"
-    cp -r "$typescript_modules/undici" "$app/node_modules"
     (cd "$app" && npm install --offline --legacy-peer-deps --loglevel error --ignore-scripts --no-audit \
         --no-fund --no-update-notifier --no-package-lock ./bailiwick-*.tgz >/dev/null)
     cp -r "$top"/sdk/typescript/{tsconfig.json,test} "$app"

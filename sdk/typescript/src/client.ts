@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
+import type { Fetch } from "./connection.js";
 import { type Decision, readDecision, readDecisions } from "./decision.js";
-import { Connection, type Endpoint, type Fetch } from "./endpoint.js";
+import { type Endpoint, toTarget } from "./endpoint.js";
 import { DeniedError, ExchangeError } from "./errors.js";
 import { type Call, Failover } from "./failover.js";
 import { type Filter, readFilter } from "./filter.js";
@@ -25,7 +26,7 @@ const HEADER_TEXT = /^(?! )[ -~]{1,256}(?<! )$/;
 interface Defaults {
   /** The default is `local`. */
   readonly consistency?: Consistency | undefined;
-  /** How long one request to one endpoint may take. The default is 3,000. */
+  /** How long one request to one endpoint may take, once it has a connection. The default is 3,000. */
   readonly timeoutMs?: number | undefined;
   /** How long a call may take, including failover and waiting. The default is 10,000. */
   readonly deadlineMs?: number | undefined;
@@ -79,8 +80,9 @@ export class Client {
     this.#timeoutMs = duration("timeoutMs", options.timeoutMs ?? 3000);
     this.#deadlineMs = duration("deadlineMs", options.deadlineMs ?? 10_000);
 
-    const connections = endpoints.map((endpoint) => new Connection(endpoint, options.fetch));
-    this.#failover = new Failover(connections, new Key(options.key, options.keyFile));
+    const targets = endpoints.map((endpoint) => toTarget(endpoint, options.fetch));
+    const key = new Key(options.key, options.keyFile);
+    this.#failover = new Failover(targets, key, Math.min(this.#timeoutMs, this.#deadlineMs));
   }
 
   /** Returns the permit, or rejects with `DeniedError`. Call it before acting. */
@@ -181,7 +183,7 @@ export class Client {
 
   /** Closes the connections, and fails any calls in progress. A process can exit without this. */
   async close(): Promise<void> {
-    await this.#failover.close();
+    this.#failover.close();
   }
 
   async #evaluate(

@@ -1,12 +1,11 @@
-// HTTP requests to one node or follower.
+// Validates an endpoint, and chooses its kind of connection.
 
 import { readFileSync } from "node:fs";
-import { Agent, fetch as undiciFetch } from "undici";
-import { ExchangeError } from "./errors.js";
+import { createSecureContext } from "node:tls";
+import { DirectConnection, type Fetch, FetchConnection } from "./connection.js";
+import { Pool } from "./pool.js";
 
 const LOOPBACK_HOST = /^(localhost|127(\.\d+){3}|\[::1\])$/;
-/** The codes with which a request fails if the server has closed its idle connection. */
-const CLOSED_CODES: readonly unknown[] = ["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"];
 
 /** The URL of a node or a follower. With `caFile`, it trusts that CA instead of the public ones. */
 export type Endpoint =
@@ -14,95 +13,27 @@ export type Endpoint =
   | URL
   | { readonly url: string | URL; readonly caFile?: string | URL | undefined };
 
-/** The part of `fetch` that the client uses. It must honour `signal` and `redirect`. */
-export type Fetch = (
-  url: string,
-  init: {
-    method: "POST";
-    headers: Record<string, string>;
-    body: string;
-    redirect: "manual";
-    signal: AbortSignal;
-  },
-) => Promise<Pick<Response, "status" | "text"> & { headers: Pick<Headers, "get"> }>;
-
-export interface HttpRequest {
-  readonly route: string;
-  readonly headers: Record<string, string>;
-  readonly body: string;
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | undefined;
-}
-
-export interface HttpResponse {
-  readonly status: number;
-  readonly headers: Pick<Headers, "get">;
-  readonly text: string;
-}
-
-/** The connections to one endpoint. */
-export class Connection {
+export interface Target {
   readonly url: string;
-  readonly #fetch: Fetch;
-  readonly #agent: Agent | undefined;
+  readonly pool: Pool;
+}
 
-  constructor(endpoint: Endpoint, fetch: Fetch | undefined) {
-    const { url, caFile } =
-      typeof endpoint === "string" || endpoint instanceof URL ? { url: endpoint } : endpoint;
-    this.url = parseUrl(String(url));
-    if (caFile !== undefined && !this.url.startsWith("https:")) {
-      throw new TypeError(`${this.url} has a \`caFile\`, but no TLS: use https`);
-    }
-    if (caFile !== undefined && fetch) {
-      throw new TypeError(
-        "`caFile` has no effect on your own `fetch`: give the CA to that instead",
-      );
-    }
+export function toTarget(endpoint: Endpoint, fetch: Fetch | undefined): Target {
+  const given = typeof endpoint === "object" && "url" in endpoint ? endpoint : { url: endpoint };
+  const url = parseUrl(String(given.url));
 
-    if (fetch) {
-      this.#fetch = fetch;
-    } else {
-      // The global `fetch` has no option for a CA, and may be set up to use a proxy.
-      const dispatcher = new Agent({ connect: caFile ? { ca: readFileSync(caFile) } : {} });
-      this.#agent = dispatcher;
-      this.#fetch = (url, init) => undiciFetch(url, { ...init, dispatcher });
-    }
+  const { caFile } = given;
+  if (caFile !== undefined && !url.startsWith("https:")) {
+    throw new TypeError(`${url} has a \`caFile\`, but no TLS: use https`);
+  }
+  if (caFile !== undefined && fetch) {
+    throw new TypeError("`caFile` has no effect on your own `fetch`: give the CA to that instead");
   }
 
-  /** Rejects with an `ExchangeError`, or with the signal's reason. */
-  async post(request: HttpRequest): Promise<HttpResponse> {
-    const { route, headers, body, timeoutMs, signal } = request;
-    signal?.throwIfAborted();
+  if (fetch) return { url, pool: new Pool(() => new FetchConnection(fetch)) };
 
-    const attempt = new AbortController();
-    const abort = () => attempt.abort();
-    const timer = setTimeout(abort, timeoutMs);
-    signal?.addEventListener("abort", abort);
-
-    const fetch = this.#fetch;
-    const url = `${this.url}/access/v1/${route}`;
-    const send = () =>
-      fetch(url, { method: "POST", headers, body, redirect: "manual", signal: attempt.signal });
-    try {
-      const response = await send().catch((error) =>
-        wasClosed(error) ? send() : Promise.reject(error),
-      );
-      return { status: response.status, headers: response.headers, text: await response.text() };
-    } catch (error) {
-      signal?.throwIfAborted();
-      const timedOut = attempt.signal.aborted;
-      throw new ExchangeError(
-        timedOut ? `no response in ${Math.round(timeoutMs)} ms` : describe(error),
-      );
-    } finally {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", abort);
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.#agent?.destroy();
-  }
+  const tls = caFile ? createSecureContext({ ca: readFileSync(caFile) }) : undefined;
+  return { url, pool: new Pool(() => new DirectConnection(url, tls)) };
 }
 
 function parseUrl(text: string): string {
@@ -121,18 +52,4 @@ function parseUrl(text: string): string {
     );
   }
   return url.origin + url.pathname.replace(/\/$/, "");
-}
-
-/** `fetch` reports every network error as "fetch failed", with the real one as its cause. */
-function causeOf(error: unknown): Partial<NodeJS.ErrnoException> {
-  return Object(Object(error).cause ?? error);
-}
-
-function wasClosed(error: unknown): boolean {
-  return CLOSED_CODES.includes(causeOf(error).code);
-}
-
-function describe(error: unknown): string {
-  const { message, code } = causeOf(error);
-  return message || code || String(error);
 }

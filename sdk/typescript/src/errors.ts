@@ -50,6 +50,13 @@ export class ExchangeError extends Error {
   }
 }
 
+/** An endpoint has not responded. `waitedMs` omits the time for which the event loop was blocked. */
+export class TimeoutError extends ExchangeError {
+  constructor(readonly waitedMs: number) {
+    super(waitedMs > 0 ? `no response in ${waitedMs} ms` : "the deadline has passed");
+  }
+}
+
 /** The error for a successful response that cannot be used. */
 export function invalidResponse(problem: string): ExchangeError {
   return new ExchangeError(`invalid response: ${problem}`, 200);

@@ -1,14 +1,24 @@
 // Chooses the endpoint for each attempt, and remembers which ones have failed.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { attempt, type Limits } from "./attempt.js";
+import type { Connection, HttpResponse } from "./connection.js";
 import type { Provenance, Reply } from "./decision.js";
-import type { Connection, HttpResponse } from "./endpoint.js";
-import { CannotDecideError, ExchangeError, type Failure, invalidResponse } from "./errors.js";
+import type { Target } from "./endpoint.js";
+import {
+  CannotDecideError,
+  ExchangeError,
+  type Failure,
+  invalidResponse,
+  TimeoutError,
+} from "./errors.js";
 import { field, isRecord } from "./json.js";
 import type { Key } from "./key.js";
 
 /** How long a failed endpoint is tried last, so that it does not cost every call a timeout. */
 const AVOID_MS = 5000;
+/** An endpoint has failed once it is silent for this part of the timeout. The rest is the call's. */
+const SILENCE_FRACTION = 0.9;
 /** The shortest pause after `Retry-After`, so that a value of 0 causes no flood of requests. */
 const PAUSE_MIN_MS = 100;
 /** The longest pause, so that one wrong header cannot disable an endpoint for good. */
@@ -19,22 +29,20 @@ const MESSAGE_CHARS_MAX = 300;
 /** No other endpoint is asked after an invalid request, or a response that may be a denial. */
 const FINAL_STATUSES: readonly unknown[] = [200, 400, 413];
 
-/** What all requests of one call share. Times are those of `performance.now()`. */
-export interface Call {
+/** What all requests of one call share. */
+export interface Call extends Limits {
   readonly requestId: string;
   readonly headers: Readonly<Record<string, string>>;
   /** Whether the call needs a more current policy than the endpoint's own copy. */
   readonly isStrict: boolean;
-  readonly timeoutMs: number;
-  readonly deadline: number;
-  readonly signal: AbortSignal | undefined;
 }
 
 /** The requests that one endpoint must answer together, such as the pages of a filter. */
 export type Exchange<T> = (post: (route: string, body: string) => Promise<Reply>) => Promise<T>;
 
-interface Server {
-  readonly connection: Connection;
+interface Server extends Target {
+  /** The start of the first request that has timed out since the last response. */
+  silentSince: number;
   /** When its `Retry-After` passes. */
   pausedUntil: number;
   /** When it regains its place in the order, for each kind of call. */
@@ -44,14 +52,17 @@ interface Server {
 export class Failover {
   readonly #servers: readonly Server[];
   readonly #key: Key;
+  readonly #timeoutMs: number;
 
-  constructor(connections: readonly Connection[], key: Key) {
-    this.#servers = connections.map((connection) => ({
-      connection,
+  constructor(targets: readonly Target[], key: Key, timeoutMs: number) {
+    this.#servers = targets.map((target) => ({
+      ...target,
+      silentSince: Infinity,
       pausedUntil: 0,
       avoidedUntil: { local: 0, strict: 0 },
     }));
     this.#key = key;
+    this.#timeoutMs = timeoutMs;
   }
 
   /** Runs an exchange with one endpoint after another, until one completes it. */
@@ -63,35 +74,64 @@ export class Failover {
       const server = await choose([...candidates], call);
       if (!server) break;
 
+      // The client's own backlog is no reason to skip a follower, so a call waits for its turn.
+      const connection = await server.pool.take(call.deadline, call.signal);
+      if (!connection) continue;
+
       try {
-        return await exchange((route, body) => this.#post(server, call, route, body));
+        // The server may have failed, or a better one recovered, during the wait.
+        if (server !== preferred([...candidates], call)) continue;
+        return await exchange((route, body) => this.#post(server, connection, call, route, body));
       } catch (error) {
         if (!(error instanceof ExchangeError)) throw error;
         const { status, message } = error;
-        failures.set(server, { url: server.connection.url, status, message });
+        failures.set(server, { url: server.url, status, message });
         if (FINAL_STATUSES.includes(status)) break;
 
-        avoid(server, call, status);
+        if (this.#isFaulty(server, error)) avoid(server, call);
         if (!isPaused(server)) candidates.delete(server);
+      } finally {
+        server.pool.release(connection);
       }
     }
     throw this.#cannotDecide(call, failures);
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#servers.map(({ connection }) => connection.close()));
+  close(): void {
+    for (const { pool } of this.#servers) pool.close();
   }
 
-  async #post(server: Server, call: Call, route: string, body: string): Promise<Reply> {
-    const send = () => {
+  /** Whether a failure is the server's, and not that of one refused or impatient call. */
+  #isFaulty(server: Server, error: ExchangeError): boolean {
+    if (error instanceof TimeoutError) {
+      if (error.waitedMs === 0) return false;
+
+      const now = performance.now();
+      server.silentSince = Math.min(server.silentSince, now - error.waitedMs);
+      return now - server.silentSince >= SILENCE_FRACTION * this.#timeoutMs;
+    }
+
+    const { status } = error;
+    const isRefusal = status !== undefined && status >= 400 && status < 500;
+    return !isRefusal && !isPaused(server);
+  }
+
+  async #post(
+    server: Server,
+    connection: Connection,
+    call: Call,
+    route: string,
+    body: string,
+  ): Promise<Reply> {
+    const url = `${server.url}/access/v1/${route}`;
+    const send = (): Promise<HttpResponse> => {
       const headers = { ...call.headers, authorization: `Bearer ${this.#key.value}` };
-      const timeoutMs = Math.min(call.timeoutMs, call.deadline - performance.now());
-      if (timeoutMs <= 0) throw new ExchangeError("the deadline has passed");
-      return server.connection.post({ route, headers, body, timeoutMs, signal: call.signal });
+      return attempt(connection, { url, headers, body }, call);
     };
 
     const key = this.#key.value;
     let response = await send();
+    server.silentSince = Infinity;
     if (response.status === 401 && this.#key.replace(key)) response = await send();
 
     const { status, text } = response;
@@ -109,7 +149,7 @@ export class Failover {
 
   #cannotDecide(call: Call, failures: ReadonlyMap<Server, Failure>): CannotDecideError {
     const untried = (server: Server): Failure => ({
-      url: server.connection.url,
+      url: server.url,
       status: undefined,
       message: isPaused(server) ? "not tried, because of its Retry-After" : "not tried",
     });
@@ -124,31 +164,34 @@ export class Failover {
 
 /** Returns the best server. If all are paused, it waits for one, provided that the deadline allows. */
 async function choose(servers: readonly Server[], call: Call): Promise<Server | undefined> {
-  const { signal, deadline, isStrict } = call;
+  const { signal, deadline } = call;
   while (true) {
     signal?.throwIfAborted();
     const now = performance.now();
     const resumesAt = Math.max(now, firstResumption(servers));
     if (resumesAt >= deadline) return undefined;
 
-    const ready = servers.filter(({ pausedUntil }) => pausedUntil <= now);
-    const healthy = ready.find(
-      ({ avoidedUntil }) => avoidedUntil[isStrict ? "strict" : "local"] <= now,
-    );
-    if (ready.length > 0) return healthy ?? ready[0];
+    const server = preferred(servers, call);
+    if (server) return server;
 
     await sleep(resumesAt - now, undefined, { signal }).catch(() => signal?.throwIfAborted());
   }
 }
 
+/** Returns the first healthy server that is not paused, or else the first faulty one. */
+function preferred(servers: readonly Server[], { isStrict }: Call): Server | undefined {
+  const now = performance.now();
+  const ready = servers.filter(({ pausedUntil }) => pausedUntil <= now);
+  return (
+    ready.find(({ avoidedUntil }) => avoidedUntil[isStrict ? "strict" : "local"] <= now) ?? ready[0]
+  );
+}
+
 /**
  * Moves a faulty server to the end of the order. Only a follower knows its shop's local blocks, so
- * a refusal that concerns one request or its consistency level must not divert the other checks.
+ * a failure at a stricter consistency level must not divert the local checks.
  */
-function avoid(server: Server, call: Call, status: number | undefined): void {
-  const isRefusal = status !== undefined && status >= 400 && status < 500;
-  if (isRefusal || isPaused(server)) return;
-
+function avoid(server: Server, call: Call): void {
   const until = performance.now() + AVOID_MS;
   server.avoidedUntil.strict = until;
   if (!call.isStrict) server.avoidedUntil.local = until;

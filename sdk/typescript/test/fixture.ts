@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { Client, type ClientOptions, decimal } from "bailiwick";
+import { Client, type ClientOptions, decimal, type Resource } from "bailiwick";
 
 interface Fixture {
   key_file: string;
@@ -16,6 +16,9 @@ function variable(name: string): string {
 
 const fixture: Fixture = JSON.parse(readFileSync(variable("BAILIWICK_SDK_FIXTURE"), "utf8"));
 
+/** The user whom only the endpoint `blocking` denies. */
+export const BLOCKED = "manager";
+
 export const keyFile = fixture.key_file;
 
 export function endpoint(name: string): { url: string; caFile: string | undefined } {
@@ -25,6 +28,12 @@ export function endpoint(name: string): { url: string; caFile: string | undefine
 
 export function connect(names: string[], options: ClientOptions = { keyFile }): Client {
   return new Client(names.map(endpoint), options);
+}
+
+/** A refund that `cashier` and `manager` may issue if its amount is at most 50. */
+export function refund(amount: number): Resource {
+  const properties = { place: "store:dover", currency: "GBP", created_by: "auditor", amount };
+  return { type: "refund", id: "r1", properties };
 }
 
 export function readCases<T>(file: string): T[] {
