@@ -17,7 +17,7 @@ typescript_in_copy() (
     typescript_tools
     copy=$(mktemp -d)
     trap 'rm -rf "$copy"' EXIT
-    cp -r "$top"/sdk/typescript/{package.json,tsconfig.json,README.md,src} "$top/LICENSE" "$copy"
+    cp -r "$top"/sdk/typescript/{package.json,tsconfig*.json,README.md,src} "$top/LICENSE" "$copy"
     ln -s "$typescript_modules" "$copy/node_modules"
     cd "$copy" && PATH="$typescript_modules/.bin:$PATH" "$@"
 )
@@ -30,7 +30,8 @@ typescript_build() {
 
 # Compiles explicitly, because npm may be configured to ignore the `prepack` script.
 typescript_pack() {
-    tsc && npm pack --ignore-scripts --loglevel error --no-update-notifier --pack-destination "$1" >/dev/null
+    npm run --silent prepack &&
+        npm pack --ignore-scripts --loglevel error --no-update-notifier --pack-destination "$1" >/dev/null
 }
 
 typescript_lint() {

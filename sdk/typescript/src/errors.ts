@@ -1,3 +1,4 @@
+import { brand } from "./brand.js";
 import type { Decision } from "./decision.js";
 
 /** The policy does not permit the action. Respond with 403. */
@@ -39,6 +40,10 @@ export class CannotDecideError extends Error {
 export class FilterError extends Error {
   override readonly name = "FilterError";
 }
+
+brand(DeniedError, "DeniedError");
+brand(CannotDecideError, "CannotDecideError");
+brand(FilterError, "FilterError");
 
 /** An exchange with one endpoint has failed. Callers see it only as a {@link Failure}. */
 export class ExchangeError extends Error {

@@ -1,5 +1,6 @@
 // Writes JSON whose numbers keep their digits, and reads JSON without trusting its shape.
 
+import { brand } from "./brand.js";
 import { invalidResponse } from "./errors.js";
 
 /** The deepest nesting that a node accepts. The limit also catches circular references. */
@@ -36,6 +37,8 @@ export class Decimal {
     return this.#digits;
   }
 }
+
+brand(Decimal, "Decimal");
 
 /** Marks a string as an exact number. A plain `"9.50"` is text, and fails every numeric test. */
 export function decimal(digits: string): Decimal {
