@@ -55,7 +55,7 @@ python_install() {
 python_install_wheel() {
     python_tools
     python_build "$1/dist"
-    python_install "$1/wheel" "$(echo "$1"/dist/*.whl)[fastapi,pytest,sqlalchemy]"
+    python_install "$1/wheel" "bailiwick[fastapi,pytest,sqlalchemy] @ file://$(echo "$1"/dist/*.whl)"
 }
 
 # python_test WORKDIR
