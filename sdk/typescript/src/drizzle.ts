@@ -3,9 +3,10 @@
 import { type Column, type SQL, sql } from "drizzle-orm";
 import { FilterError } from "./errors.js";
 import type { Clause, Filter, Test } from "./filter.js";
-import { all, any, asText, isOneOf } from "./sql/expressions.js";
+import { all, any, isConverted, isPostgres } from "./sql/expressions.js";
 import { compareColumns, compareNumber, type ScaledColumn } from "./sql/numbers.js";
 import { isSomeoneElse, isSubject, type Person } from "./sql/people.js";
+import { differsFrom, isOneOf, isStoreAmong, readText, refusePadding } from "./sql/text.js";
 
 export type { ScaledColumn };
 
@@ -29,7 +30,8 @@ export interface Mapping {
 /**
  * Returns the condition for the rows that a filter permits. Every value is a bound parameter.
  *
- * @throws {FilterError} If any clause has an unmapped property or an unknown test.
+ * @throws {FilterError} If any clause has an unmapped property, an unknown test or a column of an
+ * unsuitable type.
  */
 export function toCondition(filter: Filter, mapping: Mapping): SQL {
   const excludesSubject = filter.clauses.some(({ tests }) => tests.some(isNotSubjectTest));
@@ -42,7 +44,7 @@ export function toCondition(filter: Filter, mapping: Mapping): SQL {
 
   const { type, id } = filter.subject;
   const { subjectNames = [], subjectEmail: email } = mapping;
-  const subject = { type, email, names: [id, ...subjectNames, ...(email ? [email] : [])] };
+  const subject = { type, email, names: [id, ...subjectNames].filter((name) => name.trim()) };
   return any(filter.clauses.map((clause) => translateClause(clause, mapping, subject)));
 }
 
@@ -51,7 +53,7 @@ function isNotSubjectTest({ property, operator, operand }: Test): boolean {
 }
 
 function translateClause(clause: Clause, mapping: Mapping, subject: Person): SQL {
-  const conditions = [isOneOf(mapping.store, clause.stores)];
+  const conditions = [isStoreAmong(mapping.store, clause.stores)];
   if (clause.ownOnly) conditions.push(isOwn(mapping, subject));
 
   for (const test of clause.tests) {
@@ -85,43 +87,41 @@ function recogniseTest(test: Test, mapping: Mapping, subject: Person): SQL | und
     return comparePerson(mapping.creator, test, subject);
   }
 
-  const left = findColumn(mapping, property);
-  if (type === "person" && operand === "subject") return comparePerson(left.column, test, subject);
+  const { column } = findColumn(mapping, property);
+  if (type === "person" && operand === "subject") return comparePerson(column, test, subject);
   if (type === "number" && operand?.startsWith("resource.")) {
-    return compareColumns(left, operator, findColumn(mapping, operand.slice("resource.".length)));
+    const right = findNumber(mapping, operand.slice("resource.".length));
+    return compareColumns(findNumber(mapping, property), operator, right);
   }
-  if (operand !== undefined) return undefined;
+  if (operand !== undefined || values.length === 0) return undefined;
+  if (operator !== "in" && values.length > 1) return undefined;
+  if (type === "text") return compareText(column, test);
 
-  if (operator === "in" && values.length > 0) {
-    const matches = values.map((value) => compareValue(left, type, "=", value));
-    return matches.every((match) => match !== undefined) ? any(matches) : undefined;
-  }
-  const [value, ...others] = values;
-  if (value === undefined || others.length > 0) return undefined;
-  return compareValue(left, type, operator, value);
+  const comparison = operator === "in" ? "=" : operator;
+  const matches = values.map((value) => {
+    if (type === "number") return compareNumber(findNumber(mapping, property), comparison, value);
+    return type === "boolean" ? compareBoolean(column, comparison, value) : undefined;
+  });
+  return matches.every((match) => match !== undefined) ? any(matches) : undefined;
 }
 
-function compareValue(
-  left: ScaledColumn,
-  type: string,
-  operator: string,
-  value: string,
-): SQL | undefined {
-  if (type === "number") return compareNumber(left, operator, value);
-  if (operator !== "=" && operator !== "!=") return undefined;
+function compareText(column: Column, { operator, values, negated }: Test): SQL | undefined {
+  const text = readText(column, { excludes: negated || operator === "!=" });
+  refusePadding(column, values);
 
-  const { column } = left;
-  if (type === "text") {
-    if (["number", "bigint", "boolean"].includes(column.dataType)) {
-      throw new FilterError(`the filter tests \`${column.name}\` as text: map a text column`);
-    }
-    return sql`${asText(column)} ${sql.raw(operator)} ${value}`;
-  }
-  if (type !== "boolean" || (value !== "true" && value !== "false")) return undefined;
+  if (operator === "in") return isOneOf(text, values);
+  return operator === "!=" ? all(values.map((value) => differsFrom(text, value))) : undefined;
+}
+
+function compareBoolean(column: Column, operator: string, value: string): SQL | undefined {
+  if (!["=", "!="].includes(operator) || !["true", "false"].includes(value)) return undefined;
   if (column.dataType !== "boolean") {
     throw new FilterError(`the filter tests \`${column.name}\` as a boolean: map a boolean column`);
   }
-  return sql`${column} ${sql.raw(operator)} ${sql.param(value === "true", column)}`;
+
+  // SQLite can store any value, of which Drizzle reads only 1 as true.
+  const flag = isPostgres(column) ? column : sql`(${column} = 1)`;
+  return sql`${flag} ${sql.raw(operator)} ${sql.param(value === "true", column)}`;
 }
 
 function comparePerson(column: Column, test: Test, subject: Person): SQL | undefined {
@@ -136,4 +136,19 @@ function findColumn({ properties = {} }: Mapping, name: string): ScaledColumn {
   const mapped = Object.hasOwn(properties, name) ? properties[name] : undefined;
   if (!mapped) throw new FilterError(`the filter tests \`${name}\`: map it in \`properties\``);
   return "column" in mapped ? mapped : { column: mapped, scale: 0 };
+}
+
+/** A mapping with a scale declares what the stored number means, however Drizzle reads it. */
+function findNumber(mapping: Mapping, name: string): ScaledColumn {
+  const scaled = findColumn(mapping, name);
+  const { column } = scaled;
+
+  const hasScale = mapping.properties?.[name] === scaled;
+  if (!hasScale && (isConverted(column) || ["date", "boolean"].includes(column.dataType))) {
+    throw new FilterError(
+      `\`${column.name}\` is not read as the number that it stores: if checks send that number, ` +
+        "map `{ column, scale }`",
+    );
+  }
+  return scaled;
 }

@@ -1,7 +1,14 @@
 // Temporary tables in SQLite and, if scripts/test-sdk has started it, in PostgreSQL.
 
 import type { TestContext } from "node:test";
-import { type Column, getTableColumns, type SQL, sql, type Table } from "drizzle-orm";
+import {
+  type Column,
+  type ColumnBuilderBase,
+  getTableColumns,
+  type SQL,
+  sql,
+  type Table,
+} from "drizzle-orm";
 import { drizzle as onPostgres } from "drizzle-orm/node-postgres";
 import * as pgCore from "drizzle-orm/pg-core";
 import { drizzle as onSqlite } from "drizzle-orm/sql-js";
@@ -9,11 +16,20 @@ import * as sqliteCore from "drizzle-orm/sqlite-core";
 import pg from "pg";
 import initSqlJs from "sql.js";
 
-export type Kind = "text" | "integer" | "numeric" | "boolean";
+export type Kind = "text" | "integer" | "numeric" | "boolean" | Declared;
+
+/** A column of one dialect, with its definition in the database if Drizzle does not declare it. */
+export interface Declared {
+  build(): ColumnBuilderBase;
+  definition?: string | undefined;
+}
+
 export type Row = Record<string, string | number | bigint | boolean | null>;
 
 export interface Rows {
   column(name: string): Column;
+  /** Returns the rows as an application reads them. */
+  read(): Promise<Record<string, unknown>[]>;
   /** Returns the indexes of the rows that meet a condition. */
   select(condition: SQL): Promise<number[]>;
 }
@@ -29,17 +45,17 @@ const storeInSqlite: Store = async (t, kinds, rows) => {
     boolean: () => integer({ mode: "boolean" }),
   };
   const table = sqliteTable("instances", {
-    ...mapKinds(kinds, (kind) => builders[kind]()),
+    ...buildColumns<sqliteCore.SQLiteColumnBuilderBase>(kinds, builders),
     id: integer().notNull(),
   });
 
   const client = new (await initSqlJs()).Database();
   t.after(() => client.close());
   const db = onSqlite(client);
-  for (const statement of fill(table, rows)) db.run(statement);
+  for (const statement of fill(table, kinds, rows)) db.run(statement);
 
   return describe(table, async (condition) =>
-    db.select({ id: table.id }).from(table).where(condition).all(),
+    db.select().from(table).where(condition).orderBy(table.id).all(),
   );
 };
 
@@ -52,7 +68,7 @@ const storeInPostgres: Store = async (t, kinds, rows) => {
     integer: () => bigint({ mode: "bigint" }),
   };
   const table = pgTable("instances", {
-    ...mapKinds(kinds, (kind) => builders[kind]()),
+    ...buildColumns<pgCore.PgColumnBuilderBase>(kinds, builders),
     id: integer().notNull(),
   });
 
@@ -60,29 +76,33 @@ const storeInPostgres: Store = async (t, kinds, rows) => {
   await client.connect();
   t.after(() => client.end());
   const db = onPostgres(client);
-  for (const statement of fill(table, rows)) await db.execute(statement);
+  for (const statement of fill(table, kinds, rows)) await db.execute(statement);
 
   return describe(table, async (condition) =>
-    db.select({ id: table.id }).from(table).where(condition),
+    db.select().from(table).where(condition).orderBy(table.id),
   );
 };
 
 export const databases: [string, Store][] = [["SQLite", storeInSqlite]];
 if (process.env.BAILIWICK_SDK_POSTGRES) databases.push(["PostgreSQL", storeInPostgres]);
 
-function mapKinds<T>(kinds: Record<string, Kind>, build: (kind: Kind) => T): Record<string, T> {
+function buildColumns<T>(kinds: Record<string, Kind>, builders: Record<Kind & string, () => T>) {
+  const build = (kind: Kind) => (typeof kind === "string" ? builders[kind]() : (kind.build() as T));
   return Object.fromEntries(Object.entries(kinds).map(([name, kind]) => [name, build(kind)]));
 }
 
-/** Returns the statements that create a table and insert its rows. */
-function fill(table: Table, rows: Row[]): SQL[] {
+function define(column: Column, kind: Kind | undefined): SQL {
+  const definition = typeof kind === "object" ? kind.definition : undefined;
+  return sql`${sql.identifier(column.name)} ${sql.raw(definition ?? column.getSQLType())}`;
+}
+
+/** Returns the statements that create a table and insert its rows, without conversion. */
+function fill(table: Table, kinds: Record<string, Kind>, rows: Row[]): SQL[] {
   const columns = Object.values(getTableColumns(table));
-  const definitions = columns.map(
-    (it) => sql`${sql.identifier(it.name)} ${sql.raw(it.getSQLType())}`,
-  );
+  const definitions = columns.map((it) => define(it, kinds[it.name]));
   const tuples = rows.map(
     (row, id) =>
-      sql`${columns.map((it) => sql.param(it.name === "id" ? id : (row[it.name] ?? null), it))}`,
+      sql`${columns.map((it) => sql.param(it.name === "id" ? id : (row[it.name] ?? null)))}`,
   );
   return [
     sql`create temporary table ${table} ${definitions}`,
@@ -93,6 +113,7 @@ function fill(table: Table, rows: Row[]): SQL[] {
 function describe(table: Table, query: (condition: SQL) => Promise<{ id: number }[]>): Rows {
   return {
     column: (name) => getTableColumns(table)[name] as Column,
-    select: async (condition) => (await query(condition)).map(({ id }) => id).sort((a, b) => a - b),
+    read: () => query(sql`true`),
+    select: async (condition) => (await query(condition)).map(({ id }) => id),
   };
 }

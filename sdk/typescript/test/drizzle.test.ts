@@ -175,5 +175,5 @@ test("no value is part of the SQL text", () => {
   );
 
   assert.doesNotMatch(query.sql, /marker|4242/);
-  assert.ok(query.params.includes("marker'") && query.params.includes("4242"));
+  assert.ok(query.params.includes(`["marker'"]`) && query.params.includes("4242"));
 });

@@ -1,4 +1,4 @@
-// SQL expressions, including all that differ between SQLite and PostgreSQL.
+// What the conditions for all types of column have in common.
 
 import { type Column, is, type SQL, sql } from "drizzle-orm";
 import { PgColumn } from "drizzle-orm/pg-core";
@@ -14,23 +14,13 @@ export function all(conditions: SQL[]): SQL {
   return sql`(${sql.join(conditions, sql` and `)})`;
 }
 
-/** The column as text that compares exactly, also if it is an enum, `citext` or `NOCASE`. */
-export function asText(column: Column): SQL {
-  if (isPostgres(column)) return sql`cast(${column} as text)`;
-  // SQLite uses no index for a cast.
-  if (column.dataType === "string") return sql`${column} collate binary`;
-  return sql`cast(${column} as text) collate binary`;
-}
-
-/** Binds the list as one parameter, because databases limit the number of parameters. */
-export function isOneOf(column: Column, values: readonly string[]): SQL {
-  return isPostgres(column)
-    ? sql`${asText(column)} = any(cast(${sql.param(values)} as text[]))`
-    : sql`${asText(column)} in (select value from json_each(${JSON.stringify(values)}))`;
-}
-
-function isPostgres(column: Column): boolean {
+export function isPostgres(column: Column): boolean {
   if (is(column, PgColumn)) return true;
   if (is(column, SQLiteColumn)) return false;
   throw new FilterError("invalid mapping: expected the columns of a SQLite or PostgreSQL table");
+}
+
+/** Whether the column is a `customType` with `fromDriver`, which SQL cannot imitate. */
+export function isConverted(column: Column): boolean {
+  return column.dataType === "custom" && !("mapFrom" in column && column.mapFrom === undefined);
 }
