@@ -17,7 +17,8 @@ typescript_in_copy() (
     typescript_tools
     copy=$(mktemp -d)
     trap 'rm -rf "$copy"' EXIT
-    cp -r "$top"/sdk/typescript/{package.json,tsconfig*.json,README.md,src} "$top/LICENSE" "$copy"
+    cp -r "$top"/sdk/typescript/{package.json,tsconfig*.json,README.md,LICENSE-UNICODE,src} \
+        "$top/LICENSE" "$copy"
     ln -s "$typescript_modules" "$copy/node_modules"
     cd "$copy" && PATH="$typescript_modules/.bin:$PATH" "$@"
 )
