@@ -3,6 +3,7 @@
 import select
 import socket
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -23,6 +24,7 @@ class Proxy(ThreadingTCPServer):
         self.endpoint = replace(target, url=str(self.target.copy_with(port=self.server_address[1])))
         self.links: set[Link] = set()
         self.accepted = 0
+        self.latency = 0.0
         # While this is set, responses are held back.
         self.is_stalled = False
         # What happens to the next responses: `drop`, `truncate`, `delay` or `forward`.
@@ -75,6 +77,7 @@ class Link(BaseRequestHandler):
         return bool(data)
 
     def relay_response(self, data: bytes) -> bool:
+        time.sleep(self.server.latency)
         match next(self.server.faults, "forward"):
             case "drop":
                 return False

@@ -4,6 +4,7 @@ import asyncio
 import socket
 import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import anyio
@@ -99,22 +100,32 @@ def test_a_cancellation_closes_its_connection_and_blames_nobody(follower: Proxy)
     assert not asyncio.run(scenario())
 
 
-def test_a_backlog_beyond_the_deadline_is_undecided_and_blames_nobody(follower: Proxy) -> None:
-    client = AsyncClient([follower.endpoint, ENDPOINTS["node"]], key_file=KEY_FILE, deadline=2)
+def test_a_lasting_backlog_leaves_the_follower_only_when_it_stalls(follower: Proxy) -> None:
+    client = AsyncClient([follower.endpoint, ENDPOINTS["node"]], key_file=KEY_FILE, deadline=3)
+    follower.latency = 0.5
+    answered_by: list[str] = []
 
-    async def scenario() -> list[Decision | BaseException]:
-        # The first calls are answered late, and leave the next ones too little time.
+    async def check() -> None:
+        try:
+            answered_by.append("node" if await client.check(*CHECK) else "follower")
+        except CannotDecideError:
+            answered_by.append("nobody")
+
+    async def overload_until(is_done: Callable[[], bool]) -> list[asyncio.Task[None]]:
+        tasks = []
+        while not is_done():
+            tasks += [asyncio.create_task(check()) for _ in range(6)]
+            await asyncio.sleep(0.05)
+        return tasks
+
+    async def scenario() -> None:
+        tasks = await overload_until(lambda: len(answered_by) > 600)
+        assert set(answered_by) == set(answered_by[-300:]) == {"follower", "nobody"}
+
         follower.is_stalled = True
-        follower.faults = iter(["forward"] * CONNECTIONS + ["delay"] * 50)
-        asyncio.get_running_loop().call_later(1, setattr, follower, "is_stalled", False)
-        checks = [client.check(*CHECK) for _ in range(50)]
-        return await asyncio.gather(*checks, return_exceptions=True)
+        tasks += await overload_until(lambda: "node" in answered_by)
 
-    results = asyncio.run(scenario())
-    assert {type(result) for result in results if result} == {CannotDecideError}
-
-    follower.faults = iter(())
-    assert not asyncio.run(client.check(*CHECK))
+    asyncio.run(asyncio.wait_for(scenario(), 60))
 
 
 def test_a_blocked_event_loop_is_not_a_timeout(follower: Proxy) -> None:

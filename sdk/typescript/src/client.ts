@@ -82,7 +82,7 @@ export class Client {
 
     const targets = endpoints.map((endpoint) => toTarget(endpoint, options.fetch));
     const key = new Key(options.key, options.keyFile);
-    this.#failover = new Failover(targets, key, Math.min(this.#timeoutMs, this.#deadlineMs));
+    this.#failover = new Failover(targets, key);
   }
 
   /** Returns the permit, or rejects with `DeniedError`. Call it before acting. */
@@ -214,12 +214,16 @@ export class Client {
       "x-request-id": headerText("requestId", requestId),
       ...(traceparent !== undefined && { traceparent: headerText("traceparent", traceparent) }),
     };
+
+    const timeoutMs = duration("timeoutMs", options.timeoutMs ?? this.#timeoutMs);
+    const deadlineMs = duration("deadlineMs", options.deadlineMs ?? this.#deadlineMs);
     return {
       requestId,
       headers,
-      isStrict: consistency !== "local",
-      timeoutMs: duration("timeoutMs", options.timeoutMs ?? this.#timeoutMs),
-      deadline: performance.now() + duration("deadlineMs", options.deadlineMs ?? this.#deadlineMs),
+      level: consistency === "local" ? "local" : "strict",
+      timeoutMs,
+      conclusiveMs: Math.min(timeoutMs, deadlineMs / 2),
+      deadline: performance.now() + deadlineMs,
       signal: options.signal,
     };
   }

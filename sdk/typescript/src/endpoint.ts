@@ -13,6 +13,9 @@ export type Endpoint =
   | URL
   | { readonly url: string | URL; readonly caFile?: string | URL | undefined };
 
+/** A strict call needs a more current policy than the endpoint's own copy, and may wait for it. */
+export type Level = "local" | "strict";
+
 export interface Target {
   readonly url: string;
   readonly pool: Pool;

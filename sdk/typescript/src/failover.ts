@@ -4,27 +4,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { attempt, type Limits } from "./attempt.js";
 import type { Connection, HttpResponse } from "./connection.js";
 import type { Provenance, Reply } from "./decision.js";
-import type { Target } from "./endpoint.js";
-import {
-  CannotDecideError,
-  ExchangeError,
-  type Failure,
-  invalidResponse,
-  TimeoutError,
-} from "./errors.js";
+import type { Level, Target } from "./endpoint.js";
+import { CannotDecideError, ExchangeError, type Failure, invalidResponse } from "./errors.js";
+import { Health } from "./health.js";
 import { field, isRecord } from "./json.js";
 import type { Key } from "./key.js";
 
-/** How long a failed endpoint is tried last, so that it does not cost every call a timeout. */
-const AVOID_MS = 5000;
-/** An endpoint has failed once it is silent for this part of the timeout. The rest is the call's. */
-const SILENCE_FRACTION = 0.9;
 /** The shortest pause after `Retry-After`, so that a value of 0 causes no flood of requests. */
 const PAUSE_MIN_MS = 100;
 /** The longest pause, so that one wrong header cannot disable an endpoint for good. */
 const PAUSE_MAX_MS = 300_000;
 /** How much of an error's body a failure quotes. */
 const MESSAGE_CHARS_MAX = 300;
+
+const BACKLOG_MESSAGE = "not tried, because the client has too many calls in progress";
 
 /** No other endpoint is asked after an invalid request, or a response that may be a denial. */
 const FINAL_STATUSES: readonly unknown[] = [200, 400, 413];
@@ -33,36 +26,31 @@ const FINAL_STATUSES: readonly unknown[] = [200, 400, 413];
 export interface Call extends Limits {
   readonly requestId: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Whether the call needs a more current policy than the endpoint's own copy. */
-  readonly isStrict: boolean;
+  readonly level: Level;
+  /** How long a request must go unanswered to show that its endpoint has failed. */
+  readonly conclusiveMs: number;
 }
 
 /** The requests that one endpoint must answer together, such as the pages of a filter. */
 export type Exchange<T> = (post: (route: string, body: string) => Promise<Reply>) => Promise<T>;
 
 interface Server extends Target {
-  /** The start of the first request that has timed out since the last response. */
-  silentSince: number;
   /** When its `Retry-After` passes. */
   pausedUntil: number;
-  /** When it regains its place in the order, for each kind of call. */
-  readonly avoidedUntil: { local: number; strict: number };
+  readonly health: Record<Level, Health>;
 }
 
 export class Failover {
   readonly #servers: readonly Server[];
   readonly #key: Key;
-  readonly #timeoutMs: number;
 
-  constructor(targets: readonly Target[], key: Key, timeoutMs: number) {
+  constructor(targets: readonly Target[], key: Key) {
     this.#servers = targets.map((target) => ({
       ...target,
-      silentSince: Infinity,
       pausedUntil: 0,
-      avoidedUntil: { local: 0, strict: 0 },
+      health: { local: new Health(), strict: new Health() },
     }));
     this.#key = key;
-    this.#timeoutMs = timeoutMs;
   }
 
   /** Runs an exchange with one endpoint after another, until one completes it. */
@@ -75,12 +63,18 @@ export class Failover {
       if (!server) break;
 
       // The client's own backlog is no reason to skip a follower, so a call waits for its turn.
+      const queuedAt = performance.now();
       const connection = await server.pool.take(call.deadline, call.signal);
       if (!connection) continue;
 
       try {
         // The server may have failed, or a better one recovered, during the wait.
         if (server !== preferred([...candidates], call)) continue;
+        if (hasWaitedTooLong(server, call, queuedAt)) {
+          failures.set(server, { url: server.url, status: undefined, message: BACKLOG_MESSAGE });
+          break;
+        }
+
         return await exchange((route, body) => this.#post(server, connection, call, route, body));
       } catch (error) {
         if (!(error instanceof ExchangeError)) throw error;
@@ -88,7 +82,7 @@ export class Failover {
         failures.set(server, { url: server.url, status, message });
         if (FINAL_STATUSES.includes(status)) break;
 
-        if (this.#isFaulty(server, error)) avoid(server, call);
+        recordFailure(server, call, error);
         if (!isPaused(server)) candidates.delete(server);
       } finally {
         server.pool.release(connection);
@@ -99,21 +93,6 @@ export class Failover {
 
   close(): void {
     for (const { pool } of this.#servers) pool.close();
-  }
-
-  /** Whether a failure is the server's, and not that of one refused or impatient call. */
-  #isFaulty(server: Server, error: ExchangeError): boolean {
-    if (error instanceof TimeoutError) {
-      if (error.waitedMs === 0) return false;
-
-      const now = performance.now();
-      server.silentSince = Math.min(server.silentSince, now - error.waitedMs);
-      return now - server.silentSince >= SILENCE_FRACTION * this.#timeoutMs;
-    }
-
-    const { status } = error;
-    const isRefusal = status !== undefined && status >= 400 && status < 500;
-    return !isRefusal && !isPaused(server);
   }
 
   async #post(
@@ -131,7 +110,7 @@ export class Failover {
 
     const key = this.#key.value;
     let response = await send();
-    server.silentSince = Infinity;
+    server.health[call.level].isInDoubt = false;
     if (response.status === 401 && this.#key.replace(key)) response = await send();
 
     const { status, text } = response;
@@ -179,22 +158,30 @@ async function choose(servers: readonly Server[], call: Call): Promise<Server | 
 }
 
 /** Returns the first healthy server that is not paused, or else the first faulty one. */
-function preferred(servers: readonly Server[], { isStrict }: Call): Server | undefined {
-  const now = performance.now();
-  const ready = servers.filter(({ pausedUntil }) => pausedUntil <= now);
+function preferred(servers: readonly Server[], { level, conclusiveMs }: Call): Server | undefined {
+  const ready = servers.filter((server) => !isPaused(server));
+  return ready.find(({ health }) => !health[level].hasFailed(conclusiveMs)) ?? ready[0];
+}
+
+/** In a lasting backlog, no request would have the time to succeed or to show a failure. */
+function hasWaitedTooLong(server: Server, call: Call, queuedAt: number): boolean {
+  const latestStart = call.deadline - call.conclusiveMs;
   return (
-    ready.find(({ avoidedUntil }) => avoidedUntil[isStrict ? "strict" : "local"] <= now) ?? ready[0]
+    server.health[call.level].isInDoubt && queuedAt < latestStart && latestStart < performance.now()
   );
 }
 
 /**
- * Moves a faulty server to the end of the order. Only a follower knows its shop's local blocks, so
- * a failure at a stricter consistency level must not divert the local checks.
+ * Only a follower knows its shop's local blocks, so a refusal that concerns one request or its
+ * consistency level must not divert the other checks.
  */
-function avoid(server: Server, call: Call): void {
-  const until = performance.now() + AVOID_MS;
-  server.avoidedUntil.strict = until;
-  if (!call.isStrict) server.avoidedUntil.local = until;
+function recordFailure(server: Server, call: Call, error: ExchangeError): void {
+  const { status } = error;
+  const isRefusal = status !== undefined && status >= 400 && status < 500;
+  if (isRefusal || isPaused(server)) return;
+
+  server.health.strict.recordFailure(error, call.conclusiveMs);
+  if (call.level === "local") server.health.local.recordFailure(error, call.conclusiveMs);
 }
 
 function isPaused(server: Server): boolean {

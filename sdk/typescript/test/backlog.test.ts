@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { setMaxListeners } from "node:events";
 import { type TestContext, test } from "node:test";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { type CallOptions, CannotDecideError, Client } from "bailiwick";
 import { BLOCKED, endpoint, keyFile, refund } from "./fixture.js";
 import { FaultyProxy, until } from "./proxy.js";
@@ -97,14 +97,35 @@ test("a cancellation closes its connection, and blames nobody", async (t) => {
   assert.equal(await burst(50), "follower");
 });
 
-test("calls that reach their own deadline are undecided, and blame nobody", async (t) => {
+test("an impatient call diverts no other call", async (t) => {
   const { follower, burst } = await shop(t);
 
   follower.stall();
-  assert.equal(await burst(50, { deadlineMs: 100 }), "CannotDecideError");
+  assert.equal(await burst(1, { deadlineMs: 100 }), "CannotDecideError");
+  assert.equal(await burst(1, { timeoutMs: 1500 }), "node");
 
   follower.resume();
   assert.equal(await burst(50), "follower");
+});
+
+test("a lasting backlog leaves the follower only when it stalls", async (t) => {
+  const { follower, burst } = await shop(t);
+  follower.latencyMs = 500;
+  const answers: string[] = [];
+  const overloadUntil = (isDone: () => boolean) =>
+    until(async () => {
+      for (let call = 0; call < 6; call++)
+        burst(1, { deadlineMs: 3000 }).then((it) => answers.push(it));
+      await sleep(40);
+      return isDone();
+    });
+
+  await overloadUntil(() => answers.length > 600);
+  assert.ok(!answers.includes("node"));
+  assert.deepEqual(new Set(answers.slice(-300)), new Set(["follower", "CannotDecideError"]));
+
+  follower.stall();
+  await overloadUntil(() => answers.includes("node"));
 });
 
 test("a blocked event loop is not a timeout", async (t) => {

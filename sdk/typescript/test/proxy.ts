@@ -13,6 +13,7 @@ export class FaultyProxy {
   url = "";
   caFile: string | undefined;
   accepted = 0;
+  latencyMs = 0;
   /** The upstream socket of each open connection. */
   readonly links = new Map<Socket, Socket>();
   /** What happens to the next responses. */
@@ -77,6 +78,7 @@ export class FaultyProxy {
     else if (fault === "truncate") client.end(data.subarray(0, -5));
     // The worst time for a late response is just after the client's next request.
     else if (fault === "delay") client.once("data", () => client.write(data));
+    else if (this.latencyMs > 0) setTimeout(() => client.write(data), this.latencyMs);
     else client.write(data);
   }
 }

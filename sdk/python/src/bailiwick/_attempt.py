@@ -6,7 +6,7 @@ loop, and a busy loop cannot make an endpoint look slow.
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from weakref import WeakKeyDictionary
 
 import anyio
@@ -27,6 +27,10 @@ NETWORK_ERRORS = (httpx.RequestError, OSError, ValueError)
 THREAD_LIMITS = RunVar[WeakKeyDictionary[Peer, anyio.CapacityLimiter]]("bailiwick_thread_limits")
 
 
+class BacklogError(Exception):
+    """A call has spent too much of its time waiting for a connection."""
+
+
 @dataclass
 class Attempt:
     """A request, whose timeout starts when it has a connection."""
@@ -39,8 +43,9 @@ class Attempt:
     """Whether the endpoint is still the best one, after the wait for a connection."""
 
     outcome: Reply | Exception | None = None
-    """`None` if the request has not been sent."""
+    """`None` if the deadline or a better endpoint has made the request unnecessary."""
 
+    _queued_at: float = field(default_factory=lambda: time.monotonic())
     _sent_at: float | None = None
     _is_cancelled: bool = False
     _connection: Connection | None = None
@@ -50,9 +55,17 @@ class Attempt:
         health = self.peer.health[self.level]
         with self.peer.pools.current().borrow(self.deadline - time.monotonic()) as connection:
             health.await_probe(self.deadline)
-            if connection and self.is_preferred():
-                with health.probing(self.peer.timeout):
-                    self._send(connection)
+            if not connection or not self.is_preferred():
+                return
+
+            # In a lasting backlog, no attempt would have the time to succeed or to show a failure.
+            latest_start = self.deadline - self.peer.conclusive_wait
+            if health.is_in_doubt and self._queued_at < latest_start < time.monotonic():
+                self.outcome = BacklogError("not tried: the client has too many calls in progress")
+                return
+
+            with health.probing(self.peer.timeout):
+                self._send(connection)
 
     async def run_in_thread(self) -> None:
         """Like `run`. A cancellation closes the connection, and is not the endpoint's failure."""

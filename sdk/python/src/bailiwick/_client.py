@@ -50,7 +50,7 @@ class BaseClient:
         if not parsed:
             raise ValueError("at least one endpoint is required")
 
-        peers = [Peer(endpoint, min(timeout, deadline)) for endpoint in parsed]
+        peers = [Peer(endpoint, timeout, deadline) for endpoint in parsed]
         consistency = header_text("consistency", consistency)
         self._core = Core(peers, Key(key, key_file), deadline, consistency)
 

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 import httpx
 
-from ._attempt import Attempt
+from ._attempt import Attempt, BacklogError
 from ._config import Endpoint, Key
 from ._decode import Reply
 from ._errors import CannotDecideError, Failure
@@ -82,7 +82,7 @@ class Call:
 
             failure = describe(peer.endpoint, outcome, key)
             failures.append(failure)
-            if failure.status in INVALID_REQUEST:
+            if failure.status in INVALID_REQUEST or isinstance(outcome, BacklogError):
                 raise CannotDecideError(failures, self.request_id)
             if not self.may_retry(outcome, key) or attempts[peer] == ATTEMPTS_PER_ENDPOINT:
                 candidates.remove(peer)

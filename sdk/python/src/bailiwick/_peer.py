@@ -1,6 +1,5 @@
 """What a client remembers about an endpoint."""
 
-import math
 import time
 from collections import defaultdict
 from collections.abc import Iterator
@@ -21,8 +20,8 @@ PROBE_SECONDS = 1.0
 PROBE_POLL_SECONDS = 0.01
 # A misconfigured proxy must not be able to disable an endpoint for hours.
 RETRY_AFTER_SECONDS_MAX = 300.0
-# An endpoint has failed once it is silent for this part of the timeout. The rest is the call's own.
-SILENCE_FRACTION = 0.9
+# Timers can expire slightly early.
+TIMER_TOLERANCE = 0.9
 
 # Every endpoint would refuse the same request.
 INVALID_REQUEST = {400, 413, 415, 422}
@@ -39,8 +38,8 @@ class Health:
     """The end of the cooldown, or 0 once the endpoint has answered again."""
     probed_until: float = 0.0
     """Until then, calls wait for the result of a probe."""
-    silent_since: float = math.inf
-    """The start of the first attempt that has timed out since the last response."""
+    is_in_doubt: bool = False
+    """Whether the last attempt reached its call's deadline too soon to show a failure."""
 
     def has_failed(self) -> bool:
         return self.probed_until <= time.monotonic() < self.failed_until
@@ -71,14 +70,16 @@ class Health:
 class Peer:
     """An endpoint, its connections and its health, which all calls of a client share."""
 
-    def __init__(self, endpoint: Endpoint, timeout: float) -> None:
+    def __init__(self, endpoint: Endpoint, timeout: float, deadline: float) -> None:
         self.endpoint = endpoint
         self.urls = {
             route: httpx.URL(f"{endpoint.url.rstrip('/')}/access/v1/{route}")
             for route in ("evaluation", "evaluations", "filter")
         }
         self.pools = Pools(endpoint)
-        self.timeout = timeout
+        self.timeout = min(timeout, deadline)
+        # How long an attempt must go unanswered to show that the endpoint has failed.
+        self.conclusive_wait = min(timeout, deadline / 2)
         # The end of its `Retry-After`.
         self.busy_until = 0.0
         # A follower that refuses a linearizable check must still get the local ones, because only
@@ -89,21 +90,17 @@ class Peer:
         now = time.monotonic()
         health = self.health[level]
 
-        if isinstance(outcome, Reply):
-            health.silent_since = math.inf
-            pause = read_retry_after(outcome)
-            if pause is not None:
-                self.busy_until = max(self.busy_until, now + pause)
-            is_healthy = outcome.status in HEALTHY or pause is not None
-        elif isinstance(outcome, TIMEOUTS):
-            # An attempt that began shortly before its call's deadline proves nothing by itself.
-            health.silent_since = min(health.silent_since, sent_at)
-            if now - health.silent_since < SILENCE_FRACTION * self.timeout:
-                return
-            is_healthy = False
-        else:
-            is_healthy = False
+        was_cut_short = now - sent_at < TIMER_TOLERANCE * self.conclusive_wait
+        if isinstance(outcome, TIMEOUTS) and was_cut_short:
+            health.is_in_doubt = True
+            return
 
+        is_healthy = isinstance(outcome, Reply) and outcome.status in HEALTHY
+        if isinstance(outcome, Reply) and (pause := read_retry_after(outcome)) is not None:
+            self.busy_until = max(self.busy_until, now + pause)
+            is_healthy = True
+
+        health.is_in_doubt = False
         health.failed_until = 0.0 if is_healthy else now + COOLDOWN_SECONDS
         health.probed_until = 0.0
 
