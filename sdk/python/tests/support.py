@@ -82,6 +82,8 @@ class Received:
 class Mock(ThreadingHTTPServer):
     """Gives its responses in order, and then repeats the last."""
 
+    request_queue_size = 64
+
     def __init__(self, responses: Iterable[Response]) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.responses = list(responses)

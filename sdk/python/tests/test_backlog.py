@@ -12,7 +12,17 @@ import pytest
 
 from bailiwick import AsyncClient, CannotDecideError, Client, Decision, Endpoint, _peer
 from proxy import Proxy
-from support import BLOCKED, ENDPOINTS, KEY_FILE, Connect, refund, wait_until
+from support import (
+    BLOCKED,
+    ENDPOINTS,
+    KEY_FILE,
+    PERMIT,
+    SILENCE,
+    Connect,
+    Serve,
+    refund,
+    wait_until,
+)
 
 # The follower denies this check, and the node permits it.
 CHECK = (BLOCKED, "issue", refund(1))
@@ -126,6 +136,22 @@ def test_a_lasting_backlog_leaves_the_follower_only_when_it_stalls(follower: Pro
         tasks += await overload_until(lambda: "node" in answered_by)
 
     asyncio.run(asyncio.wait_for(scenario(), 60))
+
+
+def test_waiting_strict_calls_delay_no_local_check(connect: Connect, serve: Serve) -> None:
+    node = serve(*[SILENCE] * CONNECTIONS, PERMIT)
+    client = connect(node, timeout=30, deadline=30)
+
+    with ThreadPoolExecutor(CONNECTIONS) as threads:
+        strict = [
+            threads.submit(client.check, *CHECK, consistency="linearizable")
+            for _ in range(CONNECTIONS)
+        ]
+        wait_until(lambda: len(node.requests) == CONNECTIONS)
+
+        assert client.check(*CHECK)
+        assert not any(call.done() for call in strict)
+        node.closing.set()
 
 
 def test_a_blocked_event_loop_is_not_a_timeout(follower: Proxy) -> None:

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
-import { DirectConnection, type Fetch, FetchConnection } from "./connection.js";
+import { type Connection, DirectConnection, type Fetch, FetchConnection } from "./connection.js";
 import { Pool } from "./pool.js";
 
 const LOOPBACK_HOST = /^(localhost|127(\.\d+){3}|\[::1\])$/;
@@ -18,7 +18,7 @@ export type Level = "local" | "strict";
 
 export interface Target {
   readonly url: string;
-  readonly pool: Pool;
+  readonly pools: Record<Level, Pool>;
 }
 
 export function toTarget(endpoint: Endpoint, fetch: Fetch | undefined): Target {
@@ -33,10 +33,10 @@ export function toTarget(endpoint: Endpoint, fetch: Fetch | undefined): Target {
     throw new TypeError("`caFile` has no effect on your own `fetch`: give the CA to that instead");
   }
 
-  if (fetch) return { url, pool: new Pool(() => new FetchConnection(fetch)) };
-
   const tls = caFile ? createSecureContext({ ca: readFileSync(caFile) }) : undefined;
-  return { url, pool: new Pool(() => new DirectConnection(url, tls)) };
+  const create = (): Connection =>
+    fetch ? new FetchConnection(fetch) : new DirectConnection(url, tls);
+  return { url, pools: { local: new Pool(create), strict: new Pool(create) } };
 }
 
 function parseUrl(text: string): string {

@@ -63,8 +63,9 @@ export class Failover {
       if (!server) break;
 
       // The client's own backlog is no reason to skip a follower, so a call waits for its turn.
+      const pool = server.pools[call.level];
       const queuedAt = performance.now();
-      const connection = await server.pool.take(call.deadline, call.signal);
+      const connection = await pool.take(call.deadline, call.signal);
       if (!connection) continue;
 
       try {
@@ -85,14 +86,17 @@ export class Failover {
         recordFailure(server, call, error);
         if (!isPaused(server)) candidates.delete(server);
       } finally {
-        server.pool.release(connection);
+        pool.release(connection);
       }
     }
     throw this.#cannotDecide(call, failures);
   }
 
   close(): void {
-    for (const { pool } of this.#servers) pool.close();
+    for (const { pools } of this.#servers) {
+      pools.local.close();
+      pools.strict.close();
+    }
   }
 
   async #post(

@@ -128,6 +128,15 @@ test("a lasting backlog leaves the follower only when it stalls", async (t) => {
   await overloadUntil(() => answers.includes("node"));
 });
 
+test("waiting strict calls delay no local check", async (t) => {
+  const { follower, burst } = await shop(t);
+  follower.faults = Array(CONNECTIONS).fill("delay");
+  const strict = burst(CONNECTIONS, { consistency: "max_staleness=60s" });
+  await until(() => follower.faults.length === 0);
+
+  assert.equal(await Promise.race([burst(1), strict.then(() => "strict")]), "follower");
+});
+
 test("a blocked event loop is not a timeout", async (t) => {
   const { burst } = await shop(t, 1000);
 

@@ -15,7 +15,7 @@ from anyio.lowlevel import RunVar
 
 from ._decode import Reply
 from ._peer import Peer
-from ._pool import CONNECTIONS_MAX, Connection
+from ._pool import CONNECTIONS_MAX, Connection, Pool
 
 # A thread that overruns its timeout by this much is stuck where none applies, as in a DNS lookup.
 OVERRUN_SECONDS = 0.25
@@ -24,7 +24,7 @@ OVERRUN_SECONDS = 0.25
 # such as the time limit of a task queue, is the application's to handle.
 NETWORK_ERRORS = (httpx.RequestError, OSError, ValueError)
 
-THREAD_LIMITS = RunVar[WeakKeyDictionary[Peer, anyio.CapacityLimiter]]("bailiwick_thread_limits")
+THREAD_LIMITS = RunVar[WeakKeyDictionary[Pool, anyio.CapacityLimiter]]("bailiwick_thread_limits")
 
 
 class BacklogError(Exception):
@@ -53,7 +53,8 @@ class Attempt:
     def run(self) -> None:
         """Blocks until there is an outcome, the deadline passes, or another endpoint is better."""
         health = self.peer.health[self.level]
-        with self.peer.pools.current().borrow(self.deadline - time.monotonic()) as connection:
+        pool = self.peer.pools.current(self.level)
+        with pool.borrow(self.deadline - time.monotonic()) as connection:
             health.await_probe(self.deadline)
             if not connection or not self.is_preferred():
                 return
@@ -69,12 +70,11 @@ class Attempt:
 
     async def run_in_thread(self) -> None:
         """Like `run`. A cancellation closes the connection, and is not the endpoint's failure."""
+        limiter = thread_limit(self.peer.pools.current(self.level))
         try:
             async with anyio.create_task_group() as tasks:
                 tasks.start_soon(self._cancel_when_overdue, tasks.cancel_scope)
-                await anyio.to_thread.run_sync(
-                    self.run, abandon_on_cancel=True, limiter=thread_limit(self.peer)
-                )
+                await anyio.to_thread.run_sync(self.run, abandon_on_cancel=True, limiter=limiter)
                 tasks.cancel_scope.cancel()
         finally:
             self._is_cancelled = True
@@ -113,16 +113,16 @@ class Attempt:
         return min(self.deadline, (self._sent_at or now) + self.peer.timeout) - now
 
 
-def thread_limit(peer: Peer) -> anyio.CapacityLimiter:
+def thread_limit(pool: Pool) -> anyio.CapacityLimiter:
     """Gives this event loop a thread for each connection, apart from the application's threads."""
     limits = THREAD_LIMITS.get(None)
     if limits is None:
         limits = WeakKeyDictionary()
         THREAD_LIMITS.set(limits)
 
-    if peer not in limits:
-        limits[peer] = anyio.CapacityLimiter(CONNECTIONS_MAX)
-    return limits[peer]
+    if pool not in limits:
+        limits[pool] = anyio.CapacityLimiter(CONNECTIONS_MAX)
+    return limits[pool]
 
 
 async def pause(seconds: float) -> None:

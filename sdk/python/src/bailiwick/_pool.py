@@ -23,7 +23,7 @@ import httpx
 from ._config import Endpoint, tls_context
 from ._decode import Reply
 
-# For each endpoint and process. Twenty batches of the largest size fit into a key's memory quota.
+# For each pool. Twenty batches of the largest size fit into a key's memory quota.
 CONNECTIONS_MAX = 20
 
 # How a request fails if the endpoint, or a proxy, has closed the connection while it was idle.
@@ -34,34 +34,39 @@ SOCKET_OPENED = ("connection.connect_tcp.complete", "connection.start_tls.comple
 
 
 class Pools:
-    """An endpoint's pool for each process."""
+    """An endpoint's pools for each process.
+
+    Calls at a stricter level than `local` can wait for the cluster, so they have their own pool.
+    """
 
     def __init__(self, endpoint: Endpoint) -> None:
         self._endpoint = endpoint
         self._tls = tls_context(endpoint)
         # Servers that fork in C, such as uWSGI, may run no fork handlers, so the PID decides.
-        self._by_pid: dict[int, Pool] = {}
+        self._pools: dict[tuple[int, bool], Pool] = {}
         ALL_POOLS.add(self)
 
-    def current(self) -> "Pool":
-        if pool := self._by_pid.get(os.getpid()):
+    def current(self, level: str) -> "Pool":
+        key = (os.getpid(), level == "local")
+        if pool := self._pools.get(key):
             return pool
 
         # A gevent worker replaces this class after the application has been preloaded.
         if not isinstance(self._tls, ssl.SSLContext):
             self._tls = tls_context(self._endpoint)
-        return self._by_pid.setdefault(os.getpid(), Pool(self._tls))
+        return self._pools.setdefault(key, Pool(self._tls))
 
     def close(self) -> None:
-        if pool := self._by_pid.get(os.getpid()):
+        own = [pool for (pid, _), pool in self._pools.copy().items() if pid == os.getpid()]
+        for pool in own:
             for connection in pool.connections:
                 connection.close()
 
     def drop_inherited(self) -> None:
-        for pool in self._by_pid.values():
+        for pool in self._pools.values():
             for connection in pool.connections:
                 connection.close_descriptor()
-        self._by_pid.clear()
+        self._pools.clear()
 
 
 class Pool:
