@@ -27,7 +27,7 @@ class Proxy(ThreadingTCPServer):
         self.latency = 0.0
         # While this is set, responses are held back.
         self.is_stalled = False
-        # What happens to the next responses: `drop`, `truncate`, `delay` or `forward`.
+        # What happens to the next responses: `drop`, `truncate`, `repeat`, `delay` or `forward`.
         self.faults: Iterator[str] = iter(())
         threading.Thread(target=self.serve_forever, args=[0.005], daemon=True).start()
 
@@ -84,6 +84,8 @@ class Link(BaseRequestHandler):
             case "truncate":
                 self.request.sendall(data[:-5])
                 return False
+            case "repeat":
+                data *= 2
             case "delay":
                 # The worst time for a late response is just after the client's next request.
                 select.select([self.request], [], [])

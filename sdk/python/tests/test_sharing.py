@@ -11,7 +11,7 @@ import pytest
 
 from bailiwick import AsyncClient, Decision
 from proxy import Proxy
-from support import KEY_FILE, refund
+from support import KEY_FILE, Connect, refund
 
 # A process of its own, because the proxy's threads would make a fork in C unsafe.
 FORKING_PROGRAM = """
@@ -36,6 +36,14 @@ def test_a_child_neither_uses_nor_closes_its_parents_connection(
         subprocess.run([*command, *arguments], cwd=Path(__file__).parent, check=True, timeout=60)
 
     assert (follower.accepted, node.accepted) == (2, 2)
+
+
+def test_a_repeated_response_answers_no_other_request(connect: Connect, follower: Proxy) -> None:
+    client = connect(follower.endpoint)
+    follower.faults = iter(["repeat"])
+
+    assert client.check("cashier", "issue", refund(1))
+    assert not client.check("cashier", "issue", refund(99))
 
 
 def test_successive_event_loops_share_one_connection(node: Proxy) -> None:

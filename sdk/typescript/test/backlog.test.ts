@@ -60,6 +60,14 @@ test("dropped idle connections cost no decision", async (t) => {
   }
 });
 
+test("a repeated response answers no other request", async (t) => {
+  const { follower, client, burst } = await shop(t);
+  follower.faults = ["repeat"];
+
+  assert.equal(await client.can("cashier", "issue", refund(1)), true);
+  assert.equal(await burst(1), "follower");
+});
+
 test("waiting calls leave a stalled follower at its first timeout", async (t) => {
   const { follower, burst } = await shop(t, 2000);
   follower.stall();

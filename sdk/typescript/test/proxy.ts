@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { endpoint } from "./fixture.js";
 
-export type Fault = "forward" | "drop" | "truncate" | "delay";
+export type Fault = "forward" | "drop" | "truncate" | "repeat" | "delay";
 
 export class FaultyProxy {
   url = "";
@@ -76,6 +76,7 @@ export class FaultyProxy {
     const fault = this.faults.shift();
     if (fault === "drop") client.destroy();
     else if (fault === "truncate") client.end(data.subarray(0, -5));
+    else if (fault === "repeat") client.write(Buffer.concat([data, data]));
     // The worst time for a late response is just after the client's next request.
     else if (fault === "delay") client.once("data", () => client.write(data));
     else if (this.latencyMs > 0) setTimeout(() => client.write(data), this.latencyMs);

@@ -18,6 +18,7 @@ from contextlib import closing, contextmanager, suppress
 from typing import Any
 from weakref import WeakSet
 
+import httpcore
 import httpx
 
 from ._config import Endpoint, tls_context
@@ -110,6 +111,7 @@ class Connection:
         self._tls = tls
         self._transport = httpx.HTTPTransport(verify=tls)
         self._socket: socket.socket | None = None
+        self._has_received = False
 
     def post(
         self, request: httpx.Request, timeout: float, is_cancelled: Callable[[], bool]
@@ -118,7 +120,7 @@ class Connection:
 
         def trace(event: str, details: Mapping[str, Any]) -> None:
             if event in SOCKET_OPENED:
-                self._socket = details["return_value"].get_extra_info("socket")
+                self._watch(details["return_value"])
                 if is_cancelled():
                     self.abort()
 
@@ -137,14 +139,15 @@ class Connection:
 
     def abort(self) -> None:
         """Fails the request that another thread has in progress."""
-        if self._socket:
+        if opened := self._socket:
             with suppress(OSError):
                 # `SSLSocket.shutdown` disables TLS first, so that thread could send plain text.
-                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+                socket.socket.shutdown(opened, socket.SHUT_RDWR)
 
     def close(self) -> None:
         # An interrupted transport may be inconsistent, so it is never used again.
         with self._transport:
+            self._socket = None
             self._transport = httpx.HTTPTransport(verify=self._tls)
 
     def close_descriptor(self) -> None:
@@ -153,10 +156,24 @@ class Connection:
             with suppress(OSError):
                 self._socket.close()
 
+    def _watch(self, stream: httpcore.NetworkStream) -> None:
+        self._socket = stream.get_extra_info("socket")
+        read = stream.read
+
+        def read_and_note(max_bytes: int, timeout: float | None = None) -> bytes:
+            self._has_received = True
+            return read(max_bytes, timeout)
+
+        stream.read = read_and_note  # type: ignore[method-assign]
+
     def _exchange(self, request: httpx.Request, timeout: float) -> Reply:
         request.extensions["timeout"] = httpx.Timeout(timeout).as_dict()
+        self._has_received = False
         try:
             with closing(self._transport.handle_request(request)) as response:
+                # httpcore keeps whatever followed the last response, and takes it for the next.
+                if self._socket and not self._has_received:
+                    raise httpx.RemoteProtocolError("the response preceded its request")
                 return Reply(response.status_code, response.headers, read_body(response, timeout))
         except BaseException:
             self.close()
