@@ -3,6 +3,7 @@
 import enum
 import uuid
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import date, datetime
 from decimal import Decimal
 from itertools import product
@@ -12,7 +13,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
-from bailiwick import Check, Client, FilterError, Resource
+from bailiwick import Check, Clause, Client, Condition, FilterError, Resource
 from bailiwick.sqlalchemy import Columns, MinorUnits
 from support import Json, load_cases
 from test_sqlalchemy import DATABASES, client, create_table, database, select
@@ -98,6 +99,8 @@ SPECIFIC: dict[str, Types] = {
         "undeclared icu": ((sa.Text(), "text collate loose"), WORDS, TEXT),
         "citext": (postgresql.CITEXT(), WORDS, TEXT),
         "undeclared citext": ((sa.Text(), "citext"), WORDS, TEXT),
+        "text domain": (postgresql.DOMAIN("label", sa.Text()), WORDS, TEXT),
+        "numeric domain": (postgresql.DOMAIN("price", sa.Numeric(9, 2)), AMOUNTS, "number"),
         "inet": (postgresql.INET(), ["192.0.2.1"], ""),
         "array": (sa.ARRAY(sa.Text()), [["open"]], ""),
     },
@@ -216,6 +219,34 @@ def test_two_columns(
     table = create_table(database, rows, v=left, w=right)
     for action in CASE["actions"]["pair"]:
         compare(database, client, table, KIM, action, scale)
+
+
+def where_v(
+    client: Client, column: sa.ColumnElement[Any], test: Condition
+) -> sa.ColumnElement[bool]:
+    clause = Clause(stores=("dover",), tests=(test,))
+    permitted = replace(client.filter("kim", "store", "sample"), clauses=(clause,))
+    return Columns(store=sa.column("store"), properties={"v": column}).where(permitted)
+
+
+@pytest.mark.parametrize("database", ["sqlite"], indirect=True)
+def test_untyped_text_is_no_boolean(database: sa.Connection, client: Client) -> None:
+    table = store_values(database, defined_as("boolean"), [1, 0, "false", "no"])
+    test = Condition(property="v", type="boolean", operator="in", values=("true",))
+    assert select(database, table, where_v(client, sa.column("v"), test)) == [0]
+
+
+@pytest.mark.parametrize(("operator", "row"), [("in", 0), ("!=", 1)])
+def test_a_uuid_without_hyphens_needs_its_own_mapping(
+    database: sa.Connection, client: Client, operator: str, row: int
+) -> None:
+    table = store_values(database, sa.Uuid(), UUIDS)
+    test = Condition(property="v", type="text", operator=operator, values=(UUIDS[0].hex,))
+    with pytest.raises(FilterError, match="hyphens"):
+        where_v(client, table.c.v, test)
+
+    digits = sa.func.replace(sa.cast(table.c.v, sa.Text), "-", "")
+    assert select(database, table, where_v(client, digits, test)) == [row]
 
 
 def test_the_index_of_the_store_is_used(database: sa.Connection, client: Client) -> None:

@@ -175,8 +175,12 @@ def _read_boolean(column: Column) -> Expression:
     if column.is_converted and any(column.read(flag) is not flag for flag in (True, False, None)):
         raise column.conversion_error()
 
-    # SQLite can store any value, to which SQLAlchemy applies `bool`.
-    return sql("{} not in (0, '')", column.expression) if column.is_sqlite else column.expression
+    if not column.is_sqlite:
+        return column.expression
+
+    # SQLite can store any value, to which only `Boolean` applies `bool`.
+    template = "case when {0} in (0, 1) then {0} end" if column.is_untyped else "{0} not in (0, '')"
+    return sql(template, column.expression)
 
 
 def _excludes_subject(test: Condition) -> bool:

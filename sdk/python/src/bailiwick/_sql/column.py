@@ -3,6 +3,7 @@
 from typing import Any
 
 import sqlalchemy as sa
+from sqlalchemy.dialects.postgresql import DOMAIN
 
 from .._errors import FilterError
 from .expressions import SQLITE, Expression
@@ -25,6 +26,8 @@ class Column:
             self.is_converted |= _converts_results(type(self.type))
             self.type = self.type.impl_instance.dialect_impl(dialect)
         self.is_converted |= _converts_results(type(self.type))
+        while isinstance(self.type, DOMAIN):
+            self.type = self.type.data_type.dialect_impl(dialect)
 
         if self.declared_type.column_expression(labelled) is not None:
             raise self.conversion_error()

@@ -2,6 +2,7 @@
 
 import enum
 import json
+import re
 import uuid
 from collections.abc import Sequence
 
@@ -44,6 +45,7 @@ class Text:
         return self._match(sql("rtrim({})", self.exact), codes)
 
     def differs_from(self, value: str) -> Predicate:
+        self._refuse_hex_uuids([value])
         return sql("{} != {} and {}", self.exact, value, self.fits_in_check())
 
     def fits_in_check(self) -> Predicate:
@@ -63,7 +65,20 @@ class Text:
                 "is padded with spaces: if checks send it trimmed, map `cast(column, Text)`"
             )
 
+    def _refuse_hex_uuids(self, values: Sequence[str]) -> None:
+        """Refuses a test whose result depends on whether checks send a UUID's hyphens."""
+        if not self.is_uuid:
+            return
+
+        for value in values:
+            if re.fullmatch("[0-9a-f]{32}", value) and str(uuid.UUID(value)) not in values:
+                raise self.column.error(
+                    "is compared with a UUID without hyphens: if checks send it so, map "
+                    "`func.replace(cast(column, Text), '-', '')`"
+                )
+
     def _match(self, text: Expression, values: Sequence[str]) -> Predicate:
+        self._refuse_hex_uuids(values)
         matches = self._is_in(text, values)
         if self.is_uuid:
             return matches
