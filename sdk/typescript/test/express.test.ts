@@ -114,8 +114,12 @@ for (const [name, express] of Object.entries({ express4, express5 })) {
     );
     const appliesBlock = async () =>
       (await fetch(`${url}/${BLOCKED}/1`, { method: "HEAD" })).status === 403;
-    assert.equal(await countUndecided(url), 0);
 
+    follower.latencyMs = 200;
+    assert.equal(await countUndecided(url), 0);
+    assert.ok(follower.accepted <= 20, `${follower.accepted} connections`);
+
+    follower.latencyMs = 0;
     follower.dropIdle();
     assert.ok(await appliesBlock());
 
