@@ -5,36 +5,60 @@
 # Provides RocksDB and tells Cargo where it is, unless ROCKSDB_LIB_DIR is already set. Left to
 # itself, Cargo would compile it for each profile and again after each `cargo clean`.
 #
-# BAILIWICK_ROCKSDB selects the build: `conda` (the default for the dev profile) is conda-forge's
-# shared library, with `source` as the fallback; `source` is a static library compiled here.
+# BAILIWICK_ROCKSDB selects the build. Each falls back to the next one that the profile may use:
+#
+#   conda   conda-forge's shared library; the default for the dev profile
+#   unity   an unoptimised static library that compiles quickly; only for the dev profile
+#   source  an optimised static library; the default for the other profiles
 need_rocksdb() {
-    [ -z "${ROCKSDB_LIB_DIR:-}" ] || return 0
     local dir="$CARGO_TARGET_DIR/rocksdb" origin=source version
-    [ "$profile" != dev ] || origin=conda
-    origin=${BAILIWICK_ROCKSDB:-$origin}
     # The crate's version ends with that of RocksDB: 0.19.0+11.8.1.
     version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p}' Cargo.lock)
-    local prefix="$dir/conda-${version#*+}" static="$dir/$version"
+    local conda="$dir/conda-${version#*+}" unity="$dir/unity-${version#*+}" static="$dir/$version"
 
-    case "$origin" in
-    conda)
-        # An existing source build is used rather than retrying a failed download on every run,
-        # unless conda's was asked for by name.
-        if [ -n "${BAILIWICK_ROCKSDB:-}" ] || [ ! -f "$static/librocksdb.a" ]; then
-            with_lock "$dir/conda.lock" install_conda_rocksdb "$prefix" "${version#*+}"
-        fi
-        if conda_rocksdb_works "$prefix"; then
-            export ROCKSDB_LIB_DIR="$prefix/lib"
+    # A release build must not inherit the unity build from the script or shell that starts it.
+    [ "$profile" = dev ] || [ "${ROCKSDB_LIB_DIR:-}" != "$unity" ] || unset ROCKSDB_LIB_DIR
+    [ -z "${ROCKSDB_LIB_DIR:-}" ] || return 0
+
+    [ "$profile" != dev ] || origin=$(default_dev_rocksdb "$conda" "$unity" "$static")
+    origin=${BAILIWICK_ROCKSDB:-$origin}
+    [[ "$origin" =~ ^(conda|unity|source)$ ]] ||
+        fail "invalid BAILIWICK_ROCKSDB \`$origin\`: use \`conda\`, \`unity\` or \`source\`"
+
+    if [ "$origin" = conda ]; then
+        with_lock "$dir/conda.lock" install_conda_rocksdb "$conda" "${version#*+}"
+        if conda_rocksdb_works "$conda"; then
+            export ROCKSDB_LIB_DIR="$conda/lib"
             unset ROCKSDB_STATIC
             add_rustflag "-Clink-arg=-Wl,-rpath,$ROCKSDB_LIB_DIR"
             return
         fi
-        ;;
-    source) ;;
-    *) fail "invalid BAILIWICK_ROCKSDB \`$origin\`: use \`conda\` or \`source\`" ;;
-    esac
+    fi
+
+    if [ "$origin" != source ] && [ "$profile" = dev ]; then
+        if with_lock "$dir/unity.lock" scripts/rocksdb-unity "$unity" 9>&-; then
+            export ROCKSDB_LIB_DIR=$unity ROCKSDB_STATIC=1
+            return
+        fi
+        say "the quick build of RocksDB has failed: using the full build"
+    fi
+
     export ROCKSDB_LIB_DIR=$static ROCKSDB_STATIC=1
     [ -f "$static/librocksdb.a" ] || with_lock "$dir/lock" compile_rocksdb "$dir/build"
+}
+
+# default_dev_rocksdb CONDA_DIR UNITY_DIR SOURCE_DIR: prints the first build that exists, so that a
+# failed download or compilation is not retried on every run.
+default_dev_rocksdb() {
+    if conda_rocksdb_works "$1"; then
+        echo conda
+    elif [ -f "$2/librocksdb.a" ]; then
+        echo unity
+    elif [ -f "$3/librocksdb.a" ]; then
+        echo source
+    else
+        echo conda
+    fi
 }
 
 # Succeeds if a conda prefix holds a complete RocksDB that this machine can link and load. Conda
