@@ -126,5 +126,6 @@ def thread_limit(pool: Pool) -> anyio.CapacityLimiter:
 
 
 async def pause(seconds: float) -> None:
+    """Waits in real time, also in a test that has replaced `anyio.sleep` to skip delays."""
     with anyio.move_on_after(seconds):
         await anyio.Event().wait()
