@@ -1,9 +1,11 @@
 //! The scheduled changes that the caller may see.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::plan::targets;
+use bailiwick_policy::report::overview;
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{SchedulesReply, SchedulesRequest};
@@ -29,9 +31,16 @@ impl Read for ScheduleObjectsRequest {
 fn reply(snapshot: &Snapshot, request: SchedulesRequest) -> Result<SchedulesReply, Error> {
     let viewer = snapshot.viewer()?;
     let org = org_of(snapshot, &request)?;
-    let reply = SchedulesReply::read(snapshot.state(), &viewer, &org, request.id)
-        .ok_or_else(|| Error::org_not_found(org))?;
-    Ok(SchedulesReply { staleness_ms: snapshot.staleness_ms(), ..reply })
+    let state = snapshot.state();
+    let schedules = overview::schedules(state, &viewer, &org, request.id)
+        .ok_or_else(|| Error::org_not_found(org.clone()))?;
+
+    let visible_id = request.id.filter(|_| !schedules.is_empty());
+    let selected = visible_id.and_then(|id| state.orgs.get(&org)?.records.schedule(id));
+    let command = selected.map(|(_, schedule)| Box::new(Command::clone(&schedule.command)));
+
+    let staleness_ms = snapshot.staleness_ms();
+    Ok(SchedulesReply { schedules, command, revision: state.revision, staleness_ms })
 }
 
 fn reply_with_objects(

@@ -1,11 +1,9 @@
 //! The messages of `Reports::schedules`.
 
-use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::report::overview::{ScheduleSummary, schedules};
+use bailiwick_policy::report::overview::ScheduleSummary;
 use bailiwick_policy::schedule::ScheduleId;
-use bailiwick_policy::state::State;
 use serde::{Deserialize, Serialize};
 
 use super::At;
@@ -30,20 +28,4 @@ pub struct SchedulesReply {
     pub command: Option<Box<Command>>,
     pub revision: Revision,
     pub staleness_ms: u64,
-}
-
-impl SchedulesReply {
-    /// Reads the reply from a state. Returns `None` if the viewer does not see the organisation.
-    pub fn read(
-        state: &State,
-        viewer: &Viewer,
-        org: &OrgCode,
-        id: Option<ScheduleId>,
-    ) -> Option<Self> {
-        let schedules = schedules(state, viewer, org, id)?;
-        let records = &state.orgs.get(org)?.records;
-        let selected = id.filter(|_| !schedules.is_empty()).and_then(|id| records.schedule(id));
-        let command = selected.map(|(_, schedule)| Box::new(Command::clone(&schedule.command)));
-        Some(Self { schedules, command, revision: state.revision, staleness_ms: 0 })
-    }
 }
