@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use super::rights::{AdminModule, AdminRights};
+use super::rights::AdminRights;
 use super::visibility::sees;
 use super::{directories, temporary_places};
+use crate::model::admin_module::AdminModule;
 use crate::model::ids::ObjectId;
 use crate::model::not_found;
 use crate::model::outcome::{Rejection, RejectionCode};

@@ -10,8 +10,9 @@ use super::requirements::{
 use super::{
     action_tables, attachments, delegation, directories, group_sets, placed_memberships, rules,
 };
-use crate::authority::rights::{AdminModule, AdminRights};
+use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, sees};
+use crate::model::admin_module::AdminModule;
 use crate::model::command::{Actor, CLUSTER_LABEL, Command, PutMode, UserRow};
 use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};

@@ -7,7 +7,8 @@
 use std::collections::BTreeSet;
 
 use super::group_sets::manager_required;
-use super::rights::{AdminModule, AdminRights};
+use super::rights::AdminRights;
+use crate::model::admin_module::AdminModule;
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::memberships::{PlacedMembership, PlacedMemberships};
 use crate::model::object::User;

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::authority::rights::AdminModule;
+use crate::model::admin_module::AdminModule;
 use crate::model::command::{Command, PutMode, UserRow, Verb};
 use crate::model::credential::Principal;
 use crate::model::ids::*;

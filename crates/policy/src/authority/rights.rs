@@ -3,6 +3,7 @@
 //! to decide which objects a user sees. Permission sets are read in the same way as for access
 //! decisions.
 
+pub use crate::model::admin_module::AdminModule;
 use crate::model::bundles::{grants_of_set, set_grants};
 use crate::model::group_sets::EffectiveSet;
 use crate::model::ids::ModuleId;
@@ -13,77 +14,6 @@ use crate::model::place::{Place, cover};
 use crate::model::place_set::PlaceSet;
 use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
-
-/// A sub-module of *Administration*.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum AdminModule {
-    Users,
-    PermissionSets,
-    UserGroups,
-    AccessControls,
-    ScopesAndEntities,
-    Roles,
-    Applications,
-    AccessGroups,
-    /// Stores and their tills.
-    Stores,
-    /// Zones and concepts.
-    Places,
-    /// Resources and endpoints.
-    Catalogue,
-    Audit,
-}
-
-impl AdminModule {
-    pub const ALL: [Self; 12] = [
-        Self::Users,
-        Self::PermissionSets,
-        Self::UserGroups,
-        Self::AccessControls,
-        Self::ScopesAndEntities,
-        Self::Roles,
-        Self::Applications,
-        Self::AccessGroups,
-        Self::Stores,
-        Self::Places,
-        Self::Catalogue,
-        Self::Audit,
-    ];
-
-    /// Returns the sub-module's id, like `Administration/Access groups`.
-    pub fn module(self) -> &'static str {
-        match self {
-            Self::Users => "Administration/Users",
-            Self::PermissionSets => "Administration/Permission sets",
-            Self::UserGroups => "Administration/User groups",
-            Self::AccessControls => "Administration/Access controls",
-            Self::ScopesAndEntities => "Administration/Scopes and entities",
-            Self::Roles => "Administration/Roles",
-            Self::Applications => "Administration/Applications",
-            Self::AccessGroups => "Administration/Access groups",
-            Self::Stores => "Administration/Stores",
-            Self::Places => "Administration/Places",
-            Self::Catalogue => "Administration/Catalogue",
-            Self::Audit => "Administration/Audit",
-        }
-    }
-
-    /// Returns whether only admins and owners can hold the sub-module, because it manages people or
-    /// shows data about them.
-    pub fn is_reserved(self) -> bool {
-        match self {
-            Self::Users | Self::PermissionSets | Self::Roles | Self::Audit => true,
-            Self::UserGroups
-            | Self::AccessControls
-            | Self::ScopesAndEntities
-            | Self::Applications
-            | Self::AccessGroups
-            | Self::Stores
-            | Self::Places
-            | Self::Catalogue => false,
-        }
-    }
-}
 
 /// Returns the first granted sub-module that only admins and owners can hold.
 pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {

@@ -9,9 +9,9 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::authority::authorize::{may_schedule, may_submit};
 use crate::authority::reviews::{sees_items, sees_review};
-use crate::authority::rights::{AdminModule, AdminRights};
+use crate::authority::rights::AdminRights;
 use crate::decide::evaluate::people::named_place;
-use crate::decide::request::Subject;
+use crate::model::admin_module::AdminModule;
 use crate::model::codec::{IdKind, reserved_org};
 use crate::model::command::Actor;
 use crate::model::credential::Principal;
@@ -22,6 +22,7 @@ use crate::model::outcome::AuditRow;
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::reach::{Reach, stores_in};
+use crate::model::request::Subject;
 use crate::model::state::{OrgState, Rules, State};
 use crate::model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stored};
 

@@ -7,21 +7,20 @@
 
 use std::sync::Arc;
 
-use crate::decide::request::{Ask, Decision, Obligations, Reason, Request, Subject, Verdict};
 use crate::model::access::Levels;
-use crate::model::ids::ResourceId;
-use crate::model::object::{Application, Endpoint, Group, Store, Till};
+pub use crate::model::cell::Cell;
+use crate::model::object::{Application, Group, Store, Till};
 use crate::model::path::RequestPath;
 use crate::model::place::Place;
+use crate::model::request::{Ask, Decision, Obligations, Reason, Request, Subject, Verdict};
 use crate::model::state::{OrgState, State, Via};
+pub use endpoint::{MatchedEndpoint, OwnReach, Templates, endpoints, matched};
+pub use outcomes::{Attempt, Basis, Outcomes, nearness};
+use people::Principal;
 
 mod endpoint;
 mod outcomes;
 pub mod people;
-
-pub use endpoint::{MatchedEndpoint, OwnReach, Templates, endpoints, matched};
-pub use outcomes::{Attempt, Basis, Outcomes, nearness};
-use people::Principal;
 
 /// What an evaluation looked at, in the order of the rules. Fields of steps after the last one
 /// taken are `None`.
@@ -221,28 +220,6 @@ pub fn check_group(
         }
     } else {
         reason.into()
-    }
-}
-
-/// A group's cell, as far as it matters for one endpoint.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Cell {
-    /// The levels that the cell grants.
-    pub held: Levels,
-    /// The levels that permit the call. One is enough.
-    pub needed: Levels,
-    /// Whether the cell covers the endpoint. False if it is narrowed to others (AG-6).
-    pub admitted: bool,
-}
-
-impl Cell {
-    /// Returns the cell of a group that applies to an endpoint.
-    pub fn for_endpoint(group: &Group, (endpoint, resource): (&Endpoint, &ResourceId)) -> Self {
-        Self {
-            held: group.levels(resource, endpoint.class),
-            needed: endpoint.needed(),
-            admitted: group.admits(resource, endpoint.class, &endpoint.id),
-        }
     }
 }
 

@@ -31,16 +31,15 @@ pub mod names;
 #[doc(hidden)]
 pub mod reason;
 pub mod recent_uses;
-pub mod request;
 #[doc(hidden)]
 pub mod target;
 mod view;
 
-pub use view::PolicyView;
-
+pub use crate::model::request;
+use crate::model::request::{Decision, Request};
 use index::{Index, Use};
 use recent_uses::RecentUses;
-use request::{Decision, Request};
+pub use view::PolicyView;
 
 /// Requests of a batch that are processed together: enough to hide a memory access behind the work
 /// for the others.

@@ -3,9 +3,9 @@
 
 use std::borrow::Cow;
 
-use super::request::Subject;
 use crate::model::ids::ObjectId;
 use crate::model::name::{confusable, search_form};
+use crate::model::request::Subject;
 use crate::model::state::{OrgState, external_id_of};
 use crate::model::stored::AttachmentKind;
 

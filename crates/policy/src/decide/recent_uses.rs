@@ -18,7 +18,7 @@ use foldhash::SharedSeed;
 use foldhash::fast::FoldHasher;
 
 use crate::decide::index::Trace;
-use crate::decide::request::{Ask, Request, Subject};
+use crate::model::request::{Ask, Request, Subject};
 
 /// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is
 /// full.

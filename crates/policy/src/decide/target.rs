@@ -14,13 +14,14 @@ use self::failure::Failure;
 use super::evaluate::{self, nearness, people};
 use super::names::Owner;
 use super::reason::DecisionReason;
-use super::request::{Ask, Context, Decision, Obligations, Reason, Request, Subject, Verdict};
+use super::request::Obligations;
 use crate::model::action_resource::{self, ActionResource};
 use crate::model::action_table::Table;
 use crate::model::alternatives::{Definition, Origin};
 use crate::model::condition::{Clause, Facts, Properties};
 use crate::model::ids::Tick;
 use crate::model::place::Place;
+use crate::model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
 use crate::model::state::{OrgState, State};
 
 /// Stands in for a request that no alternative permits. Nobody has this scope, so the request is

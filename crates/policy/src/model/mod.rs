@@ -12,9 +12,13 @@ pub mod access_rule;
 pub mod action_resource;
 pub mod action_table;
 pub(crate) mod action_table_lint;
+pub mod admin_module;
+#[doc(hidden)]
+pub mod alternatives;
 #[doc(hidden)]
 pub mod audit_retention;
 pub mod bundles;
+pub mod cell;
 #[doc(hidden)]
 pub mod codec;
 pub mod command;
@@ -23,12 +27,14 @@ pub mod condition;
 pub mod credential;
 pub mod directory;
 pub mod effects;
+pub(crate) mod entity_action;
 pub mod erasure;
 #[doc(hidden)]
 pub mod exclusion;
 #[doc(hidden)]
 pub mod follower;
 pub mod group_sets;
+pub mod held_rules;
 #[doc(hidden)]
 pub mod hours;
 pub mod ids;
@@ -58,16 +64,16 @@ pub mod proposal;
 pub mod provider_session;
 pub mod reach;
 pub mod reassignment;
-
 #[doc(hidden)]
-pub mod alternatives;
-pub(crate) mod entity_action;
-pub mod held_rules;
+pub mod relations;
+pub mod report;
+pub mod request;
 pub mod review;
 pub(crate) mod rule_lint;
 mod rule_tests;
 pub mod schedule;
 pub mod scopes;
+pub mod selector;
 pub mod sign_in;
 pub mod state;
 #[doc(hidden)]

@@ -7,6 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::outcome::{NewerCode, Rejection};
 
+/// The rules version of cluster version 1, where every node plans each command. At that cluster
+/// version, `plan` must keep producing the same objects and rejection codes, so this number never
+/// changes. A new or changed rule must test `State::cluster_version`. Messages may change.
+pub const RULES: u32 = 15;
+
 /// A cluster version. Only `bailiwick cluster upgrade` raises it, and nothing lowers it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]

@@ -73,35 +73,27 @@ use std::sync::Arc;
 
 use crate::authority::visibility::{Viewer, visible};
 use crate::authority::{authorize, out_of_reach};
-use crate::model::codec;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::erasure::Erasure;
 use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
 use crate::model::mutation::{Mutation, Sender, Submission};
 use crate::model::name::check_text;
-use crate::model::not_found;
 use crate::model::object::Proposal;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Delta;
-
+pub use crate::model::version::RULES;
+use crate::model::{codec, not_found};
 pub(crate) use collections::rebased;
 pub use deferred::targets;
+use draft::Draft;
 pub use events::ClusterEvent;
 pub(crate) use groups::unallocated;
+use invariants::Transition;
 pub(crate) use proposals::could_decide;
-pub use undo::{inverse, inverse_changes, is_undoable, undoes};
-
 pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
-
-use draft::Draft;
-use invariants::Transition;
-
-/// The rules version of cluster version 1, where every node plans each command. At that cluster
-/// version, `plan` must keep producing the same objects and rejection codes, so this number never
-/// changes. A new or changed rule must test [`State::cluster_version`]. Messages may change.
-pub const RULES: u32 = 15;
+pub use undo::{inverse, inverse_changes, is_undoable, undoes};
 
 /// The result of planning a command.
 #[derive(Clone, Debug, Default)]

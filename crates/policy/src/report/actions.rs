@@ -7,83 +7,24 @@
 mod places;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::sync::Arc;
 
 use itertools::Itertools;
-use serde::{Deserialize, Serialize};
 
-pub use self::places::LimitPlace;
 use self::places::VisiblePlaces;
 use super::entitlements::Held;
-use super::limit::Limit;
 use super::split::places_of_rule;
 use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::named_place;
-use crate::decide::request::{Obligations, Subject};
-use crate::model::access_rule::{AccessRule, RuleAction, RuleTerms};
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::ids::{EntityId, ObjectId, RuleId, ScopeId, Tick};
+use crate::model::access_rule::{AccessRule, RuleTerms};
+use crate::model::ids::{EntityId, ObjectId, ScopeId, Tick};
 use crate::model::object::{User, UserGroup};
 use crate::model::place::{Bounds, Place, cover};
 use crate::model::reach::Reach;
+pub use crate::model::report::actions::{ActionMatrix, ActionRight, GroupActions, LimitPlace};
+use crate::model::report::limit::Limit;
+use crate::model::request::{Obligations, Subject};
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
-
-/// A row of an action table, or a rule, that someone has.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct ActionRight {
-    pub entity: EntityId,
-    pub action: Arc<str>,
-    /// The row's number in its table, from 1. It is 0 for a rule.
-    pub row: usize,
-    /// The tests, joined with `and`. Empty if there are none.
-    pub conditions: String,
-    /// The conditions in words, for released clients. Others use [`Self::words`].
-    pub limit: String,
-    /// Whether the table selects a row by `when`, and so cannot have other conditions.
-    pub is_first_match: bool,
-    pub own_only: bool,
-    /// For a rule, the places are split at its exceptions.
-    pub places: Vec<Place>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rule: Option<RuleId>,
-    /// The period in which a rule is held. The periods of a row are those of its scopes.
-    #[serde(default, skip_serializing_if = "Bounds::is_always")]
-    pub bounds: Bounds,
-    /// In a matrix with rules: where the right is granted, before its exceptions.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub at: Vec<Place>,
-    /// In a matrix with rules: the exceptions of a rule.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub except: Vec<Place>,
-}
-
-/// Actions × user groups.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct ActionMatrix {
-    /// Each action with its entity.
-    pub actions: Vec<(EntityId, Arc<str>)>,
-    /// The user groups that have any of them.
-    pub groups: Vec<GroupActions>,
-    /// The places that the rights name in `at` and `except`, sorted.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub places: Vec<LimitPlace>,
-    /// The rules that have expired or start later.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub dormant_rules: Vec<RuleId>,
-}
-
-/// A user group, and the rows and rules that it gives to its members.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct GroupActions {
-    pub id: String,
-    pub name: String,
-    pub rights: Vec<ActionRight>,
-}
 
 /// The rows and rules that a user or an application can use, anywhere or at a place.
 pub fn of_subject(
@@ -147,56 +88,19 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
             actions.insert((entity.clone(), action.clone()));
         }
         if !rights.is_empty() {
-            groups.push(GroupActions {
-                id: group.id.to_string(),
-                name: group.name.to_string(),
-                rights,
-            });
+            groups.push(GroupActions::new(group.id.to_string(), group.name.to_string(), rights));
         }
     }
 
     let rights = groups.iter().flat_map(|group| &group.rights);
     let named = BTreeSet::from_iter(rights.flat_map(|it| it.at.iter().chain(&it.except)));
     let places = named.into_iter().filter_map(|place| visible_places.describe(place)).collect();
-    ActionMatrix { actions: actions.into_iter().collect(), groups, places, dormant_rules }
+    ActionMatrix::new(actions.into_iter().collect(), groups, places, dormant_rules)
 }
 
 /// The tests of a rule as its author wrote them, joined with `and`.
 pub(super) fn written_tests(terms: &RuleTerms) -> String {
     terms.tests.iter().join(" and ")
-}
-
-impl GroupActions {
-    /// The rows and rules of one action.
-    pub fn rows(&self, (entity, action): &(EntityId, Arc<str>)) -> Vec<&ActionRight> {
-        self.rights.iter().filter(|it| it.entity == *entity && it.action == *action).collect()
-    }
-}
-
-impl ActionRight {
-    /// The action as requests and rules name it. A table can stand in for a built-in entity.
-    pub fn rule_action(&self) -> RuleAction {
-        let id = self.entity.as_str();
-        let stood_in_for = id.strip_prefix(STAND_IN_PREFIX).filter(|_| self.rule.is_none());
-        RuleAction { entity: stood_in_for.unwrap_or(id).into(), action: self.action.clone() }
-    }
-
-    /// The conditions as a person would say them.
-    pub fn words(&self) -> Limit {
-        let mut limit = Limit::of_conditions(&self.conditions);
-        if self.own_only {
-            limit.also.insert(0, "only their own".to_owned());
-        }
-        limit
-    }
-}
-
-impl fmt::Display for ActionRight {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let own = if self.own_only { "own " } else { "" };
-        write!(f, "{} {own}{}", self.action, self.entity)?;
-        if self.conditions.is_empty() { Ok(()) } else { write!(f, " if {}", self.conditions) }
-    }
 }
 
 /// The rules that a user holds at a moment, once for each period in which they are held.
@@ -218,9 +122,10 @@ fn rules_of_user(org: &OrgState, user: &User, clock: Tick) -> Vec<ActionRight> {
 
 fn rule_in_matrix(rule: &AccessRule, visible: &VisiblePlaces<'_>) -> Option<ActionRight> {
     let terms = &rule.terms;
-    let right = rule_right(visible.org, rule, &Reach::Everywhere, terms.bounds)?;
-    let at = if terms.at.is_empty() { vec![Place::Org] } else { visible.parts_of(&terms.at) };
-    Some(ActionRight { at, except: visible.parts_of(&terms.except), ..right })
+    let mut right = rule_right(visible.org, rule, &Reach::Everywhere, terms.bounds)?;
+    right.at = if terms.at.is_empty() { vec![Place::Org] } else { visible.parts_of(&terms.at) };
+    right.except = visible.parts_of(&terms.except);
+    Some(right)
 }
 
 /// Describes a rule within a reach.
@@ -232,21 +137,14 @@ fn rule_right(
 ) -> Option<ActionRight> {
     let terms = &rule.terms;
     let places = places_of_rule(org, terms, within);
+    let entity = terms.allow.entity.parse().ok()?;
+    let action = terms.allow.action.clone();
+    let limit = Limit::of_tests(terms.lowered()).to_string();
 
-    Some(ActionRight {
-        entity: terms.allow.entity.parse().ok()?,
-        action: terms.allow.action.clone(),
-        row: 0,
-        conditions: written_tests(terms),
-        limit: Limit::of_tests(terms.lowered()).to_string(),
-        is_first_match: false,
-        own_only: false,
-        places,
-        rule: Some(rule.id.clone()),
-        bounds,
-        at: Vec::new(),
-        except: Vec::new(),
-    })
+    let mut right = ActionRight::new(entity, action, written_tests(terms), limit, places);
+    right.rule = Some(rule.id.clone());
+    right.bounds = bounds;
+    Some(right)
 }
 
 /// The places at which a scope is held, each with whether it covers only own instances there.
@@ -291,20 +189,15 @@ fn rights(org: &OrgState, extents: Extents<'_>) -> Vec<ActionRight> {
                 if places.is_empty() {
                     continue;
                 }
-                all.push(ActionRight {
-                    entity: entity.clone(),
-                    action: row.action.clone(),
-                    row: number,
-                    is_first_match,
-                    conditions: clause.to_string(),
-                    limit: limit.to_string() + if own_only { ", own" } else { "" },
-                    own_only,
-                    places,
-                    rule: None,
-                    bounds: Bounds::ALWAYS,
-                    at: Vec::new(),
-                    except: Vec::new(),
-                });
+
+                let limit = limit.to_string() + if own_only { ", own" } else { "" };
+                let action = row.action.clone();
+                let mut right =
+                    ActionRight::new(entity.clone(), action, clause.to_string(), limit, places);
+                right.row = number;
+                right.is_first_match = is_first_match;
+                right.own_only = own_only;
+                all.push(right);
             }
         }
     }

@@ -6,10 +6,10 @@ mod time;
 pub use self::properties::property_faults;
 pub use self::time::{period_limits, state_at};
 use crate::decide::evaluate::decide;
-use crate::decide::request::{Ask, Context, Reason, Request, Subject};
 use crate::model::command::{Actor, Command};
 use crate::model::ids::{Tick, UserId};
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::request::{Ask, Context, Reason, Request, Subject};
 use crate::model::state::State;
 use crate::report::preview::preview;
 

@@ -3,12 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::list::Item;
-use super::matrix::{HeadingKind as Kind, Viewpoint};
+use super::matrix::Viewpoint;
 use crate::authority::visibility::Sight;
 use crate::model::ids::{OrgCode, RoleId, ScopeId, SetId};
 use crate::model::object::GroupKind;
 use crate::model::platform::Platform;
+use crate::model::report::list::Item;
+use crate::model::report::matrix::window::HeadingKind as Kind;
 use crate::model::scopes;
 use crate::model::state::OrgState;
 

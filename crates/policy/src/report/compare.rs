@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::decide::request::Reason;
 use crate::model::place::{Bounds, Place};
-use crate::report::actions::ActionRight;
-use crate::report::what_can::WhatCan;
+use crate::model::report::actions::ActionRight;
+use crate::model::report::what_can::WhatCan;
+use crate::model::request::Reason;
 
 /// The kind of access that is compared.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -1,13 +1,10 @@
 //! Summarizes an organisation's directories.
 
-use serde::{Deserialize, Serialize};
-
-use super::impact::counted;
 use crate::model::directory::{Directory, Link};
-use crate::model::ids::{ApplicationId, CredentialId, ObjectId, Tick};
-use crate::model::name::Name;
+use crate::model::ids::ObjectId;
 use crate::model::object::Application;
-use crate::model::place::Place;
+pub use crate::model::report::directories::{DirectoryKey, DirectorySummary};
+use crate::model::report::wording::counted;
 use crate::model::state::{OrgState, State};
 
 /// The fields of a linked user that only the directory can change, by their names in results.
@@ -15,31 +12,6 @@ pub const MANAGED_USER_FIELDS: &[&str] =
     &["name", "email", "title", "first", "middle", "last", "mobile"];
 /// The same for a linked user group.
 pub const MANAGED_GROUP_FIELDS: &[&str] = &["name", "members"];
-
-/// A directory at one revision.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct DirectorySummary {
-    pub id: ApplicationId,
-    pub name: Name,
-    /// False if the directory is suspended.
-    pub active: bool,
-    /// The places of the users that the directory creates.
-    pub places: Vec<Place>,
-    pub linked_users: u64,
-    /// The linked users whom the directory has deactivated.
-    pub deactivated_users: u64,
-    pub linked_groups: u64,
-    /// The valid keys, newest first.
-    pub keys: Vec<DirectoryKey>,
-}
-
-/// A valid key of a directory.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct DirectoryKey {
-    pub id: CredentialId,
-    /// When the key expires, if it does.
-    pub until: Option<Tick>,
-}
 
 /// The fields of a link's target that only its directory can change.
 pub fn managed_fields(link: &Link) -> &'static [&'static str] {

@@ -4,15 +4,16 @@ mod old_copy;
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
-pub use self::old_copy::{CopyUser, OldCopy, Standing};
+pub use self::old_copy::OldCopy;
 use super::projection::{Projector, Selection};
 use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
+use crate::limits::FOLLOWER_OFFLINE_MS_MAX;
 pub use crate::model::follower::Follower;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick, UserId};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use crate::model::object::Meta;
+pub use crate::model::report::fleet::{
+    Contact, CopyUser, FollowerRow, FollowerStatus, Machine, Standing,
+};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::AttachmentKind;
 
@@ -25,120 +26,6 @@ pub const CLOCK_NOTICE_MS: u64 = 60_000;
 /// How long after a recorded contact a follower can have got a lease. A node holds a poll for a
 /// while, and a contact that is read from disk is rounded down to the minute.
 const CONTACT_ERROR_MS: u64 = 90_000;
-
-/// What a follower last told a node. A later contact compares as greater.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct Contact {
-    pub at: Tick,
-    /// When its copy was last known to be current. `None` if it has no usable copy.
-    pub confirmed_at: Option<Tick>,
-    /// The revision of that copy. A node forgets it when it restarts.
-    pub revision: Option<Revision>,
-    /// Why it could not use or save the last copy.
-    pub problem: Option<String>,
-    /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
-    pub is_outdated: bool,
-    pub machine: Machine,
-    /// The offline period in its copy, which an edit may not have reached.
-    pub offline_seconds: Option<u64>,
-    /// Whether it has confirmed that it deleted its copy, after its revocation.
-    pub is_wiped: bool,
-    /// The credential of the key that it used.
-    pub key: Option<CredentialId>,
-}
-
-/// What a follower says of itself. The first followers say none of it.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct Machine {
-    /// Its version and commit.
-    pub build: Option<String>,
-    /// How far its clock is ahead of the cluster's. Negative if it is behind.
-    pub clock_error_ms: Option<i64>,
-    pub lacks_hardware_clock: bool,
-    /// When the certificate of its HTTPS listener expires.
-    pub certificate_expires: Option<Tick>,
-    /// The first of the users whom the shop has blocked, and the number of all.
-    pub blocked: Vec<UserId>,
-    pub blocked_count: u64,
-}
-
-/// Whether changes reach a follower.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum FollowerStatus {
-    /// Its copy was confirmed within the last minute.
-    Current,
-    /// It has an older copy, or reports a problem.
-    Late,
-    /// Its offline period has ended, or it is not known to have a copy.
-    #[serde(other)]
-    Silent,
-}
-
-/// A follower and its status.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct FollowerRow {
-    pub id: CredentialId,
-    pub settings: Follower,
-    /// The revision that last changed the settings.
-    pub edited: Revision,
-    pub status: FollowerStatus,
-    pub contact: Option<Contact>,
-    /// Whether its disk may still hold a user who has been erased.
-    pub is_erasure_pending: bool,
-    /// The time until its certificate expires, or 0 if it has.
-    #[serde(default)]
-    pub certificate_left_ms: Option<u64>,
-    /// When it stops deciding at the latest, unless it makes contact. `None` if it is not known to
-    /// be deciding.
-    #[serde(default)]
-    pub decides_until: Option<Tick>,
-    /// Whether its key is revoked or has expired.
-    #[serde(default)]
-    pub is_revoked: bool,
-    /// The credentials of its valid keys, oldest first.
-    #[serde(default)]
-    pub keys: Vec<CredentialId>,
-}
-
-impl FollowerStatus {
-    pub const ALL: &'static [Self] = &[Self::Current, Self::Late, Self::Silent];
-
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Current => "current",
-            Self::Late => "late",
-            Self::Silent => "silent",
-        }
-    }
-}
-
-impl Contact {
-    #[doc(hidden)]
-    pub fn is_current(&self, now: Tick) -> bool {
-        let age_ms = self.confirmed_at.map(|at| now.0.saturating_sub(at.0));
-        self.problem.is_none() && age_ms.is_some_and(|age| age <= FOLLOWER_OFFLINE_MS_MIN)
-    }
-}
-
-#[doc(hidden)]
-impl FollowerRow {
-    /// Whether it is expected to fetch a change at once.
-    pub fn is_reachable(&self) -> bool {
-        self.status == FollowerStatus::Current && !self.is_revoked
-    }
-
-    /// Whether its copy is known to have all changes up to a revision.
-    pub fn has_received(&self, revision: Revision) -> bool {
-        self.contact.as_ref().is_some_and(|it| it.is_wiped || it.revision >= Some(revision))
-    }
-}
 
 /// The last contact of each follower.
 #[doc(hidden)]
@@ -278,18 +165,17 @@ impl<'a> Fleet<'a> {
         let longest_ms = if is_period_unknown { FOLLOWER_OFFLINE_MS_MAX } else { offline_ms };
         let end = last.map(|it| end_of_use(it, longest_ms));
 
-        FollowerRow {
-            id: id.clone(),
-            settings: settings.clone(),
-            edited: stored.map(|it| it.meta.revision).unwrap_or_default(),
-            status: last.map_or(FollowerStatus::Silent, |it| self.status(it, offline_ms)),
-            is_erasure_pending: self.is_erasure_pending(id, last),
-            certificate_left_ms: expiry.map(|at| at.0.saturating_sub(self.now.0)),
-            decides_until: end.filter(|end| *end > self.now),
-            is_revoked: self.state.credential_in_force(id).is_none(),
-            keys: self.state.follower_keys(self.org, id),
-            contact,
-        }
+        let status = last.map_or(FollowerStatus::Silent, |it| self.status(it, offline_ms));
+
+        let mut row = FollowerRow::new(id.clone(), settings.clone(), status);
+        row.edited = stored.map(|it| it.meta.revision).unwrap_or_default();
+        row.is_erasure_pending = self.is_erasure_pending(id, last);
+        row.certificate_left_ms = expiry.map(|at| at.0.saturating_sub(self.now.0));
+        row.decides_until = end.filter(|end| *end > self.now);
+        row.is_revoked = self.state.credential_in_force(id).is_none();
+        row.keys = self.state.follower_keys(self.org, id);
+        row.contact = contact;
+        row
     }
 
     fn status(&self, contact: &Contact, offline_ms: u64) -> FollowerStatus {

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible, visible_part};
 use crate::decide::reason::DecisionReason;
-use crate::decide::request::Subject;
 use crate::model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
 use crate::model::object::{CredentialKind, Store, User};
 use crate::model::outcome::AuditRow;
 use crate::model::place::Place;
+use crate::model::request::Subject;
 use crate::model::state::State;
 use crate::model::stored::{Delta, Stored};
 

@@ -18,25 +18,24 @@ mod users;
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-#[doc(hidden)]
-pub use self::sought::Sought;
 use self::sources::Describer;
-#[doc(hidden)]
-pub use self::users::candidate_users;
 use self::users::{UserSearch, candidates_after};
 use super::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 use crate::authority::visibility::Viewer;
 use crate::decide::evaluate::people::named_place;
 use crate::decide::index::Index;
-use crate::decide::request::{Context, Subject};
 use crate::decide::target::Target;
 use crate::limits::PAGE_ROWS_MAX;
-use crate::model::ids::Tick;
 use crate::model::object::User;
 use crate::model::place::Place;
+pub use crate::model::report::holders::{HeldGrant, Holder, NamedPlace, Source};
+use crate::model::request::{Context, Subject};
 use crate::model::state::{OrgState, State};
+
+#[doc(hidden)]
+pub use self::sought::Sought;
+#[doc(hidden)]
+pub use self::users::candidate_users;
 
 /// A page ends early once its rows name this many places, so that it fits into one message.
 const PAGE_PLACES: usize = 20_000;
@@ -51,62 +50,6 @@ pub struct Holders {
     /// The number of subjects of each requested kind. Only the first page has it, and only for a
     /// viewer who sees the whole organisation.
     pub totals: Vec<(SubjectKind, u64)>,
-}
-
-/// A subject that may do something.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Holder {
-    /// `type:id`.
-    pub subject: String,
-    /// The subject's name. For a till without a name, the name of its store.
-    pub name: String,
-    /// The reason code of the permit.
-    pub reason: String,
-    /// Includes `places` if the subject is permitted in only a part of the requested place.
-    pub obligations: Vec<String>,
-    /// With the obligation `places`: the largest places at which the subject is permitted.
-    pub places: Vec<String>,
-    /// The reason for a denial if the access group were not in observe mode.
-    pub would_deny: Option<String>,
-    /// The grants that permit the request. Each of them is sufficient at its places.
-    pub grants: Vec<HeldGrant>,
-}
-
-/// One way in which a subject is permitted.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct HeldGrant {
-    /// The largest places within the requested one at which the grant permits the request.
-    pub places: Vec<NamedPlace>,
-    /// What grants the access, such as an access control and the user group that has it.
-    pub through: Vec<Source>,
-    /// When the grant expires.
-    pub until: Option<Tick>,
-    pub obligations: Vec<String>,
-}
-
-/// A place with its name.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct NamedPlace {
-    /// `org`, `zone:CODE`, `concept:CODE` or `store:CODE`.
-    pub id: String,
-    /// The code, if the viewer cannot see the place.
-    pub name: String,
-}
-
-/// Something that grants access.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Source {
-    /// `permission-set`, `access-control`, `rule`, `user-group`, `role`, `scope`, `access-group`,
-    /// `default-group`, `break-glass`, `owner` or `open-endpoint`.
-    pub kind: String,
-    /// Empty for `owner` and `open-endpoint`.
-    pub id: String,
-    /// The ID, if the viewer cannot see the object.
-    pub name: String,
 }
 
 impl SubjectKind {

@@ -17,19 +17,22 @@
 //! endpoint counts even if other templates take all of its calls.
 
 use std::collections::BTreeSet;
-use std::fmt::{Debug, Display};
+use std::fmt::Debug;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::limits::EXAMPLES_MAX;
-use crate::model::access::{Class, Levels};
 use crate::model::ids::*;
 use crate::model::object::Org;
-
+pub use crate::model::report::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
+pub use crate::model::report::wording::{among, counted, stores_and_tills};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Delta;
+pub(super) use covering::places_covering;
+use notes::Notes;
+pub use notes::is_uncounted_loss;
+pub use relevance::{Relevance, RelevantExamples};
 
 mod action_holders;
 mod actions;
@@ -47,187 +50,6 @@ mod relevance;
 mod stores;
 mod touched;
 mod ways;
-
-pub(super) use covering::places_covering;
-use notes::Notes;
-pub use notes::is_uncounted_loss;
-pub use people::PeopleRow;
-pub use relevance::{Relevance, RelevantExamples};
-
-/// The impact of a change on the access in one or more orgs.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Impact {
-    /// Classes of stores and tills whose access changes, the largest first.
-    pub rows: Vec<ImpactRow>,
-    /// Active stores that gain or lose anything.
-    pub stores: u64,
-    /// Live tills that gain or lose anything.
-    pub tills: u64,
-    /// (till or store, endpoint) pairs that would be permitted and aren't.
-    pub gained: u64,
-    /// Pairs that are permitted and wouldn't be.
-    pub lost: u64,
-    /// Users and applications whose access changes. Those with the same gains and losses are
-    /// combined.
-    #[serde(default)]
-    pub people: Vec<PeopleRow>,
-    /// Places that open or close for users and applications.
-    #[serde(default)]
-    pub places: Vec<PlacesRow>,
-    /// Hash over what the examples leave out, so that two impacts with the same examples can be
-    /// told apart. Zero if they leave out nothing. Stores that change only because of their class
-    /// are counted, not hashed. Never sent.
-    #[serde(skip)]
-    pub omitted: [u8; 32],
-}
-
-/// Zones, concepts, stores and tills that open or close. Nobody can act at a place that is closed
-/// or doesn't exist.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct PlacesRow {
-    /// Whether the places open. Otherwise they close.
-    pub opens: bool,
-    /// Number of places.
-    pub places: u64,
-    /// Some of them, as `type:id`.
-    pub examples: Vec<Arc<str>>,
-    /// The org, if the change is about several.
-    #[serde(default)]
-    pub org: Option<OrgCode>,
-}
-
-/// A class of stores and tills that gain and lose the same access.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ImpactRow {
-    /// The name of the group in force now; `None` if there is none, so that everything is denied.
-    pub from: Option<Arc<str>>,
-    /// The name of the group in force after the change.
-    pub to: Option<Arc<str>>,
-    /// Active stores in the class.
-    pub stores: u64,
-    /// Live tills in the class.
-    pub tills: u64,
-    /// Some of the stores.
-    pub examples: Vec<StoreCode>,
-    /// Cells of the matrix that are gained: resource, class and levels. Empty if either group only
-    /// observes.
-    pub cells_gained: Vec<(ResourceId, Class, Levels)>,
-    /// Cells that are lost.
-    pub cells_lost: Vec<(ResourceId, Class, Levels)>,
-    /// Number of endpoints that each store or till of the class gains.
-    pub endpoints_gained: u64,
-    /// Number of endpoints that each loses.
-    pub endpoints_lost: u64,
-    /// Some of the endpoints gained.
-    pub gained_examples: Vec<EndpointId>,
-    /// Some of the endpoints lost.
-    pub lost_examples: Vec<EndpointId>,
-    /// Whether the access changes only when break-glass ends.
-    #[serde(default)]
-    pub later: bool,
-    /// The org, if the change is about several.
-    #[serde(default)]
-    pub org: Option<OrgCode>,
-}
-
-impl ImpactRow {
-    /// Describes the class and its change: `3 stores and 9 tills: POS → Kiosk: …`, or `1 till in
-    /// Kiosk: …` if the group stays the same.
-    pub fn heading(&self) -> String {
-        let [from, to] = [&self.from, &self.to].map(|group| group.as_deref().unwrap_or("no group"));
-        let groups = if from == to { format!(" in {to}") } else { format!(": {from} → {to}") };
-        format!(
-            "{}{}{}{groups}: {} gained, {} lost",
-            org_prefix(self.org.as_ref()),
-            if self.later { "later, " } else { "" },
-            stores_and_tills(self.stores, self.tills),
-            counted(self.endpoints_gained, "endpoint"),
-            counted(self.endpoints_lost, "endpoint"),
-        )
-    }
-
-    /// The tills of the class with a verb, as in `1 till loses`. A store can send requests itself,
-    /// so the stores are named if they have no tills.
-    pub fn clause(&self, verb: &str) -> String {
-        let (count, noun) =
-            if self.tills > 0 { (self.tills, "till") } else { (self.stores, "store") };
-        format!("{} {verb}{}", counted(count, noun), if count == 1 { "s" } else { "" })
-    }
-}
-
-impl Impact {
-    /// Whether nobody's access changes.
-    pub fn is_none(&self) -> bool {
-        self.rows.is_empty() && self.people.is_empty() && self.places.is_empty()
-    }
-
-    /// Whether anybody may do less than before, now or later.
-    pub fn takes_access(&self) -> bool {
-        self.lost > 0
-            || self.people.iter().any(|row| row.lost > 0)
-            || self.places.iter().any(|row| !row.opens)
-    }
-
-    /// Describes the impact in sentences, such as "37 tills lose Write on Points (Data)".
-    pub fn lines(&self) -> Vec<String> {
-        if self.is_none() {
-            return vec!["no change in access".to_owned()];
-        }
-
-        let mut lines = Vec::new();
-        for row in &self.rows {
-            lines.push(row.heading());
-            for (verb, cells) in [("lose", &row.cells_lost), ("gain", &row.cells_gained)] {
-                for (resource, class, levels) in cells {
-                    lines.push(format!("  {} {levels} on {resource} ({class})", row.clause(verb)));
-                }
-            }
-        }
-
-        lines.extend(self.people.iter().flat_map(PeopleRow::lines));
-
-        for row in &self.places {
-            let verb = if row.opens { "open" } else { "close" };
-            let s = if row.places == 1 { "s" } else { "" };
-            lines.push(format!(
-                "{}{} {verb}{s} to users and applications",
-                org_prefix(row.org.as_ref()),
-                among(&row.examples, row.places)
-            ));
-        }
-        lines
-    }
-}
-
-/// `acme: ` before a line about one of several orgs.
-fn org_prefix(org: Option<&OrgCode>) -> String {
-    org.map(|org| format!("{org}: ")).unwrap_or_default()
-}
-
-/// `1 store`, `2 stores`.
-pub fn counted(n: u64, noun: &str) -> String {
-    if n == 1 { format!("1 {noun}") } else { format!("{n} {noun}s") }
-}
-
-/// `2 stores and 1 till`, without a count of zero.
-pub fn stores_and_tills(stores: u64, tills: u64) -> String {
-    match (stores, tills) {
-        (_, 0) => counted(stores, "store"),
-        (0, _) => counted(tills, "till"),
-        _ => format!("{} and {}", counted(stores, "store"), counted(tills, "till")),
-    }
-}
-
-/// Lists some of many names: `a, b, c and 12 more`.
-pub fn among(examples: &[impl Display], count: u64) -> String {
-    let named: Vec<String> = examples.iter().take(3).map(ToString::to_string).collect();
-    match count.saturating_sub(named.len() as u64) {
-        0 => named.join(", "),
-        1 if named.is_empty() => "1 other".to_owned(),
-        more if named.is_empty() => format!("{more} others"),
-        more => format!("{} and {more} more", named.join(", ")),
-    }
-}
 
 /// Takes the examples of an impact, and hashes what they leave out. The hash is part of a digest on
 /// which different releases must agree, so the order of the calls must not change.

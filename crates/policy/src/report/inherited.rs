@@ -1,23 +1,9 @@
 //! The permission sets that a user inherits from user groups, with the group of each. The released
 //! reports `whoami` and `what_can` include these sets, but cannot name their source.
 
-use serde::{Deserialize, Serialize};
-
-use crate::model::ids::{SetId, UserGroupId};
 use crate::model::object::User;
-use crate::model::place::{Bounds, Place};
+pub use crate::model::report::list::InheritedSet;
 use crate::model::state::{OrgState, State};
-
-/// A permission set that a user has through a user group.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct InheritedSet {
-    pub set: SetId,
-    pub group: UserGroupId,
-    /// The places of the group's assignment, limited to the membership's reach. Never empty.
-    pub places: Vec<Place>,
-    /// The period in which both the assignment and the membership hold.
-    pub bounds: Bounds,
-}
 
 /// Returns the inherited sets that are in force or start later.
 pub fn inherited_sets(state: &State, org: &OrgState, user: &User) -> Vec<InheritedSet> {

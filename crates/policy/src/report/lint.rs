@@ -12,7 +12,6 @@ mod scopes;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -23,12 +22,12 @@ use crate::model::object::Endpoint;
 use crate::model::outcome::codes;
 use crate::model::path::{self, TemplateNote};
 use crate::model::place::Place;
+pub use crate::model::report::lint::Finding;
+use crate::model::report::matrix::window::HeadingKind;
+use crate::model::report::wording::counted;
 use crate::model::state::{OrgState, State};
 use crate::plan::{endpoint_id, unallocated};
 use crate::report::built_ins::UnusedBuiltIns;
-use crate::report::impact::counted;
-use crate::report::matrix::HeadingKind;
-
 pub use applications::applications;
 pub use directories::directories;
 pub use issuers::issuers;
@@ -191,16 +190,6 @@ impl NewerLintCode {
     fn at(self, place: String, text: impl Into<String>) -> Finding {
         Finding { code: self.as_str().into(), place, text: text.into() }
     }
-}
-
-/// One finding.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Finding {
-    pub code: Arc<str>,
-    /// What it is about: an object, or the lines of a file.
-    pub place: String,
-    /// A sentence.
-    pub text: String,
 }
 
 fn finding(code: LintCode, place: impl Into<String>, text: impl Into<String>) -> Finding {

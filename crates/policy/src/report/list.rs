@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdSet;
-use serde::{Deserialize, Serialize};
 
 use crate::authority::visibility::{Sight, Viewer, visible};
 use crate::limits::PAGE_ROWS_MAX;
@@ -13,172 +12,18 @@ use crate::model::access::Class;
 use crate::model::ids::*;
 use crate::model::name::{fold, has_words, search_form};
 use crate::model::object::*;
+pub use crate::model::report::list::{Anchor, GroupFilter, Item, List, ListQuery, Window};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
 use crate::report::built_ins::UnusedBuiltIns;
+use item::*;
+pub use selection::try_list;
+use walk::*;
 
 mod item;
 mod people;
 mod selection;
 mod walk;
-
-pub use item::Item;
-use item::*;
-pub use selection::try_list;
-use walk::*;
-
-/// What to list.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum List {
-    Orgs,
-    /// Zones of the org.
-    Zones,
-    /// Concepts of the org.
-    Concepts,
-    /// Stores of the org, all conditions met.
-    Stores {
-        /// In this zone.
-        #[serde(default)]
-        zone: Option<ZoneCode>,
-        /// Of this concept.
-        #[serde(default)]
-        concept: Option<ConceptCode>,
-        /// With this group.
-        #[serde(default)]
-        group: Option<GroupFilter>,
-        /// Active or suspended.
-        #[serde(default)]
-        active: Option<bool>,
-        /// Whether zone and concept include all places below them (AG-37).
-        #[serde(default)]
-        below: bool,
-    },
-    /// Tills, of one store or all.
-    Tills {
-        /// Of this store.
-        #[serde(default)]
-        store: Option<StoreCode>,
-    },
-    /// Resources of the org. The text also finds a resource by the name or path of its endpoints
-    /// (AG-8).
-    Resources,
-    /// Endpoints of the org.
-    Endpoints {
-        /// Of this resource.
-        #[serde(default)]
-        resource: Option<ResourceId>,
-        /// Of this class.
-        #[serde(default)]
-        class: Option<Class>,
-    },
-    /// Access groups of the org (AG-32).
-    Groups {
-        /// Active or inactive.
-        #[serde(default)]
-        active: Option<bool>,
-    },
-    /// Users of the org. The text also finds a user by address.
-    Users,
-    /// Ordinary members of a user group. Released clients write this list back without places,
-    /// so it must not have placed members.
-    Members {
-        group: UserGroupId,
-    },
-    /// Scopes of every tier (AC-11).
-    Scopes,
-    /// Custom entities.
-    Entities,
-    /// Access controls, predefined ones too (AC-1, AC-3).
-    Controls,
-    UserGroups,
-    /// Permission sets, standard ones too (UM-15).
-    Sets,
-    /// Roles, predefined ones too.
-    Roles,
-    Applications,
-    /// Sub-modules that sets may grant (UM-13).
-    Modules,
-    /// Privileges that roles may hold.
-    Privileges,
-    /// Credentials: of the org, or all that the viewer sees.
-    Credentials,
-    /// Changes of the org that wait for a second person, the oldest first. The text also finds one
-    /// by its maker or its command.
-    Proposals,
-    /// Running break-glass allocations.
-    Overrides,
-    /// Rows of another list that are active or not, and of a kind: a user's type or audience,
-    /// `predefined` or `custom` for a bundle, or the kind of a credential. The beginning of the
-    /// word is enough, except for the applications of kind `directory`.
-    Only {
-        list: Box<List>,
-        #[serde(default)]
-        active: Option<bool>,
-        #[serde(default)]
-        kind: Option<Arc<str>>,
-    },
-}
-
-/// A condition for the group of a store. The group's name can stand in place of its id.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum GroupFilter {
-    /// The store has this group, explicitly or by inheriting it.
-    Effective(GroupId),
-    /// The store has this group explicitly.
-    Explicit(GroupId),
-    /// The store inherits the default, whichever group that is.
-    Inheriting,
-}
-
-/// Where in a list a window lies.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Anchor {
-    /// From the first row.
-    #[default]
-    Start,
-    /// The rows after this key.
-    After(String),
-    /// The rows from this key on. The row with the key itself is included.
-    From(String),
-    /// The rows before this key, the nearest last.
-    Before(String),
-    /// The last rows.
-    End,
-}
-
-/// A query for a window of a list.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ListQuery {
-    /// The org; none is the viewer's own.
-    #[serde(default)]
-    pub org: Option<OrgCode>,
-    pub list: List,
-    /// Only rows whose key or name contains each of these words, ignoring case and accents. Blank
-    /// means all rows.
-    #[serde(default)]
-    pub text: String,
-    /// Where the window lies.
-    #[serde(default)]
-    pub anchor: Anchor,
-    /// How many rows at most.
-    pub limit: usize,
-}
-
-/// A window.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Window {
-    /// The rows, in order of their keys.
-    pub items: Vec<Item>,
-    /// Whether rows lie before the first.
-    pub more_before: bool,
-    /// Whether rows lie after the last.
-    pub more_after: bool,
-    /// The number of rows in the whole list, if it is known without counting them one by one.
-    pub total: Option<u64>,
-}
 
 /// Returns the row of a single object, as in a list. `None` if it doesn't exist or the viewer
 /// doesn't see it.

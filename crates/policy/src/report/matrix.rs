@@ -17,31 +17,31 @@ mod fill;
 mod filter;
 mod grants;
 mod layout;
-mod query;
 mod scene;
 mod sheet;
 mod user_layout;
 mod variants;
-mod window;
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
 pub use query::*;
-pub use user_layout::UserLayout;
 pub use window::*;
 
 use crate::authority::visibility::{Sight, Viewer};
 use crate::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS_MAX};
 use crate::model::ids::{OrgCode, Revision, StoreCode};
 use crate::model::place::Place;
+use crate::model::report::matrix::{query, window};
+use crate::model::selector::{Selector, SelectorError};
 use crate::model::state::State;
 use crate::report::built_ins::UnusedBuiltIns;
-use crate::report::selector::{Selector, SelectorError, select_stores};
+use crate::report::selector::select_stores;
 use axis::Grid;
 use layout::Layout;
 use scene::Scene;
+pub use user_layout::UserLayout;
 
 /// A state, and the viewer whose rights filter it. For a past state, see [`Viewer::at`].
 #[derive(Clone, Copy)]

@@ -21,8 +21,6 @@ pub mod history;
 pub mod holders;
 pub mod impact;
 pub mod inherited;
-#[doc(hidden)]
-pub mod limit;
 pub mod lint;
 pub mod list;
 mod managers;
@@ -45,3 +43,4 @@ pub mod who_can;
 pub mod whoami;
 #[doc(hidden)]
 pub mod zone_groups;
+pub use crate::model::report::limit;

@@ -13,116 +13,27 @@ mod suspensions;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
-pub use expiring::Expiry;
-pub use notices::{Notice, NoticeKind, Recipient, notices};
-pub use schedules::{ScheduleSummary, schedules};
-pub use sentences::{ChangeSummary, summarize_change};
-
 use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::ids::{GroupId, ObjectId, OrgCode, RequestId, StoreCode, Tick};
+use crate::model::ids::{GroupId, ObjectId, OrgCode, StoreCode, Tick};
 use crate::model::object::{Store, UserType};
 use crate::model::place::Place;
 use crate::model::reach::stores_in;
+pub use crate::model::report::notices::{Notice, NoticeKind, Recipient};
+pub use crate::model::report::overview::{
+    ApplicationCounts, ChangeSummary, Expiry, GroupShare, LISTED, Listed, Overview,
+    PendingProposal, ScheduleSummary, StoreCounts, UserCounts,
+};
 use crate::model::state::{OrgState, State};
-use crate::report::reviews::{ReviewSummary, open_reviews};
+use crate::report::reviews::open_reviews;
 use names::Names;
+pub use notices::notices;
+pub use schedules::schedules;
+pub use sentences::summarize_change;
 
-/// The number of items in each list. The totals count the rest.
-pub const LISTED: usize = 20;
 /// How far ahead expiries are reported, in days.
 pub const EXPIRY_DAYS: u64 = 30;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
-
-/// The part of an organisation that a viewer sees.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Overview {
-    pub stores: StoreCounts,
-    pub users: UserCounts,
-    /// `None` if the viewer may not see applications.
-    pub applications: Option<ApplicationCounts>,
-    /// The active access groups, those with the most stores first.
-    pub groups: Listed<GroupShare>,
-    /// Zones and concepts that are themselves suspended, each with its number of stores.
-    pub suspended_places: Listed<(Place, u64)>,
-    /// Break-glass allocations, the first to end first.
-    pub break_glass: Listed<Expiry>,
-    /// What ends within [`EXPIRY_DAYS`], the first to end first.
-    pub expiring: Listed<Expiry>,
-    /// The oldest first.
-    pub proposals: Listed<PendingProposal>,
-    /// The open access reviews.
-    pub reviews: Listed<ReviewSummary>,
-    /// Failed schedules, then pending ones by due time.
-    pub schedules: Listed<ScheduleSummary>,
-}
-
-/// The first [`LISTED`] items of a list.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Listed<T> {
-    pub items: Vec<T>,
-    /// The length of the whole list.
-    pub total: u64,
-}
-
-/// Counts of stores and their tills.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct StoreCounts {
-    pub total: u64,
-    /// Stores that are suspended, or lie in a suspended zone or concept.
-    pub closed: u64,
-    /// Stores that are themselves suspended.
-    pub suspended: u64,
-    /// Stores whose access group is observed and not enforced.
-    pub observed: u64,
-    pub tills: u64,
-    /// Active tills of open stores.
-    pub tills_in_service: u64,
-}
-
-/// Counts of users. The counts by type include suspended users.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct UserCounts {
-    pub owners: u64,
-    pub admins: u64,
-    pub standard: u64,
-    pub suspended: u64,
-}
-
-/// Counts of applications.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ApplicationCounts {
-    pub total: u64,
-    pub suspended: u64,
-    /// Active applications whose keys have all expired or been revoked.
-    pub locked_out: u64,
-}
-
-/// An access group and the number of stores that have it, explicitly or by default.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct GroupShare {
-    pub id: GroupId,
-    pub name: String,
-    pub stores: u64,
-    pub is_default: bool,
-}
-
-/// A change that awaits approval.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct PendingProposal {
-    pub id: RequestId,
-    pub proposer: String,
-    /// The proposed change, such as `allocate Kiosk to 3 stores`.
-    pub change: String,
-    pub reason: Option<String>,
-    pub until: Tick,
-}
 
 /// Summarizes an org at the time `now`. Returns `None` if the viewer does not see the org.
 pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Option<Overview> {
@@ -146,27 +57,6 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
         reviews: open_reviews(state, viewer, org).into(),
         schedules: schedules::open(state, viewer, &names),
     })
-}
-
-impl UserCounts {
-    /// The number of users of all types.
-    pub fn total(&self) -> u64 {
-        self.owners + self.admins + self.standard
-    }
-}
-
-impl<T> Default for Listed<T> {
-    fn default() -> Self {
-        Self { items: Vec::new(), total: 0 }
-    }
-}
-
-impl<T> From<Vec<T>> for Listed<T> {
-    fn from(mut items: Vec<T>) -> Self {
-        let total = items.len() as u64;
-        items.truncate(LISTED);
-        Self { items, total }
-    }
 }
 
 /// The number of stores by explicit access group. Stores that inherit the default are under `None`.

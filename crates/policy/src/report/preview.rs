@@ -9,11 +9,12 @@ use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{ObjectId, RequestId, Revision, Tick};
 use crate::model::mutation::Mutation;
 use crate::model::outcome::Rejection;
+use crate::model::report::impact::Impact;
 use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{Plan, plan, plan_outcome};
 use crate::report::cancel;
-use crate::report::impact::{Impact, RelevantExamples, impact_with_notes};
+use crate::report::impact::{RelevantExamples, impact_with_notes};
 use crate::report::overview::schedules;
 
 /// The result of a preview.

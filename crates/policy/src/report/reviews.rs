@@ -3,78 +3,28 @@
 
 mod progress;
 mod query;
-mod usage;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use itertools::Either;
-pub use progress::{Progress, Share};
-pub use query::{ItemFilter, ItemStatus, Target};
 use serde::{Deserialize, Serialize};
-pub use usage::ObservedUsage;
 
 use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::Viewer;
 use crate::limits::REVIEW_PAGE_PLACES_MAX;
 use crate::model::credential::Principal;
-use crate::model::ids::{ApplicationId, ObjectId, ReviewId, Revision, Tick, UserId};
+use crate::model::ids::{ApplicationId, ObjectId, ReviewId, UserId};
 use crate::model::object::User;
-use crate::model::review::{
-    Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind, SeenRight,
+pub use crate::model::report::reviews::usage::ObservedUsage;
+pub use crate::model::report::reviews::{
+    Closing, ItemFilter, ItemStatus, Progress, ReviewItem, ReviewPage, ReviewSummary, Share, Target,
 };
+use crate::model::review::{Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Record;
 use crate::report::cancel;
-
-/// A review with its progress.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ReviewSummary {
-    pub review: Review,
-    pub opened_by: Arc<str>,
-    pub opened_at: Tick,
-    pub closed: Option<Closing>,
-    /// Counts only the items that the viewer sees.
-    pub progress: Progress,
-}
-
-/// Who closed a review, and when.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Closing {
-    pub by: Arc<str>,
-    pub at: Tick,
-    pub revision: Revision,
-}
-
-/// One right of one user.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ReviewItem {
-    pub user: UserId,
-    pub user_name: Arc<str>,
-    /// While the review is open, a held right has its current last use. Otherwise it has the last
-    /// use as of its decision, or of the closing.
-    pub right: ReviewedRight,
-    /// Whether the right is the viewer's own, so that someone else must review it.
-    pub is_own: bool,
-    /// The directory that owns the membership, and where it must be revoked.
-    pub directory: Option<ApplicationId>,
-}
-
-/// Some items of a review.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ReviewPage {
-    /// Only the first page has this.
-    pub summary: Option<ReviewSummary>,
-    /// The progress of each admin's people, on the first page of an open review, for owners.
-    pub managers: Vec<Share>,
-    /// The progress by the zone or place of each user, on the first page of an open review.
-    pub places: Vec<Share>,
-    pub items: Vec<ReviewItem>,
-    /// The item after which the next page starts.
-    pub next: Option<Target>,
-}
 
 /// The reviews that a viewer sees: the open ones, then the newest.
 pub fn reviews(state: &State, viewer: &Viewer, org: &OrgState) -> Vec<ReviewSummary> {
@@ -111,7 +61,7 @@ pub fn review_page(
             }
         }
     }
-    let (matcher, mut places) = (filter.matcher(), 0);
+    let (matcher, mut places) = (query::Matcher::new(filter), 0);
     for user in reader.users(after.map(|after| &after.user)).filter(|user| matcher.has_user(user)) {
         cancel::checkpoint();
         for item in reader.items(user) {
@@ -141,28 +91,6 @@ pub(super) fn reviewers(
 ) -> BTreeMap<Option<UserId>, Progress> {
     let Some(reader) = Reader::new(state, viewer, org, id) else { return BTreeMap::new() };
     progress::by_reviewer(state, org, id, &reader.counts())
-}
-
-impl ReviewItem {
-    /// Names this item.
-    pub fn target(&self) -> Target {
-        Target { user: self.user.clone(), right: Some(self.right.key.clone()) }
-    }
-
-    pub fn status(&self) -> ItemStatus {
-        self.right.verdict().into()
-    }
-}
-
-impl From<&ReviewItem> for SeenRight {
-    fn from(item: &ReviewItem) -> Self {
-        Self {
-            user: item.user.clone(),
-            right: item.right.key.clone(),
-            fingerprint: item.right.fingerprint.clone(),
-            last_use: item.right.last_use,
-        }
-    }
 }
 
 fn summaries(

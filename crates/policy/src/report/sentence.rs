@@ -10,7 +10,6 @@ use std::fmt::Display;
 use self::attachments::{describe_directory_change, describe_edit, describe_new_followers};
 use self::kind::Kind;
 use super::attachments::subjects;
-use super::impact::counted;
 use crate::model::access::Grant;
 use crate::model::codec::IdKind;
 use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, UserRow, Verb};
@@ -23,6 +22,7 @@ use crate::model::object::CredentialKind;
 use crate::model::permission::ModuleGrant;
 use crate::model::place::{Bounds, Place};
 use crate::model::reassignment::{Reassignment, Transferable};
+use crate::model::report::wording::counted;
 use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta};
 use crate::model::temporary_places::Widening;
 

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::request::Reason;
 use crate::limits::NARROW_ENDPOINTS_MAX;
 use crate::model::access::{Class, Grant, Levels, Narrow};
 use crate::model::ids::{EndpointId, ResourceId};
 use crate::model::platform::Platform;
+use crate::model::request::Reason;
 use crate::model::state::OrgState;
 
 /// A suggested group, and the calls that it can't permit.

@@ -14,14 +14,15 @@ use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
 use crate::decide::decide;
-use crate::decide::evaluate::{check_group, evaluate, people::named_place};
+use crate::decide::evaluate::people::named_place;
+use crate::decide::evaluate::{check_group, evaluate};
 use crate::decide::index::Index;
-use crate::decide::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::ids::*;
 use crate::model::object::{Store, Till};
 use crate::model::place::Place;
 use crate::model::reach::stores_in;
+use crate::model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
 use crate::model::state::{OrgState, State, Via};
 use crate::report::cancel;
 

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 
 use super::holder::Right;
 use super::{Delegation, Snapshot};
-use crate::decide::evaluate::{Cell, MatchedEndpoint, OwnReach, Templates};
+use crate::decide::evaluate::{MatchedEndpoint, OwnReach, Templates};
+use crate::model::cell::Cell;
 use crate::model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
 use crate::model::object::{Group, Routes};
 use crate::model::place::Place;

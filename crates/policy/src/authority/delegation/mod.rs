@@ -39,7 +39,8 @@ use std::collections::BTreeSet;
 pub(crate) use self::giver::Giver;
 use self::holder::{Holder, Right};
 use self::may_assign::Exemption;
-use crate::authority::rights::{AdminModule, AdminRights};
+use crate::authority::rights::AdminRights;
+use crate::model::admin_module::AdminModule;
 use crate::model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
 use crate::model::object::{
     Application, Credential, CredentialKind, Group, Org, Store, User, UserGroup,

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use crate::decide::request::Reason;
 use crate::model::access::Level;
 use crate::model::ids::{EndpointId, PrivilegeId, ResourceId};
 use crate::model::object::{ApplicationType, Endpoint, Routes};
@@ -14,6 +13,7 @@ use crate::model::path::{
     query_once, readings, takes_calls,
 };
 use crate::model::platform::{Platform, PlatformEndpoint};
+use crate::model::request::Reason;
 use crate::model::state::OrgState;
 
 /// The endpoint of a call. The org's own endpoint wins over one of the platform (APP-6).

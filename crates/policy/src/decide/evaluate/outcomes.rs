@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use crate::decide::request::{Ask, Decision, Obligations, Reason, Verdict};
 use crate::model::access_rule::AccessRule;
 use crate::model::group_sets::EffectiveSet;
 use crate::model::held_rules::HeldRule;
@@ -12,6 +11,7 @@ use crate::model::object::{Group, RoleGrant};
 use crate::model::permission::Permission;
 use crate::model::place::Place;
 use crate::model::reach::Reach;
+use crate::model::request::{Ask, Decision, Obligations, Reason, Verdict};
 use crate::model::scopes::HeldScope;
 
 /// What an attempt is based on. If no set, role or group is given, nothing that the subject holds

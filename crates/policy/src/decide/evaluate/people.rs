@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::outcomes::{Attempt, Basis, Outcomes, nearest_deny, permit, reach};
-use super::{Cell, MatchedEndpoint, OwnReach, check_cell, codes, own_group};
-use crate::decide::request::{Ask, Context, EntityAction, Obligations, Reason, Request, Subject};
+use super::{MatchedEndpoint, OwnReach, check_cell, codes, own_group};
 use crate::model::bundles::{rights_of, set_grants};
+use crate::model::cell::Cell;
 pub use crate::model::entity_action::scopes_of_entity;
 use crate::model::group_sets::EffectiveSet;
 use crate::model::held_rules::HeldRule;
@@ -15,6 +15,7 @@ use crate::model::permission::{ADMINISTRATION, Action, Permission};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
 use crate::model::reach::Reach;
+use crate::model::request::{Ask, Context, EntityAction, Obligations, Reason, Request, Subject};
 use crate::model::scopes::{self, GrantedScope};
 use crate::model::state::{OrgState, State, Via};
 

@@ -18,11 +18,11 @@ use super::stores::{Probe, TillState};
 use super::symbols::{NOBODY, scope_key};
 use super::usage_bits::Use;
 use super::{Index, prefetch, split_till};
-use crate::decide::request::{Ask, Decision, Obligations, Reason, Request, Subject};
 use crate::model::ids::EndpointId;
 use crate::model::path::{Part, RequestPath, canonical_segments, is_plain, query_once};
 use crate::model::people::ApplicationType;
 use crate::model::permission::ADMINISTRATION;
+use crate::model::request::{Ask, Decision, Obligations, Reason, Request, Subject};
 
 /// The key of a store or a till, with the bucket that would hold it.
 #[derive(Clone, Copy)]

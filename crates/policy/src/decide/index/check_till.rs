@@ -11,8 +11,8 @@ use super::org::OrgRecord;
 use super::stores::{Probe, TillState};
 use super::usage_bits::{self, Use};
 use super::{Index, split_till};
-use crate::decide::request::{Ask, Decision, Reason, Request, Subject};
 use crate::model::access::Levels;
+use crate::model::request::{Ask, Decision, Reason, Request, Subject};
 
 /// A check in progress: the org, and where the store's memory is.
 #[derive(Clone, Copy)]

@@ -13,9 +13,9 @@ use super::routes::Route;
 use super::symbols::{CONTROLLED, NOBODY, domain_key, scope_key};
 use super::usage_bits::Use;
 use crate::decide::evaluate::nearness;
-use crate::decide::request::{Ask, Context, Decision, EntityAction, Obligations, Reason, Subject};
 use crate::model::access::Levels;
 use crate::model::permission::Action;
+use crate::model::request::{Ask, Context, Decision, EntityAction, Obligations, Reason, Subject};
 
 /// The combined result of the grants tried so far: the permits together, and the nearest deny.
 #[derive(Clone, Copy, Debug, Default)]

@@ -2,13 +2,13 @@
 //! endpoint's target refers to its route.
 
 use super::symbols::{NOBODY, SymbolTable};
-use crate::decide::request::Obligations;
 use crate::model::access::Level;
 use crate::model::ids::EndpointId;
 use crate::model::object::Endpoint;
 use crate::model::path::method_and_parts;
 use crate::model::permission::Action;
 use crate::model::platform::PlatformEndpoint;
+use crate::model::request::Obligations;
 
 /// A permission that an endpoint names.
 #[derive(Clone, Copy, Debug)]

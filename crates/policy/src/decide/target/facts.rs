@@ -8,12 +8,12 @@ use super::Target;
 use crate::decide::evaluate::codes;
 use crate::decide::evaluate::people::store_or_till;
 use crate::decide::names::Owner;
-use crate::decide::request::Subject;
 use crate::model::action_table::Table;
 use crate::model::alternatives::Definition;
 use crate::model::condition::{Facts, MinuteOfWeek, Properties, Property, Test, Value};
 use crate::model::ids::{StoreCode, Tick};
 use crate::model::place::{Place, cover};
+use crate::model::request::Subject;
 use crate::model::state::OrgState;
 
 /// The facts about a store at one time.

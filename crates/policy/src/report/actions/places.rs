@@ -1,31 +1,10 @@
 //! The places at which limits are set, as far as a viewer sees them.
 
-use serde::{Deserialize, Serialize};
-
 use crate::authority::visibility::Viewer;
 use crate::model::place::Place;
 use crate::model::reach::Reach;
+pub use crate::model::report::actions::LimitPlace;
 use crate::model::state::{OrgState, State};
-
-/// A place with its name, and with the zones and concepts in which it lies.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct LimitPlace {
-    pub place: Place,
-    pub name: String,
-    pub within: Vec<Place>,
-}
-
-impl LimitPlace {
-    pub fn new(place: Place, name: String, within: Vec<Place>) -> Self {
-        Self { place, name, within }
-    }
-
-    /// Whether this is one of the places, or lies in one.
-    pub fn is_in(&self, places: &[Place]) -> bool {
-        places.iter().any(|it| *it == Place::Org || *it == self.place || self.within.contains(it))
-    }
-}
 
 pub(super) struct VisiblePlaces<'a> {
     pub state: &'a State,

@@ -1,8 +1,8 @@
 //! Finds the properties of a request that a decision ignores, or cannot use.
 
-use crate::decide::request::Context;
 use crate::model::action_resource::ActionResource;
 use crate::model::condition::{Properties, Property, PropertyType, Source, Value};
+use crate::model::request::Context;
 use crate::model::state::OrgState;
 
 /// Returns each property that no decision reads or that has the wrong type, with a sentence that

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::decide::evaluate::codes;
-use crate::decide::request::Subject;
 use crate::model::access_rule::AccessRule;
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::object::Store;
 use crate::model::place::Bounds;
+use crate::model::request::Subject;
 use crate::model::state::{OrgState, State, bounds_of};
 use crate::model::stored::{AttachmentKind, Stored};
 use crate::model::temporary_places::attachment_id;

@@ -5,28 +5,14 @@
 
 use std::slice;
 
-use crate::decide::request::Obligations;
 use crate::model::place::Place;
 use crate::model::reach::intersection;
+pub(super) use crate::model::report::entitlements::at_named_place;
+use crate::model::request::Obligations;
 use crate::model::state::OrgState;
 
 /// A place where something is held, and the obligations of a permit there.
 pub(super) type Extent = (Place, Obligations);
-
-/// Returns whether what is held at one place also holds at another, with no stricter obligations.
-pub(super) fn covers(
-    org: &OrgState,
-    (outer, of_outer): (&Place, Obligations),
-    (inner, of_inner): (&Place, Obligations),
-) -> bool {
-    let is_no_stricter = at_named_place(of_outer) <= at_named_place(of_inner);
-
-    // A list is a read without a place. Below the org, only an extent with `places` permits one.
-    let inner_has_limited_lists = of_inner.contains(Obligations::PLACES);
-    let outer_permits_lists = *outer == Place::Org || of_outer.contains(Obligations::PLACES);
-
-    is_no_stricter && (outer_permits_lists || !inner_has_limited_lists) && outer.covers(org, inner)
-}
 
 /// Keeps the least strict extent at each place. It permits lists if any extent there did.
 pub(super) fn best_per_place(mut extents: Vec<Extent>) -> Vec<Extent> {
@@ -39,11 +25,6 @@ pub(super) fn best_per_place(mut extents: Vec<Extent>) -> Vec<Extent> {
         is_same_place
     });
     extents
-}
-
-/// Returns the obligations that remain for a request that names its place.
-pub(super) fn at_named_place(obligations: Obligations) -> Obligations {
-    obligations - Obligations::PLACES
 }
 
 /// Adds the `places` obligation to a read below the org: a request without a place is permitted,

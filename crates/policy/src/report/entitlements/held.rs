@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::extent::{Extent, best_per_place, covers, with_list_limit};
-use super::{Entitlement, What};
-use crate::decide::request::Obligations;
+use super::extent::{Extent, best_per_place, with_list_limit};
 use crate::model::ids::{PrivilegeId, ScopeId};
 use crate::model::object::Group;
 use crate::model::permission::{ADMINISTRATION, Action};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
+use crate::model::report::entitlements::{Entitlement, What, covers};
+use crate::model::request::Obligations;
 use crate::model::state::{OrgState, State};
 
 mod calls;

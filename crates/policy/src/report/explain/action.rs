@@ -2,12 +2,13 @@
 
 use itertools::Itertools;
 
-use super::{Explanation, explain, explain_without_remedies, remedy, rule};
+use super::{explain, explain_without_remedies, remedy, rule};
 use crate::decide::evaluate;
 use crate::decide::reason::DecisionReason;
-use crate::decide::request::{Ask, Request, Verdict};
 use crate::decide::target::{Asked, Selected};
 use crate::model::alternatives::Origin;
+use crate::model::report::explain::Explanation;
+use crate::model::request::{Ask, Request, Verdict};
 use crate::model::state::State;
 
 /// Explains any request. For an action, the steps are those of the nearest alternative.

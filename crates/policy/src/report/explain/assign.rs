@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use super::remedy::{Fix, covers, instead_of};
 use crate::decide::evaluate::people::{Principal, scopes_of_entity};
-use crate::decide::evaluate::{Cell, MatchedEndpoint, Trace, check_cell};
-use crate::decide::request::{Ask, Reason, Request};
+use crate::decide::evaluate::{MatchedEndpoint, Trace, check_cell};
 use crate::model::bundles::set_grants;
+use crate::model::cell::Cell;
 use crate::model::command::{Assign, Command, Field, Verb};
 use crate::model::ids::*;
 use crate::model::object::*;
@@ -16,6 +16,7 @@ use crate::model::permission::Permission;
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::PrivilegeKind;
 use crate::model::reach::Reach;
+use crate::model::request::{Ask, Reason, Request};
 use crate::model::scopes;
 use crate::model::state::{OrgState, State, Via};
 

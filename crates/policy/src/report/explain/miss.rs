@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Explanation, Miss, Step};
 use crate::decide::evaluate::{endpoints, matched, nearness};
-use crate::decide::request::{Reason, Request, Verdict};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::ids::{EndpointId, GroupId, ResourceId};
 use crate::model::path::{RequestPath, canonical_segments};
 use crate::model::platform::Platform;
+use crate::model::report::explain::{Explanation, Miss, Step};
+use crate::model::request::{Reason, Request, Verdict};
 use crate::model::state::{OrgState, State};
 
 /// Returns what was missing for a deny; `None` for a permit.

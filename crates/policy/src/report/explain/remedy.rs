@@ -5,13 +5,11 @@
 
 use std::sync::Arc;
 
-use super::Remedy;
-use crate::authority::rights::AdminModule;
 use crate::authority::visibility::{Viewer, sees_bundles, visible};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
-use crate::decide::request::{Reason, Request, Subject, Verdict};
 use crate::model::access::{Class, Grant, Levels, Narrow};
+use crate::model::admin_module::AdminModule;
 use crate::model::codec::Compound;
 use crate::model::command::{Actor, Command, Envelope, GroupRef};
 use crate::model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
@@ -22,10 +20,13 @@ use crate::model::object::{
 };
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::Platform;
+use crate::model::report::explain::Remedy;
+use crate::model::report::impact::Impact;
+use crate::model::request::{Reason, Request, Subject, Verdict};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 use crate::plan::{Plan, plan};
-use crate::report::impact::{self, Impact};
+use crate::report::impact;
 
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
 const STEPS_MAX: usize = 5;

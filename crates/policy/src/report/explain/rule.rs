@@ -5,13 +5,13 @@ use itertools::Itertools;
 use super::assign::{OFFERED_MAX, membership};
 use super::remedy::Fix;
 use crate::decide::evaluate::people::named_place;
-use crate::decide::request::{Ask, Reason, Request, Subject};
 use crate::model::ids::UserGroupId;
 use crate::model::memberships::{PlaceMembers, Placement};
 use crate::model::mutation::Mutation;
 use crate::model::object::{User, UserGroup};
 use crate::model::place::{Bounds, Place};
 use crate::model::reach::Reach;
+use crate::model::request::{Ask, Reason, Request, Subject};
 use crate::model::state::{OrgState, State};
 
 /// The sentence for a denied rule, where the grants that were tried do not show the cause. It does

@@ -3,60 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-use super::FollowerRow;
 use crate::authority::visibility::{Viewer, visible};
 use crate::model::follower::Follower;
-use crate::model::ids::{ObjectId, OrgCode, Tick, UserId};
+use crate::model::ids::{ObjectId, OrgCode, Tick};
 use crate::model::object::User;
 use crate::model::outcome::AuditRow;
+use crate::model::report::fleet::FollowerRow;
+pub use crate::model::report::fleet::{CopyUser, Standing};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::report::projection::{Part, Projector, assemble};
-
-/// A user who is active in a follower's copy.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct CopyUser {
-    pub id: UserId,
-    pub name: String,
-    pub standing: Standing,
-    /// When the copy or the user's loan ends, whichever is first.
-    pub until: Tick,
-    /// Whether the shop had blocked the user at its last contact.
-    pub is_blocked: bool,
-}
-
-/// What has happened to a user since a copy was made, the gravest first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Standing {
-    Removed,
-    Suspended,
-    /// The user no longer has the follower's place.
-    Moved,
-    /// The user's own assignments or identifiers differ.
-    Changed,
-    Unchanged,
-    /// A standing that only a newer build knows.
-    #[serde(other)]
-    Unknown,
-}
-
-impl Standing {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Removed => "removed",
-            Self::Suspended => "suspended",
-            Self::Moved => "moved",
-            Self::Changed => "changed",
-            Self::Unchanged => "unchanged",
-            Self::Unknown => "unknown",
-        }
-    }
-}
 
 /// A follower's copy of an earlier state, and how it differs from a copy of the present one.
 #[doc(hidden)]
@@ -113,13 +69,13 @@ impl<'a> OldCopy<'a> {
             }
 
             let named = self.then.org.users.get(&user.id).unwrap_or(user);
-            users.push(CopyUser {
-                id: user.id.clone(),
-                name: named.name.to_string(),
-                standing: self.standing(user),
+            users.push(CopyUser::new(
+                user.id.clone(),
+                named.name.to_string(),
+                self.standing(user),
                 until,
-                is_blocked: blocked.is_some_and(|all| all.contains(&user.id)),
-            });
+                blocked.is_some_and(|all| all.contains(&user.id)),
+            ));
         }
 
         users.sort_by_key(|user| user.standing);

@@ -6,56 +6,20 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
 use super::affected::{Affected, SubjectKey, is_relevant};
 use super::sought::{Sought, TargetSearch};
-use super::{Holder, NamedPlace, Source};
 use crate::decide::PolicyView;
 use crate::decide::index::Index;
-use crate::decide::request::Ask;
 use crate::decide::target::Asked;
-use crate::model::ids::{Revision, Tick};
 use crate::model::outcome::AuditRow;
+use crate::model::report::holders::Holder;
+pub use crate::model::report::holders::{Cause, Tenure};
+use crate::model::request::Ask;
 use crate::model::state::State;
 use crate::model::stored::Delta;
 use crate::report::cancel;
 use crate::report::history::advances_clock;
 use crate::report::who_can::{PageOf, SubjectKind};
-
-/// An uninterrupted time in which one grant permitted a subject at one place.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct Tenure {
-    /// `type:id`.
-    pub subject: String,
-    pub name: String,
-    pub place: NamedPlace,
-    pub through: Vec<Source>,
-    pub obligations: Vec<String>,
-    /// Whether only observe mode permitted the request.
-    pub is_observed: bool,
-    /// The entry with which it started. `None` if that lies before the searched history.
-    pub granted: Option<Cause>,
-    /// The entry with which it ended. `None` if it lasted to the end of the period.
-    pub ended: Option<Cause>,
-}
-
-/// The audit log entry that started or ended a tenure.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct Cause {
-    pub revision: Revision,
-    pub at: Tick,
-    /// The actor's label, such as `user:ada`.
-    pub by: String,
-    /// The actor's name, or else the label.
-    pub by_name: String,
-    /// Whether the cluster applied a time limit.
-    pub is_time_limit: bool,
-}
 
 /// A search for one page of subjects, for a viewer who sees the whole organisation.
 pub struct PeriodSearch<'a> {
@@ -116,13 +80,13 @@ impl<'a> PeriodSearch<'a> {
 
         let user = row.actor_label.strip_prefix("user:");
         let user = user.and_then(|id| newer.orgs.get(self.request.org)?.users.get(id));
-        let cause = Cause {
-            revision: row.revision,
-            at: row.at,
-            by: row.actor_label.to_string(),
-            by_name: user.map_or(&*row.actor_label, |user| user.name.as_str()).to_owned(),
-            is_time_limit: advances_clock(row).is_some(),
-        };
+        let cause = Cause::new(
+            row.revision,
+            row.at,
+            row.actor_label.to_string(),
+            user.map_or(&*row.actor_label, |user| user.name.as_str()).to_owned(),
+            advances_clock(row).is_some(),
+        );
         let affected =
             Affected::from_changes(&changes, [&newer, &self.state], self.request, self.kind);
         self.check(&affected, Some(&cause), is_in_period);
@@ -206,7 +170,10 @@ impl<'a> PeriodSearch<'a> {
         }
         self.rows += held.len();
         self.unexplained += held.len();
-        let ended = held.into_iter().map(|tenure| Tenure { ended: cause.cloned(), ..tenure });
+        let ended = held.into_iter().map(|mut tenure| {
+            tenure.ended = cause.cloned();
+            tenure
+        });
         self.tenures.entry(key).or_default().extend(ended);
         while self.rows > self.rows_max
             && self.tenures.len() > 1
@@ -225,31 +192,18 @@ impl<'a> PeriodSearch<'a> {
     }
 }
 
-impl Tenure {
-    /// Compares IDs, because a new name does not interrupt a tenure.
-    fn is_same_grant(&self, other: &Self) -> bool {
-        let [own, others] =
-            [self, other].map(|it| it.through.iter().map(|source| (&source.kind, &source.id)));
-        (&self.place.id, &self.obligations, self.is_observed)
-            == (&other.place.id, &other.obligations, other.is_observed)
-            && own.eq(others)
-    }
-}
-
 /// One tenure for each grant and place.
 fn tenures_of(holder: Holder) -> Vec<Tenure> {
     let mut all: Vec<Tenure> = Vec::new();
     for grant in holder.grants {
         for place in grant.places {
-            let tenure = Tenure {
-                subject: holder.subject.clone(),
-                name: holder.name.clone(),
-                place,
-                through: grant.through.clone(),
-                obligations: grant.obligations.clone(),
-                is_observed: holder.would_deny.is_some(),
-                ..Tenure::default()
-            };
+            let mut tenure = Tenure::default();
+            tenure.subject = holder.subject.clone();
+            tenure.name = holder.name.clone();
+            tenure.place = place;
+            tenure.through = grant.through.clone();
+            tenure.obligations = grant.obligations.clone();
+            tenure.is_observed = holder.would_deny.is_some();
             if !all.iter().any(|known| known.is_same_grant(&tenure)) {
                 all.push(tenure);
             }

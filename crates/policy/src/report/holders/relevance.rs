@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::evaluate::people::scopes_of_entity;
-use crate::decide::request::{Ask, EntityAction};
 use crate::model::access_rule::AccessRule;
 use crate::model::ids::{ControlId, ScopeId, UserGroupId};
 use crate::model::object::{ControlGrant, User};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
+use crate::model::request::{Ask, EntityAction};
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use super::relevance::Relevance;
-use super::{HeldGrant, Holder, NamedPlace, Source};
 use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::{Principal, outcomes_with};
 use crate::decide::evaluate::{Attempt, Basis, MatchedEndpoint, codes};
-use crate::decide::request::{Ask, Decision, Obligations, Reason, Subject};
 use crate::model::held_rules::HeldRule;
 use crate::model::ids::{ObjectId, ScopeId, Tick, UserGroupId};
 use crate::model::name::Name;
 use crate::model::object::{Group, Store, User};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
+use crate::model::report::holders::{HeldGrant, Holder, NamedPlace, Source};
+use crate::model::request::{Ask, Decision, Obligations, Reason, Subject};
 use crate::model::scopes::{self, HeldScope};
 use crate::model::state::{OrgState, State, Via};
 use crate::report::who_can::{Able, SubjectlessRequest};

@@ -9,7 +9,7 @@ use super::moves::Moves;
 use super::ways::{Alternative, Holder, Ways};
 use crate::model::access_rule::AccessRule;
 use crate::model::place::Place;
-use crate::report::entitlements::Entitlement;
+use crate::model::report::entitlements::Entitlement;
 
 /// One action, before and after a change.
 pub struct Action<'a> {

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::place::Place;
+use crate::model::report::entitlements::Entitlement;
 use crate::model::state::OrgState;
-use crate::report::entitlements::Entitlement;
 
 /// Returns every place that [covers](Place::covers) a place, including itself and the org.
 pub fn places_covering(org: &OrgState, place: &Place) -> BTreeSet<Place> {

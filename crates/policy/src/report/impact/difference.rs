@@ -10,13 +10,14 @@ use super::covering::ByPlace;
 use super::own_lists::{self, Lists};
 use super::ways::Holder;
 use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::request::Subject;
 use crate::model::ids::{EndpointId, ObjectId, Tick};
 use crate::model::object::User;
 use crate::model::place::{Bounds, Place};
+use crate::model::report::entitlements::Entitlement;
+use crate::model::request::Subject;
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
-use crate::report::entitlements::{Entitlement, Held};
+use crate::report::entitlements::Held;
 
 /// What a subject loses and gains. The order of the fields decides the order in which rows are
 /// hashed, and so the digest.

@@ -10,8 +10,8 @@ use super::covering::{ByPlace, places_covering};
 use super::moves::Moves;
 use super::ways::{Way, Ways};
 use crate::model::place::{Place, cover};
+use crate::model::report::entitlements::Entitlement;
 use crate::report::cancel;
-use crate::report::entitlements::Entitlement;
 use crate::report::split::Splitter;
 
 /// The ways to an action on one side, and those that the subject holds at each place.

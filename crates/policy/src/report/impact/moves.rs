@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::covering::places_covering;
-use crate::decide::request::Subject;
 use crate::model::ids::{StoreCode, UserGroupId, UserId};
 use crate::model::object::{User, UserType};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
+use crate::model::request::Subject;
 use crate::model::state::OrgState;
 use crate::model::stored::{Delta, Stored};
 

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{RelevantExamples, among};
+use super::RelevantExamples;
+use crate::model::report::wording::among;
 
 /// The start of a warning about a loss that the impact omits.
 const UNCOUNTED: &str = "not counted in the impact";

@@ -10,13 +10,12 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use super::Side;
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::evaluate::people::{Principal, outcomes_with};
-use crate::decide::request::{Ask, Context, Obligations, Request, Subject};
+use crate::model::report::entitlements::{Entitlement, What};
+use crate::model::request::{Ask, Context, Obligations, Request, Subject};
 use crate::model::scopes::GrantedScope;
-use crate::report::entitlements::{Entitlement, What};
-
-use super::Side;
 
 /// The lists of one subject on one side of a change.
 pub(super) struct Lists<'a> {

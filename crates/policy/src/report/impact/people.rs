@@ -4,71 +4,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-use crate::decide::request::Subject;
-use crate::model::ids::{ApplicationId, OrgCode, UserId};
-use crate::model::object::User;
-use crate::model::state::OrgState;
-use crate::model::stored::Delta;
-use crate::report::entitlements::Entitlement;
-
 use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::difference::{Compared, Comparer, Difference};
 use super::hours::ChangedHours;
 use super::moves::{Moves, users_at_reopened_places};
 use super::touched::Touched;
-use super::{Notes, Omitted, Side, action_holders, among, org_prefix};
-
-/// Users or applications with the same gains and losses.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct PeopleRow {
-    /// Number of these users or applications.
-    pub subjects: u64,
-    /// Some of them, as `type:id`.
-    pub examples: Vec<Arc<str>>,
-    /// Number of entitlements that each gains.
-    pub gained: u64,
-    /// Number of entitlements that each loses.
-    pub lost: u64,
-    /// Some of the entitlements gained.
-    pub gained_examples: Vec<Entitlement>,
-    /// Some of the entitlements lost.
-    pub lost_examples: Vec<Entitlement>,
-    /// Whether the access changes only later, when a time limit begins or ends.
-    #[serde(default)]
-    pub later: bool,
-    /// The org, if the change is about several.
-    #[serde(default)]
-    pub org: Option<OrgCode>,
-}
-
-impl PeopleRow {
-    /// Describes the changes in sentences.
-    pub fn lines(&self) -> Vec<String> {
-        let later = if self.later { "later, " } else { "" };
-        let mut lines = vec![format!(
-            "{}{later}{}: {} gained, {} lost",
-            org_prefix(self.org.as_ref()),
-            among(&self.examples, self.subjects),
-            self.gained,
-            self.lost
-        )];
-
-        for (word, all, count) in
-            [("lose", &self.lost_examples, self.lost), ("gain", &self.gained_examples, self.gained)]
-        {
-            let s = if self.subjects == 1 { "s" } else { "" };
-            lines.extend(all.iter().map(|entitlement| format!("  {word}{s} {entitlement}")));
-            let rest = count.saturating_sub(all.len() as u64);
-            if rest > 0 {
-                lines.push(format!("  {word}{s} {rest} more"));
-            }
-        }
-        lines
-    }
-}
+use super::{Notes, Omitted, Side, action_holders};
+use crate::model::ids::{ApplicationId, OrgCode, UserId};
+use crate::model::object::User;
+use crate::model::report::entitlements::Entitlement;
+pub use crate::model::report::impact::PeopleRow;
+use crate::model::request::Subject;
+use crate::model::state::OrgState;
+use crate::model::stored::Delta;
 
 /// The subjects of each difference. The flag says whether the difference arises only later.
 type Differences<'a> = BTreeMap<(bool, Difference), Subjects<'a>>;

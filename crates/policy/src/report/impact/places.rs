@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Omitted, PlacesRow, Side};
+use super::{Omitted, Side};
 use crate::model::ids::{ObjectId, StoreCode};
 use crate::model::place::Place;
+use crate::model::report::impact::PlacesRow;
 use crate::model::state::OrgState;
 use crate::model::stored::{Delta, Stored};
 

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use super::difference::Difference;
-use super::people::PeopleRow;
 use crate::limits::EXAMPLES_MAX;
 use crate::model::object::Audience;
 use crate::model::platform::Platform;
-use crate::report::entitlements::{Entitlement, What};
+use crate::model::report::entitlements::{Entitlement, What};
+use crate::model::report::impact::PeopleRow;
 
 /// The rows that get examples by relevance. This is about as many full rows as fit into a reply.
 const ROWS_RANKED: usize = 1_000;

@@ -7,16 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::calls::Call;
+use super::{Omitted, Side};
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::limits::EXAMPLES_MAX;
 use crate::model::access::{Class, Levels};
 use crate::model::ids::*;
 use crate::model::object::Group;
+use crate::model::report::impact::ImpactRow;
 use crate::model::state::{ClassKey, Members, OrgState};
 use crate::report::entitlements::group_grants;
-
-use super::calls::Call;
-use super::{ImpactRow, Omitted, Side};
 
 /// The state of a store or a till: the group in force and whether it only observes. `None` if the
 /// store is closed or has no group.

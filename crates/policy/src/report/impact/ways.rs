@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Side;
-use crate::decide::request::{EntityAction, Subject};
 use crate::model::access_rule::AccessRule;
 use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::alternatives::Origin;
@@ -18,9 +17,11 @@ use crate::model::condition::{Clause, Properties, Test};
 use crate::model::ids::{ScopeId, Tick, UserGroupId};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
+use crate::model::report::entitlements::Entitlement;
+use crate::model::request::{EntityAction, Subject};
 use crate::model::state::OrgState;
 use crate::report::actions::{extents, written_tests};
-use crate::report::entitlements::{Entitlement, Held};
+use crate::report::entitlements::Held;
 use crate::report::rule_members::{RuleMember, rule_members};
 
 /// The alternatives of one action, on one side of a change.

@@ -1,9 +1,10 @@
 //! The lint of roles and applications: unused roles, grants without effect, roles that narrow
 //! nothing, and applications without valid keys.
 
-use super::{Finding, LintCode, finding, listed};
+use super::{LintCode, finding, listed};
 use crate::model::ids::RoleId;
 use crate::model::object::Application;
+use crate::model::report::lint::Finding;
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
 

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, NewerLintCode};
+use super::NewerLintCode;
 use crate::model::access_rule::{AccessRule, RuleTerms};
 use crate::model::action_table_lint::RowFlaw;
 use crate::model::condition::is_time_zone;
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
+use crate::model::report::lint::Finding;
 use crate::model::rule_lint::{self, RuleFlaw};
 use crate::model::state::{OrgState, State};
 use crate::model::temporary_places::has_time_left;

@@ -1,9 +1,10 @@
 //! The lint of directories, and of what users leave behind when they lose access.
 
-use super::{Finding, LintCode, NewerLintCode, finding, listed};
+use super::{LintCode, NewerLintCode, finding, listed};
 use crate::authority::visibility::Viewer;
 use crate::model::ids::{ObjectId, UserId};
 use crate::model::object::{Application, UserType};
+use crate::model::report::lint::Finding;
 use crate::model::state::{OrgState, State};
 
 /// Returns the findings about an organisation's directories and leavers.

@@ -1,8 +1,9 @@
 //! The lint of token issuers: those whose tokens aren't accepted any more, and those that others
 //! could impersonate.
 
-use super::{Finding, LintCode, finding};
+use super::{LintCode, finding};
 use crate::model::issuer::{EmailVerification, KeySource, host_of};
+use crate::model::report::lint::Finding;
 use crate::model::state::{OrgState, State};
 use crate::model::version::ClusterVersion;
 

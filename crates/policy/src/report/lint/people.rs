@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, LintCode, NewerLintCode, dropped, finding, first_of};
+use super::{LintCode, NewerLintCode, dropped, finding, first_of};
 use crate::authority::delegation::exceeds_now;
 use crate::authority::out_of_reach::inactive_sets;
 use crate::authority::rights::{AdminRights, reserved};
@@ -15,6 +15,7 @@ use crate::model::name::fold;
 use crate::model::object::{Audience, PermissionSet, Platform, SetGrant, UserType};
 use crate::model::permission::{Action, Actions, ModuleGrant};
 use crate::model::platform::StandardSet;
+use crate::model::report::lint::Finding;
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
 

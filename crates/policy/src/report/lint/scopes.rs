@@ -4,11 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, LintCode, dropped, finding};
+use super::{LintCode, dropped, finding};
 use crate::model::access::Level;
 use crate::model::ids::{EntityId, ScopeId};
 use crate::model::object::{Endpoint, Routes, UserGroup};
 use crate::model::platform::ScopeLevel;
+use crate::model::report::lint::Finding;
 use crate::model::scopes::{find, generated};
 use crate::model::state::{OrgState, State};
 

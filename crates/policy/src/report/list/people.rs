@@ -3,10 +3,11 @@
 
 use std::sync::Arc;
 
-use super::{Bound, Item, List, ListQuery, Rows, Walk, Window, hit, walk};
+use super::{Bound, Rows, Walk, hit, walk};
 use crate::authority::visibility::Sight;
 use crate::model::ids::*;
 use crate::model::object::*;
+use crate::model::report::list::{Item, List, ListQuery, Window};
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 

@@ -1,10 +1,12 @@
 //! Lists of stores, tills and users that a selector narrows.
 
-use super::{Item, List, ListQuery, Window, list, list_users, only};
+use super::{list, list_users, only};
 use crate::authority::visibility::{Sight, Viewer};
 use crate::limits::PAGE_ROWS_MAX;
+use crate::model::report::list::{Item, List, ListQuery, Window};
+use crate::model::selector::{Selector, SelectorError};
 use crate::model::state::State;
-use crate::report::selector::{Matcher, Selector, SelectorError, UserMatcher, UserSelector};
+use crate::report::selector::{Matcher, UserMatcher, UserSelector};
 
 /// Like [`list`], but reports an invalid selector instead of listing nothing.
 pub fn try_list(

@@ -3,10 +3,9 @@
 
 use std::sync::Arc;
 
-use super::item::Item;
-use super::{Anchor, ListQuery, Window};
 use crate::model::ids::*;
 use crate::model::object::Till;
+use crate::model::report::list::{Anchor, Item, ListQuery, Window};
 use crate::model::state::OrgState;
 
 /// Where a walk begins.

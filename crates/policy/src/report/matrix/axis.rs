@@ -2,8 +2,8 @@
 
 use super::grants::Grants;
 use super::sheet::{Entry, Map, Sheet};
-use super::{Heading, HeadingChange};
 use crate::model::name::fold;
+use crate::model::report::matrix::window::{Heading, HeadingChange};
 
 /// A matrix at the current revision and, in a comparison, at an earlier one.
 pub(super) struct Grid<'a> {

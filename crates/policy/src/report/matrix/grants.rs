@@ -4,12 +4,14 @@ use std::borrow::Cow;
 use std::hash::{BuildHasher, Hash};
 
 use super::scene::{EVERYWHERE, Scene};
-use super::{Access, CellValue, Fraction, HeadingKind, InactiveReason, Source};
 use crate::limits::MATRIX_CELL_ITEMS_MAX;
 use crate::model::ids::Tick;
 use crate::model::permission::Actions;
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
+use crate::model::report::matrix::window::{
+    Access, CellValue, Fraction, HeadingKind, InactiveReason, Source,
+};
 
 /// What a column is granted in the rows that the caller asked for.
 pub(super) struct Grants<'a, 'w> {

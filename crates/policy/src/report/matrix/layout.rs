@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 
 use super::axis::{Axis, ColumnGrants, Grid};
 use super::filter::{Filter, terms};
-use super::{HeadingKind, MatrixQuery};
+use crate::model::report::matrix::query::MatrixQuery;
+use crate::model::report::matrix::window::HeadingKind;
 use crate::report::built_ins::UnusedBuiltIns;
 use crate::report::cancel;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::slice;
 use std::sync::Arc;
 
-use super::{MatrixQuery, NamedPlace, Viewpoint};
+use super::Viewpoint;
 use crate::authority::visibility::{Sight, visible};
 use crate::model::group_sets::EffectiveSet;
 use crate::model::ids::{ObjectId, OrgCode, StoreCode, UserId};
@@ -14,6 +14,8 @@ use crate::model::object::{User, UserType};
 use crate::model::place::{Place, cover};
 use crate::model::platform::{Module, Platform};
 use crate::model::reach::intersection;
+use crate::model::report::matrix::query::MatrixQuery;
+use crate::model::report::matrix::window::NamedPlace;
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
 

@@ -6,11 +6,11 @@ use hashbrown::HashMap;
 
 use super::grants::Grants;
 use super::scene::Scene;
-use super::{Editability, Heading, HeadingKind};
 use crate::model::access::Levels;
 use crate::model::ids::Revision;
 use crate::model::object::UserType;
 use crate::model::permission::Actions;
+use crate::model::report::matrix::window::{Editability, Heading, HeadingKind};
 
 /// A hash map with a fixed seed, since this crate uses no randomness.
 pub(super) type Map<K, V> = HashMap<K, V, foldhash::fast::FixedState>;

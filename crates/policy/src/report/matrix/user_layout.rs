@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use super::layout::{Branch, Layout};
-use super::{
-    MatrixError, MatrixKind, MatrixQuery, MatrixWindow, Viewpoint, fill, users_in_place, with_grid,
-};
+use super::{MatrixError, Viewpoint, fill, users_in_place, with_grid};
 use crate::model::ids::OrgCode;
+use crate::model::report::matrix::query::{MatrixKind, MatrixQuery};
+use crate::model::report::matrix::window::MatrixWindow;
 use crate::report::built_ins::UnusedBuiltIns;
 
 /// The rows and columns that a query shows. Computing them reads every user, whereas a window then

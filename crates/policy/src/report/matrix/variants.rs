@@ -8,9 +8,10 @@ mod users;
 
 use super::scene::Scene;
 use super::sheet::Sheet;
-use super::{Access, InactiveReason, MatrixKind};
 use crate::model::access::Class;
 use crate::model::place::Bounds;
+use crate::model::report::matrix::query::MatrixKind;
+use crate::model::report::matrix::window::{Access, InactiveReason};
 
 /// Builds the sheet of a matrix, which is empty without a scene.
 pub(super) fn sheet<'a>(scene: Option<&'a Scene<'a>>, kind: MatrixKind) -> Sheet<'a> {

@@ -2,28 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::names::Names;
-use super::{DAY_MS, EXPIRY_DAYS, Listed};
+use super::{DAY_MS, EXPIRY_DAYS};
 use crate::authority::visibility::{Sight, Viewer, visible};
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::object::{Credential, CredentialKind, User};
 use crate::model::place::Bounds;
+pub use crate::model::report::overview::Expiry;
+use crate::model::report::overview::Listed;
 use crate::model::state::State;
 use crate::model::stored::{Grants, Stored};
 use crate::model::temporary_places::TemporaryPlace;
-
-/// Something that ends by itself.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Expiry {
-    /// The user, user group, application or store that holds it.
-    pub holder: ObjectId,
-    pub holder_name: String,
-    /// What ends, such as `Shop floor at Leeds Briggate`.
-    pub what: String,
-    pub until: Tick,
-}
 
 /// An object's holder, the holder's name, and the things that it holds with their time limits.
 pub(super) type Held = (ObjectId, String, Vec<(Bounds, String)>);

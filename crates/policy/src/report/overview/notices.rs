@@ -5,78 +5,24 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::expiring::held;
 use super::names::Names;
 use super::suspensions;
 use crate::authority::rights::{AdminRights, can_administer};
 use crate::authority::visibility::{Sight, Viewer, sees};
 use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, Tick, UserId};
+use crate::model::ids::{ObjectId, OrgCode, Tick};
 use crate::model::moment::moment;
 use crate::model::object::{Credential, CredentialKind, User, UserType};
+pub use crate::model::report::notices::{Notice, NoticeKind, Recipient};
+use crate::model::report::wording::counted;
 use crate::model::review::ReviewStatus;
 use crate::model::schedule::ScheduleStatus;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{RecordId, Stored};
 use crate::plan::could_decide;
-use crate::report::impact::counted;
 use crate::report::managers::Managers;
 use crate::report::reviews::reviewers;
-
-/// One matter, for one person.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Notice {
-    /// Identifies the matter within its organisation, for as long as it lasts.
-    pub id: String,
-    pub kind: NoticeKind,
-    /// `None` for the credentials of the platform.
-    pub org: Option<OrgCode>,
-    /// `None` if nobody who should know has an email address.
-    pub recipient: Option<Recipient>,
-    /// One line that states the matter.
-    pub summary: String,
-    /// Further lines.
-    pub details: Vec<String>,
-}
-
-/// What a notice is about.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum NoticeKind {
-    Proposal,
-    ReviewOpen,
-    ReviewDue,
-    ReviewOverdue,
-    AccessExpiring,
-    KeyExpiring,
-    ScheduleFailed,
-    UserSuspended,
-    /// A kind that a later version added.
-    #[serde(other)]
-    Other,
-}
-
-/// An active user with an email address.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Recipient {
-    pub user: UserId,
-    pub name: String,
-    pub email: String,
-}
-
-impl Notice {
-    /// Identifies the notice among all others.
-    pub fn key(&self) -> String {
-        let org = self.org.as_ref().map_or("", OrgCode::as_str);
-        let user = self.recipient.as_ref().map_or("", |recipient| recipient.user.as_str());
-        format!("{org} {user} {}", self.id)
-    }
-}
 
 /// The notices of one organisation, or of all organisations and the platform, sorted by key. They
 /// include what is due or expires up to `horizon`. The caller must be allowed to see all of that.
@@ -317,11 +263,7 @@ impl<'a> Finder<'a> {
     fn recipient(&self, user: &User) -> Option<Recipient> {
         let is_person = !self.org.attachments.is_service_account(&user.org, &user.id);
         let email = user.more().email.as_deref().filter(|_| user.active && is_person)?;
-        Some(Recipient {
-            user: user.id.clone(),
-            name: user.name.to_string(),
-            email: email.to_owned(),
-        })
+        Some(Recipient::new(user.id.clone(), user.name.to_string(), email.to_owned()))
     }
 
     fn recipients<'u>(&self, users: impl IntoIterator<Item = &'u User>) -> Vec<Option<Recipient>> {
@@ -354,8 +296,10 @@ impl<'a> Finder<'a> {
         }
     }
 
-    fn push(&mut self, recipient: Option<Recipient>, notice: Notice) {
-        self.found.push(Notice { org: Some(self.org.org.org.clone()), recipient, ..notice });
+    fn push(&mut self, recipient: Option<Recipient>, mut notice: Notice) {
+        notice.org = Some(self.org.org.org.clone());
+        notice.recipient = recipient;
+        self.found.push(notice);
     }
 }
 
@@ -379,5 +323,5 @@ fn expiring_key(
 }
 
 fn notice(kind: NoticeKind, id: String, summary: String, details: Vec<String>) -> Notice {
-    Notice { id, kind, org: None, recipient: None, summary, details }
+    Notice::new(id, kind, summary, details)
 }

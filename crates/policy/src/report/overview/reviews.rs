@@ -3,9 +3,9 @@
 use super::names::Names;
 use crate::model::mutation::EntryKind;
 use crate::model::outcome::AuditRow;
+use crate::model::report::wording::counted;
 use crate::model::review::{ReviewStatus, ReviewedUser};
 use crate::model::stored::{RecordValue, Stored};
-use crate::report::impact::counted;
 
 /// Returns `None` unless a review's command made the entry.
 pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {

@@ -1,43 +1,18 @@
 //! The scheduled changes that a viewer sees, in words.
 
 use std::cmp::Reverse;
-use std::sync::Arc;
-
-use serde::{Deserialize, Serialize};
 
 use super::names::Names;
-use super::{LISTED, Listed};
 use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::ids::{CredentialId, OrgCode, Tick, UserId};
+use crate::model::ids::{OrgCode, Tick};
 use crate::model::moment::moment;
 use crate::model::mutation::EntryKind;
-use crate::model::object::Meta;
 use crate::model::outcome::AuditRow;
-use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
+pub use crate::model::report::overview::ScheduleSummary;
+use crate::model::report::overview::{LISTED, Listed};
+use crate::model::schedule::{Schedule, ScheduleId, ScheduleStatus};
 use crate::model::state::State;
 use crate::model::stored::{Record, RecordId};
-
-/// A scheduled change without its command, which may be large.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ScheduleSummary {
-    pub id: ScheduleId,
-    pub due: Tick,
-    pub time_zone: Option<Arc<str>>,
-    pub status: ScheduleStatus,
-    /// The name of the command.
-    pub command: String,
-    /// The change in words, such as `suspend 12 stores`.
-    pub change: String,
-    /// The author's name.
-    pub author: String,
-    pub user: Option<UserId>,
-    pub credential: CredentialId,
-    pub reason: Option<Arc<str>>,
-    pub approved: bool,
-    pub failure: Option<Failure>,
-    /// Its last update is the change of the status.
-    pub meta: Meta,
-}
 
 /// The schedules that a viewer sees, or only the one with an ID. Failed ones come first, then
 /// pending ones by due time, then finished ones, the latest first. Returns `None` if the

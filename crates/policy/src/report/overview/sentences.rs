@@ -2,39 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::names::Names;
 use super::{DAY_MS, directories, schedules};
 use crate::authority::visibility::{Sight, Viewer};
 use crate::model::codec::IdKind;
 use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
+use crate::model::ids::{ObjectId, OrgCode, Tick};
 use crate::model::memberships::PlacedMemberships;
 use crate::model::mutation::EntryKind;
 use crate::model::object::{Credential, Org, Store, User};
 use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
+use crate::model::report::audit::who;
+pub use crate::model::report::overview::ChangeSummary;
+use crate::model::report::wording::counted;
 use crate::model::state::State;
 use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
 use crate::report::attachments::{changed_object, describe_change};
-use crate::report::audit::{undoes, who};
+use crate::report::audit::undoes;
 use crate::report::history::audit_part;
-use crate::report::impact::counted;
 use crate::report::sentence::describe_object;
-
-/// An audit log entry as a sentence: the actor, followed by what they did.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ChangeSummary {
-    pub revision: Revision,
-    pub at: Tick,
-    pub actor: String,
-    /// What the actor did, such as `allocated Kiosk to 3 stores`.
-    pub action: String,
-    pub reason: Option<String>,
-    /// The first object that the sentence is about.
-    pub object: Option<ObjectId>,
-}
 
 /// Summarizes the part of an entry that the viewer sees. Returns `None` if that is nothing.
 pub fn summarize_change(

@@ -4,9 +4,9 @@
 //! the organisation.
 
 use crate::decide::names;
-use crate::decide::request::Subject;
 use crate::model::ids::ObjectId;
 use crate::model::object::{Application, User};
+use crate::model::request::Subject;
 use crate::model::state::{OrgState, external_id_of};
 use crate::model::stored::AttachmentKind;
 

@@ -2,33 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
 use super::wording::{Action, Difference, Holder, describe};
-use super::{Relation, changes_group_sets, relations_of, sides};
 use crate::authority::visibility::{Viewer, visible};
 use crate::model::ids::{ObjectId, Revision, Tick};
 use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
+use crate::model::relations::{Relation, changes_group_sets, relations_of, sides};
+pub use crate::model::report::history::HistoryEvent;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::report::history::{advances_clock, audit_part};
-
-/// A change in the relation of another object to the one whose history is read.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct HistoryEvent {
-    /// The audit log entry.
-    pub revision: Revision,
-    /// The other object, such as `user:kit`.
-    pub subject: String,
-    /// `added`, `removed`, `changed` or `expired`.
-    pub action: String,
-    /// The user group through which a user got or lost a permission set.
-    pub through: Option<String>,
-    /// The event as a sentence.
-    pub text: String,
-}
 
 /// The history of one object, as one viewer sees it.
 pub struct ObjectHistory<'a> {

@@ -1,9 +1,9 @@
 //! The sentences of an object's history.
 
-use super::Terms;
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::moment::moment;
 use crate::model::place::{Bounds, Place};
+use crate::model::relations::Terms;
 use crate::model::state::State;
 use crate::model::stored::{Delta, Stored};
 

@@ -3,13 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
 use crate::authority::reviews::sees_review;
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::ids::{ReviewId, UserId};
 use crate::model::place::Place;
-use crate::model::review::{ReviewedRight, Verdict};
+pub use crate::model::report::reviews::{Progress, Share};
 use crate::model::state::{OrgState, State};
 use crate::report::managers::Managers;
 
@@ -17,59 +15,6 @@ use crate::report::managers::Managers;
 const OWNERS: &str = "owners";
 /// The share of the users who have been removed, or have no place.
 const NO_PLACE: &str = "no place";
-
-/// Counts of users, and of their rights by decision.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Progress {
-    pub users: u64,
-    pub confirmed: u64,
-    pub revoked: u64,
-    pub undecided: u64,
-}
-
-/// The progress of a part of a review.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Share {
-    /// `user:ID` or `owners` for managers, and a place or `no place` for places.
-    pub id: String,
-    pub progress: Progress,
-}
-
-impl Progress {
-    /// The number of rights.
-    pub fn total(&self) -> u64 {
-        self.decided() + self.undecided
-    }
-
-    pub fn decided(&self) -> u64 {
-        self.confirmed + self.revoked
-    }
-
-    /// The progress of one user's rights.
-    pub(super) fn from_rights(rights: &[ReviewedRight]) -> Self {
-        let count = |verdict| rights.iter().filter(|it| it.verdict() == verdict).count() as u64;
-        Self {
-            users: 1,
-            confirmed: count(Some(Verdict::Confirmed)),
-            revoked: count(Some(Verdict::Revoked)),
-            undecided: rights.iter().filter(|it| it.awaits_decision()).count() as u64,
-        }
-    }
-
-    /// The progress of one user without decisions.
-    pub(super) fn undecided(rights: usize) -> Self {
-        Self { users: 1, undecided: rights as u64, ..Self::default() }
-    }
-
-    pub(super) fn add(&mut self, other: Self) {
-        self.users += other.users;
-        self.confirmed += other.confirmed;
-        self.revoked += other.revoked;
-        self.undecided += other.undecided;
-    }
-}
 
 /// A user counts for their first place, and a store for its zone.
 pub(super) fn by_place(org: &OrgState, counts: &[(&UserId, Progress)]) -> Vec<Share> {

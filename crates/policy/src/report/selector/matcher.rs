@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use super::pattern::Pattern;
-use super::{Condition, FIELD_KEYS, Field, Selector, SelectorError};
 use crate::authority::visibility::{Sight, Viewer};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::ids::{ConceptCode, GroupId, OrgCode, StoreCode, ZoneCode};
 use crate::model::labels::{LABEL_PREFIX, LabelKey};
 use crate::model::name::{abbreviate, fold, search_form};
 use crate::model::object::{Store, Till};
+use crate::model::report::list::GroupFilter;
+use crate::model::selector::pattern::Pattern;
+use crate::model::selector::{Condition, FIELD_KEYS, Field, Selector, SelectorError};
 use crate::model::state::{OrgState, State};
 use crate::model::version::ClusterVersion;
-use crate::report::list::GroupFilter;
 
 /// The stores that the viewer sees and the selector matches, in order. The result is empty if the
 /// organisation does not exist or is hidden.

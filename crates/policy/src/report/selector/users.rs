@@ -4,16 +4,16 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::parse::{self, Grammar};
-use super::pattern::Pattern;
-use super::{SelectorError, Term};
 use crate::authority::out_of_reach::inactive_sets;
 use crate::model::codec::encode_selector;
 use crate::model::name::{abbreviate, fold, has_words, search_form};
 use crate::model::object::{User, UserType};
 use crate::model::place::{Place, PlaceLevel};
+use crate::model::report::list::List;
+use crate::model::selector::parse::Grammar;
+use crate::model::selector::pattern::Pattern;
+use crate::model::selector::{SelectorError, Term, parse};
 use crate::model::state::{OrgState, State};
-use crate::report::list::List;
 
 /// Conditions that a user must all meet. There is at least one.
 #[derive(Clone, Debug)]

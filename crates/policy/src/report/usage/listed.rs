@@ -4,13 +4,13 @@
 //! application has, permissions of a set that is not assigned, scopes of a control that no user
 //! group has, and rights of a role that nobody has.
 
-use super::{KINDS, Used};
 use crate::model::access::{Level, Levels};
 use crate::model::ids::*;
 use crate::model::name::abbreviate;
 use crate::model::object::{Group, UserType};
 use crate::model::permission::Permission;
 use crate::model::place::Place;
+use crate::model::report::usage::{KINDS, Used};
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 

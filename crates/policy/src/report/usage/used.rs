@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::Used;
-use crate::authority::rights::AdminModule;
 use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal, administers};
-use crate::decide::evaluate::{Attempt, Basis, Cell, MatchedEndpoint, Trace, evaluate};
-use crate::decide::request::{Ask, Obligations, Reason, Request, Verdict};
+use crate::decide::evaluate::{Attempt, Basis, MatchedEndpoint, Trace, evaluate};
 use crate::model::access::{Level, Levels};
+use crate::model::admin_module::AdminModule;
 use crate::model::bundles::grants_of_set;
+use crate::model::cell::Cell;
 use crate::model::group_sets::EffectiveSet;
 use crate::model::ids::*;
 use crate::model::object::{CredentialKind, Group, User, UserType};
 use crate::model::permission::{Action, Permission};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
+use crate::model::report::usage::Used;
+use crate::model::request::{Ask, Obligations, Reason, Request, Verdict};
 use crate::model::scopes::{self, HeldScope};
 use crate::model::state::{OrgState, State, Via};
 

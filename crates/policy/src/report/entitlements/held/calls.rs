@@ -2,16 +2,17 @@
 
 use super::Held;
 use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::request::Obligations;
 use crate::model::access::Level;
 use crate::model::ids::{EndpointId, PrivilegeId, ScopeId};
 use crate::model::object::{Endpoint, Routes};
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
+use crate::model::report::entitlements::{Entitlement, What, at_named_place};
+use crate::model::request::Obligations;
 use crate::model::scopes;
-use crate::report::entitlements::extent::{Extent, at_named_place, with_list_limit, within_both};
-use crate::report::entitlements::{Entitlement, What, group_grants};
+use crate::report::entitlements::extent::{Extent, with_list_limit, within_both};
+use crate::report::entitlements::group_grants;
 
 impl Held<'_> {
     /// Returns the permitted calls of an endpoint, reported under the given ID.

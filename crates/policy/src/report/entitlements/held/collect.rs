@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Held;
 use crate::decide::evaluate::own_group;
 use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal};
-use crate::decide::request::{Obligations, Subject};
 use crate::model::bundles::{grants_of_set, rights_of, set_grants};
 use crate::model::ids::{EntityId, ScopeId};
 use crate::model::object::{Application, Audience, User, UserType};
@@ -13,9 +12,10 @@ use crate::model::permission::{Action, Permission};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
 use crate::model::reach::Reach;
+use crate::model::report::entitlements::What;
+use crate::model::request::{Obligations, Subject};
 use crate::model::scopes::{self, Tier};
 use crate::model::state::{OrgState, State};
-use crate::report::entitlements::What;
 use crate::report::entitlements::extent::{Extent, within_both};
 
 impl<'a> Held<'a> {

@@ -5,11 +5,11 @@ use std::borrow::Cow;
 use super::{assignment_access, inactive_reason};
 use crate::model::ids::{ControlId, ScopeId};
 use crate::model::object::{Audience, ControlGrant, UserGroup};
+use crate::model::report::matrix::window::{Access, Editability, HeadingKind};
 use crate::model::scopes;
 use crate::report::matrix::grants::{Grants, Origin};
 use crate::report::matrix::scene::{Scene, assigned_places, retain_places};
 use crate::report::matrix::sheet::{Cells, Entry, RowIndex, Rows, Sheet};
-use crate::report::matrix::{Access, Editability, HeadingKind};
 
 /// A custom or a predefined access control.
 struct Control<'a> {

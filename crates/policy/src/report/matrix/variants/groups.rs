@@ -6,10 +6,10 @@ use crate::model::access::{Class, Levels, Narrow};
 use crate::model::ids::GroupId;
 use crate::model::object::{Endpoint, Group, GroupKind};
 use crate::model::reach::stores_in;
+use crate::model::report::matrix::window::{Access, Editability, Fraction, HeadingKind};
 use crate::report::matrix::grants::{DetailId, Grants, Origin};
 use crate::report::matrix::scene::Scene;
 use crate::report::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
-use crate::report::matrix::{Access, Editability, Fraction, HeadingKind};
 
 pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
     let org = scene.org;

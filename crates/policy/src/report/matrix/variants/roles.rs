@@ -6,10 +6,10 @@ use crate::model::ids::{PrivilegeId, RoleId};
 use crate::model::object::Application;
 use crate::model::place::Bounds;
 use crate::model::platform::PrivilegeKind;
+use crate::model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
 use crate::report::matrix::grants::{Grants, Origin};
 use crate::report::matrix::scene::{Scene, user_places};
 use crate::report::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
-use crate::report::matrix::{Access, Editability, HeadingKind, InactiveReason};
 
 /// A custom or a predefined role.
 struct Role<'a> {

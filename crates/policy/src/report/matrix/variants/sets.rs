@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use crate::model::ids::SetId;
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::platform::{Module, Platform};
+use crate::model::report::matrix::window::{Access, Editability, HeadingKind};
 use crate::model::state::OrgState;
 use crate::report::matrix::grants::Grants;
 use crate::report::matrix::scene::Scene;
 use crate::report::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
-use crate::report::matrix::{Access, Editability, HeadingKind};
 
 /// A custom or a standard permission set.
 pub(super) struct Set<'a> {

@@ -12,10 +12,10 @@ use crate::model::object::{User, UserType};
 use crate::model::permission::{ADMINISTRATION, Actions};
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
+use crate::model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
 use crate::report::matrix::grants::{Grants, Origin};
 use crate::report::matrix::scene::{Scene, assigned_places, retain_places, user_places};
 use crate::report::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
-use crate::report::matrix::{Access, Editability, HeadingKind, InactiveReason};
 
 /// The selected users, and their columns. Rows must not depend on which users are selected.
 fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {

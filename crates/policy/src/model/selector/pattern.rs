@@ -3,7 +3,7 @@
 use crate::model::name::search_form;
 
 #[derive(Clone, Debug)]
-pub(super) enum Pattern {
+pub(crate) enum Pattern {
     Equal {
         literal: String,
         folded: String,

@@ -1,9 +1,9 @@
 //! An explanation in words: one sentence, and lines for a terminal.
 
-use super::{Explanation, Miss, Step, Way};
-use crate::decide::request::{Ask, Reason};
 use crate::model::path::RequestPath;
 use crate::model::place::Place;
+use crate::model::report::explain::{Explanation, Miss, Step, Way};
+use crate::model::request::{Ask, Reason};
 use crate::model::state::Via;
 
 /// Describes what was asked for. For a call, its method and path.

@@ -1,16 +1,16 @@
 //! Parses the text of a selector. Spaces separate terms and commas separate alternatives, except
 //! between double quotes.
 
-use super::pattern::Pattern;
-use super::{Condition, Field, SelectorError, Term};
 use crate::limits::SELECTOR_CHARS_MAX;
 use crate::model::ids::GroupId;
 use crate::model::labels::{LABEL_PREFIX, LabelKey};
 use crate::model::name::{abbreviate, fold};
-use crate::report::list::GroupFilter;
+use crate::model::report::list::GroupFilter;
+use crate::model::selector::pattern::Pattern;
+use crate::model::selector::{Condition, Field, SelectorError, Term};
 
 /// The conditions of a selector for one kind of object.
-pub(super) trait Grammar: Sized {
+pub(crate) trait Grammar: Sized {
     /// What to write instead of an empty selector.
     const ALL: &'static str;
 
@@ -20,7 +20,7 @@ pub(super) trait Grammar: Sized {
     fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String>;
 }
 
-pub(super) fn terms<C: Grammar>(text: &str) -> Result<Vec<Term<C>>, SelectorError> {
+pub(crate) fn terms<C: Grammar>(text: &str) -> Result<Vec<Term<C>>, SelectorError> {
     let error = |message: &str| Err(SelectorError(message.to_owned()));
     if text.chars().count() > SELECTOR_CHARS_MAX {
         return error(&format!(
@@ -163,7 +163,7 @@ fn is_grouped_bound((first, second): &(&&str, &&str)) -> bool {
     }
 }
 
-pub(super) fn pattern(value: &str) -> Result<Pattern, String> {
+pub(crate) fn pattern(value: &str) -> Result<Pattern, String> {
     let invalid = |remedy: &str| Err(format!("invalid value `{}`: {remedy}", abbreviate(value)));
     let (stem, is_prefix) = value.strip_suffix('*').map_or((value, false), |stem| (stem, true));
     let range = split_once(stem, "..");
@@ -184,7 +184,7 @@ pub(super) fn pattern(value: &str) -> Result<Pattern, String> {
 }
 
 /// A prefix is enough, so that a list narrows while the word is typed.
-pub(super) fn status(value: &str) -> Result<bool, String> {
+pub(crate) fn status(value: &str) -> Result<bool, String> {
     let word = fold(&unquote(value));
     let words = [("active", true), ("inactive", false), ("suspended", false)];
     let found = words.into_iter().find(|(name, _)| name.starts_with(&word));

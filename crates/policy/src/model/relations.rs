@@ -1,0 +1,159 @@
+//! Relations between objects, such as a user's membership of a group. Only the holder stores a
+//! relation, so the history of its target has to be derived from the changes to its holders.
+
+use std::collections::BTreeSet;
+
+use crate::model::ids::{ObjectId, OrgCode, Revision};
+use crate::model::object::{RoleGrant, SetGrant};
+use crate::model::place::{Bounds, Place};
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
+/// The objects whose relations a change adds, removes or alters.
+///
+/// Nodes index the audit log by the result. If it changes for an existing kind of change, raise the
+/// version of that index.
+pub fn related_objects(change: &Delta) -> BTreeSet<ObjectId> {
+    let [before, after] = sides(change);
+    before.symmetric_difference(&after).map(|relation| relation.target.clone()).collect()
+}
+
+/// Whether a change is to the permission sets that a user group gives to its members.
+pub fn changes_group_sets(change: &Delta) -> bool {
+    matches!(change.attachment_key(), Some((AttachmentKind::PermissionSets, _)))
+}
+
+/// A reference from its holder to another object, at one place.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Relation {
+    pub(crate) target: ObjectId,
+    pub(crate) place: Option<Place>,
+    pub(crate) terms: Terms,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(crate) struct Terms {
+    pub(crate) bounds: Bounds,
+    /// Whether an access group only observes, or a till is suspended.
+    pub(crate) is_inactive: bool,
+    /// The version of a rule or of opening hours, every edit of which concerns its target.
+    pub(crate) version: Option<Revision>,
+}
+
+impl Relation {
+    fn to(target: ObjectId) -> Self {
+        Self { target, place: None, terms: Terms::default() }
+    }
+
+    fn within(mut self, bounds: Bounds) -> Self {
+        self.terms.bounds = bounds;
+        self
+    }
+
+    fn inactive_if(mut self, is_inactive: bool) -> Self {
+        self.terms.is_inactive = is_inactive;
+        self
+    }
+
+    fn with_version(mut self, version: Revision) -> Self {
+        self.terms.version = Some(version);
+        self
+    }
+
+    /// One relation for each place, or this one if there are none.
+    fn at(self, places: &[Place]) -> Vec<Self> {
+        if places.is_empty() {
+            return vec![self];
+        }
+        places.iter().map(|place| Self { place: Some(place.clone()), ..self.clone() }).collect()
+    }
+}
+
+/// The holder's relations before and after a change.
+pub(crate) fn sides(change: &Delta) -> [BTreeSet<Relation>; 2] {
+    [&change.before, &change.after].map(|side| side.iter().flat_map(relations_of).collect())
+}
+
+pub(crate) fn relations_of(object: &Stored) -> Vec<Relation> {
+    let Some(org) = object.org() else { return Vec::new() };
+    let access_group = |id| Relation::to(ObjectId::Group(org.clone(), id));
+    let zone = |code| Relation::to(ObjectId::Zone(org.clone(), code));
+    let concept = |code| Relation::to(ObjectId::Concept(org.clone(), code));
+    let mut all = Vec::new();
+    match object {
+        Stored::User(user) => {
+            let more = user.more();
+            all.extend(more.groups.iter().map(|of| {
+                Relation::to(ObjectId::UserGroup(org.clone(), of.group.clone())).within(of.bounds)
+            }));
+            all.extend(sets(org, &more.sets));
+            all.extend(roles(org, &more.roles));
+        }
+        Stored::UserGroup(group) => {
+            for grant in group.controls.iter() {
+                let control = ObjectId::Control(org.clone(), grant.control.clone());
+                all.extend(Relation::to(control).within(grant.bounds).at(&grant.places));
+            }
+        }
+        Stored::Application(application) => {
+            all.extend(roles(org, &application.roles));
+            all.extend(application.group.clone().map(access_group));
+        }
+        Stored::Org(record) => {
+            let default = record.default_group.clone().map(access_group);
+            all.extend(default.map(|it| it.inactive_if(record.default_observe)));
+        }
+        Stored::Store(store) => {
+            let allocated = store.group.clone().map(access_group);
+            all.extend(allocated.map(|it| it.inactive_if(store.observe)));
+            all.extend(store.zone.clone().map(zone));
+            all.extend(store.concept.clone().map(concept));
+        }
+        Stored::Zone(record) => all.extend(record.parent.clone().map(zone)),
+        Stored::Concept(record) => all.extend(record.parent.clone().map(concept)),
+        Stored::Till(till) => {
+            let store = ObjectId::Store(org.clone(), till.store.clone());
+            all.push(Relation::to(store).inactive_if(!till.active));
+        }
+        Stored::Rule(rule) => {
+            let group = Relation::to(ObjectId::UserGroup(org.clone(), rule.terms.group.clone()));
+            all.push(group.within(rule.terms.bounds).with_version(rule.meta.revision));
+        }
+        Stored::Hours(hours) => {
+            all.push(Relation::to(hours.place.id(org)).with_version(hours.meta.revision));
+        }
+        Stored::Attachment(attachment) => all.extend(attached(org, &attachment.value)),
+        _other => {}
+    }
+    all
+}
+
+fn attached(org: &OrgCode, value: &AttachmentValue) -> Vec<Relation> {
+    let user_group = |id| Relation::to(ObjectId::UserGroup(org.clone(), id));
+    match value {
+        AttachmentValue::PermissionSets(grants) => sets(org, grants),
+        AttachmentValue::MayAssign(groups) => groups.iter().cloned().map(user_group).collect(),
+        AttachmentValue::PlacedMemberships(memberships) => memberships
+            .iter()
+            .map(|membership| Relation {
+                place: Some(membership.place.clone()),
+                ..user_group(membership.group.clone()).within(membership.bounds)
+            })
+            .collect(),
+        _other => Vec::new(),
+    }
+}
+
+fn sets(org: &OrgCode, grants: &[SetGrant]) -> Vec<Relation> {
+    let of_grant = |grant: &SetGrant| {
+        let set = ObjectId::Set(org.clone(), grant.set.clone());
+        Relation::to(set).within(grant.bounds).at(&grant.places)
+    };
+    grants.iter().flat_map(of_grant).collect()
+}
+
+fn roles(org: &OrgCode, grants: &[RoleGrant]) -> Vec<Relation> {
+    let of_grant = |grant: &RoleGrant| {
+        Relation::to(ObjectId::Role(org.clone(), grant.role.clone())).within(grant.bounds)
+    };
+    grants.iter().map(of_grant).collect()
+}

@@ -1,0 +1,28 @@
+//! The queries and results of reports, as they are sent to clients. Nothing here computes a report.
+
+pub mod abilities;
+#[doc(hidden)]
+pub mod actions;
+pub mod audit;
+pub mod directories;
+pub mod entitlements;
+pub mod explain;
+pub mod fleet;
+pub mod history;
+pub mod holders;
+pub mod impact;
+#[doc(hidden)]
+pub mod limit;
+pub mod lint;
+pub mod list;
+pub mod matrix;
+pub mod notices;
+pub mod overview;
+pub mod reviews;
+pub mod rights;
+pub mod usage;
+pub mod what_can;
+pub mod whoami;
+pub mod wording;
+#[doc(hidden)]
+pub mod zone_groups;

@@ -1,0 +1,4 @@
+//! The query for a permission matrix, and a window of its cells.
+
+pub mod query;
+pub mod window;
