@@ -5,12 +5,19 @@
 //! Read in the order below. Each module may use those above it and none below: a test compares
 //! their imports with the table in ARCHITECTURE.md.
 
+#[path = "../../decide/src/authority/mod.rs"]
 pub mod authority;
+#[path = "../../decide/src/catalogue/mod.rs"]
 pub mod catalogue;
+#[path = "../../decide/src/lib.rs"]
 pub mod decide;
+#[path = "../../model/src/limits.rs"]
 pub mod limits;
+#[path = "../../model/src/lib.rs"]
 pub mod model;
+#[path = "../../plan/src/lib.rs"]
 pub mod plan;
+#[path = "../../report/src/lib.rs"]
 pub mod report;
 
 // Shorter paths for the modules that other crates use most.
