@@ -28,12 +28,14 @@ fn crates_use_only_what_the_table_allows() {
     assert!(faults.is_empty(), "ARCHITECTURE.md has the table of edges:\n{}", faults.join("\n"));
 }
 
-/// Compares a crate's imports with its table in ARCHITECTURE.md. A module may use only the modules
+/// Compares the node's imports with its table in ARCHITECTURE.md. A module may use only the modules
 /// in the rows above it, which rules out cycles.
-fn assert_layered(src: &str, prefix: &str) {
+#[test]
+fn modules_of_the_node_use_only_those_above_them() {
+    let prefix = "node::";
     let architecture =
         std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
-    let (edges, table) = (module_edges(&files(), src), table(&architecture, prefix));
+    let (edges, table) = (module_edges(&files(), "node/src/"), table(&architecture, prefix));
     assert!(
         edges.len() >= 7 && table.len() >= 7,
         "modules {:?}, table {:?}",
@@ -54,16 +56,6 @@ fn assert_layered(src: &str, prefix: &str) {
             .collect();
         assert!(below.is_empty(), "`{name}` uses {below:?}, which are listed below it");
     }
-}
-
-#[test]
-fn modules_of_the_policy_use_only_those_above_them() {
-    assert_layered("crates/policy/src/", "policy::");
-}
-
-#[test]
-fn modules_of_the_node_use_only_those_above_them() {
-    assert_layered("node/src/", "node::");
 }
 
 /// The names of all crates that a package is built from, directly or not.
@@ -192,9 +184,9 @@ const IMPURE: [&str; 12] = [
 fn the_policy_is_pure() {
     let mut faults = Vec::new();
     let mut read = 0;
-    for (path, text) in files()
-        .into_iter()
-        .filter(|(path, _)| path.starts_with("crates/policy/src/") && path.ends_with(".rs"))
+    let layers = ["model", "decide", "plan", "report"].map(|name| format!("crates/{name}/src/"));
+    for (path, text) in
+        files().into_iter().filter(|(path, _)| layers.iter().any(|layer| path.starts_with(layer)))
     {
         read += 1;
         for (number, line) in code_lines(&text) {
@@ -254,7 +246,7 @@ fn only_the_codec_knows_the_released_encodings() {
             code_lines(source).filter(|(_, line)| !opaque.iter().any(|it| line.contains(it)));
         for (number, line) in lines {
             for found in ENCODINGS.iter().filter(|encoding| line.contains(*encoding)) {
-                if path.starts_with("crates/policy/src/model/codec/") {
+                if path.starts_with("crates/model/src/codec/") {
                     in_codec += 1;
                 } else {
                     faults.push(format!("{path}:{number}: `{found}`"));

@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::report::list::List;
-use bailiwick_policy::report::list::ListQuery;
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_model::report::list::{List, ListQuery};
 use bailiwick_rpc::api::{
     AUDIT_VERIFY_WAIT_MS, AbilitiesReply, AbilitiesRequest, ApiError, AssumedChecksReply,
     AssumedChecksRequest, At, AttachmentsReply, AttachmentsRequest, AuditEntry, AuditFeedReply,

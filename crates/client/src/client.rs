@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::{ObjectId, RequestId, Revision};
 use bailiwick_rpc::api::{ApiError, SubmitRequest, encode_command};
 use bailiwick_rpc::call::CALL_SERVICE;
 use bailiwick_rpc::codec::{NO_ROOM, context_within};
@@ -36,14 +36,14 @@ use crate::failover::{Event, Failover, Place as NodeIndex, Purpose};
 use crate::health::{ClusterHealth, picture};
 use crate::pool::{Changes, Dialled, Live, NodeSlots, Service};
 use crate::write::{Heard, Next, NotMade, Write, WriteOutcome, is_passing};
+use round::Round;
+pub(crate) use stale::Quality;
 
 mod round;
 mod stale;
 
 #[expect(deprecated, reason = "this is the alias itself")]
 pub use crate::deprecated::Patience;
-use round::Round;
-pub(crate) use stale::Quality;
 
 /// How long the client waits for an answer beyond the deadline that the node was given.
 const ANSWER_SLACK: Duration = Duration::from_millis(250);

@@ -3,8 +3,8 @@
 
 use std::sync::atomic::{AtomicI64, Ordering};
 
-use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_model::ids::{RequestId, Tick};
+use bailiwick_model::outcome::RejectionCode;
 
 use crate::{WriteOutcome, new_request_id};
 

@@ -3,7 +3,7 @@
 //! | To | Use |
 //! |---|---|
 //! | Check access from an application | [`authz::Authorizer`], which needs no other Bailiwick crate |
-//! | Change or query the policy, or manage a cluster | [`Client`], with the types of `bailiwick-rpc` and `bailiwick-policy` |
+//! | Change or query the policy, or manage a cluster | [`Client`], with the types of `bailiwick-rpc` and `bailiwick-model` |
 //!
 //! Both run on Tokio and fail over between the nodes of a cluster.
 //!

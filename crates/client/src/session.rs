@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use bailiwick_rpc::api::{At, Receipt};
 
 use crate::client::{Change, Client};

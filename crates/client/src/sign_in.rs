@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_model::ids::OrgCode;
 use bailiwick_rpc::api::{ApiError, SignInIssuer, SignInReply, SignInRequest, SignOutReply};
 use bailiwick_rpc::token::Token;
 

@@ -5,8 +5,8 @@
 //! write, and when time runs out that outcome is `Unknown`. Sending the request again is always
 //! safe: each request id applies once.
 
-use bailiwick_policy::ids::{RequestId, Revision};
-use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_model::ids::{RequestId, Revision};
+use bailiwick_model::outcome::RejectionCode;
 use bailiwick_rpc::api::{ApiError, OutcomeReply, Receipt, RejectionBody, SubmitReply};
 
 /// The outcome of a write. "Unknown" is an outcome of its own, neither success nor failure.

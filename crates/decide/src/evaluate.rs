@@ -7,13 +7,14 @@
 
 use std::sync::Arc;
 
-use crate::model::access::Levels;
-pub use crate::model::cell::Cell;
-use crate::model::object::{Application, Group, Store, Till};
-use crate::model::path::RequestPath;
-use crate::model::place::Place;
-use crate::model::request::{Ask, Decision, Obligations, Reason, Request, Subject, Verdict};
-use crate::model::state::{OrgState, State, Via};
+use bailiwick_model::access::Levels;
+pub use bailiwick_model::cell::Cell;
+use bailiwick_model::object::{Application, Group, Store, Till};
+use bailiwick_model::path::RequestPath;
+use bailiwick_model::place::Place;
+use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Request, Subject, Verdict};
+use bailiwick_model::state::{OrgState, State, Via};
+
 pub use endpoint::{MatchedEndpoint, OwnReach, Templates, endpoints, matched};
 pub use outcomes::{Attempt, Basis, Outcomes, nearness};
 use people::Principal;

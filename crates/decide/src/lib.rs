@@ -23,7 +23,12 @@
 //! prefetched first, the endpoint is matched meanwhile, and only then the bucket is read. A batch
 //! takes each of these steps for 32 requests before the next step. That leaves time to prefetch a
 //! bucket's head first, and then only the entry that is needed.
+//!
+//! `authority` decides what administrators may see and change. `catalogue` has the built-in scopes,
+//! roles and permission sets.
 
+pub mod authority;
+pub mod catalogue;
 pub mod evaluate;
 pub mod index;
 #[doc(hidden)]
@@ -35,8 +40,9 @@ pub mod recent_uses;
 pub mod target;
 mod view;
 
-pub use crate::model::request;
-use crate::model::request::{Decision, Request};
+pub use bailiwick_model::request;
+use bailiwick_model::request::{Decision, Request};
+
 use index::{Index, Use};
 use recent_uses::RecentUses;
 pub use view::PolicyView;

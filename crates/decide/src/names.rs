@@ -3,11 +3,11 @@
 
 use std::borrow::Cow;
 
-use crate::model::ids::ObjectId;
-use crate::model::name::{confusable, search_form};
-use crate::model::request::Subject;
-use crate::model::state::{OrgState, external_id_of};
-use crate::model::stored::AttachmentKind;
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::name::{confusable, search_form};
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::{OrgState, external_id_of};
+use bailiwick_model::stored::AttachmentKind;
 
 const UUID_DIGITS: usize = 32;
 
@@ -34,7 +34,7 @@ pub fn applications<'a>(org: &'a OrgState, name: &str) -> [Option<Subject<'a>>; 
 
 /// The subjects that a resource can mean by its creator or assignee: `user:NAME`,
 /// `application:NAME`, or a user's name alone.
-pub(crate) fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
+pub fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
     let typed = match name.split_once(':') {
         Some(("user", name)) => users(org, name),
         Some(("application", name)) => applications(org, name),

@@ -1,6 +1,6 @@
 //! The reason for a decision, including those that the released [`Reason`] cannot express.
 
-use crate::model::request::{Reason, Verdict};
+use bailiwick_model::request::{Reason, Verdict};
 
 /// Why a request is permitted or denied. Replies, feeds and logs report this reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

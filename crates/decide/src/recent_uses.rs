@@ -14,11 +14,11 @@
 use std::hash::Hasher;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use bailiwick_model::request::{Ask, Request, Subject};
 use foldhash::SharedSeed;
 use foldhash::fast::FoldHasher;
 
-use crate::decide::index::Trace;
-use crate::model::request::{Ask, Request, Subject};
+use crate::index::Trace;
 
 /// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is
 /// full.
@@ -201,7 +201,7 @@ fn is_own(request: &Request<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decide::request::Context;
+    use bailiwick_model::request::Context;
 
     fn request(subject: Subject<'_>) -> Request<'_> {
         Request::call("acme", subject, "GET", "/a")

@@ -8,21 +8,22 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-pub(crate) use self::facts::StoreFacts;
+use bailiwick_model::action_resource::{self, ActionResource};
+use bailiwick_model::action_table::Table;
+use bailiwick_model::alternatives::{Definition, Origin};
+use bailiwick_model::condition::{Clause, Facts, Properties};
+use bailiwick_model::ids::Tick;
+use bailiwick_model::place::Place;
+use bailiwick_model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_model::state::{OrgState, State};
+
+pub use self::facts::StoreFacts;
 use self::facts::{RequestFacts, SubjectFacts};
 use self::failure::Failure;
 use super::evaluate::{self, nearness, people};
 use super::names::Owner;
 use super::reason::DecisionReason;
 use super::request::Obligations;
-use crate::model::action_resource::{self, ActionResource};
-use crate::model::action_table::Table;
-use crate::model::alternatives::{Definition, Origin};
-use crate::model::condition::{Clause, Facts, Properties};
-use crate::model::ids::Tick;
-use crate::model::place::Place;
-use crate::model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
-use crate::model::state::{OrgState, State};
 
 /// Stands in for a request that no alternative permits. Nobody has this scope, so the request is
 /// denied, and it is still checked for an unknown or suspended subject or place.
@@ -355,7 +356,8 @@ impl<'a> Selected<'a> {
     }
 
     /// The requests of the alternatives whose tests hold. A permit of any one would be sufficient.
-    pub(crate) fn sufficient(&self) -> Vec<Request<'a>> {
+    #[doc(hidden)]
+    pub fn sufficient(&self) -> Vec<Request<'a>> {
         let Some(action) = self.target.action() else { return Vec::new() };
         let facts = self.target.facts(self.request.subject);
         action.asks(&facts, true).map(|(_, ask)| Request { ask, ..self.request }).collect()

@@ -1,8 +1,9 @@
 //! The policy at one revision, ready to answer checks.
 
+use bailiwick_model::ids::Revision;
+use bailiwick_model::state::State;
+
 use super::index::Index;
-use crate::model::ids::Revision;
-use crate::model::state::State;
 
 /// An immutable state together with its index. Everything read from one view is of one revision.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{EndpointId, ResourceId};
+use crate::ids::{EndpointId, ResourceId};
 
 /// Data API or Config API. Every endpoint has exactly one (AG-7).
 #[derive(

@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::Reference;
-use crate::model::condition::RuleTest;
-use crate::model::ids::{OrgCode, RuleId, Tick, UserGroupId};
-use crate::model::name::abbreviate;
-use crate::model::object::Meta;
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
+use crate::command::Reference;
+use crate::condition::RuleTest;
+use crate::ids::{OrgCode, RuleId, Tick, UserGroupId};
+use crate::name::abbreviate;
+use crate::object::Meta;
+use crate::place::{Bounds, Place};
+use crate::reach::Reach;
 
 /// A stored rule.
 #[derive(Clone, PartialEq, Eq, Debug)]

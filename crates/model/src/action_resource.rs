@@ -10,10 +10,10 @@ use std::sync::Arc;
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use serde_json::value::RawValue;
 
+use crate::condition::{Properties, Property, Value, is_object, nested_properties};
+use crate::ids::{RuleId, Tick};
 use crate::limits::{ACTION_RESOURCE_BYTES_MAX, PROPERTY_BYTES_MAX};
-use crate::model::condition::{Properties, Property, Value, is_object, nested_properties};
-use crate::model::ids::{RuleId, Tick};
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 const PREFIX: &str = "action:";
 /// Starts the fragment `rule ID: TEST`. No test starts like this.
@@ -105,12 +105,12 @@ impl ActionResource {
 }
 
 /// The resource of an action for logs, without properties.
-pub(crate) fn label(entity: &str, action: &str) -> String {
+pub fn label(entity: &str, action: &str) -> String {
     format!("{PREFIX}{}/{}", encode(entity), encode(action))
 }
 
 /// The fragment that follows a label if a test of a rule or of a row has failed.
-pub(crate) fn failure_fragment(rule: Option<&RuleId>, test: &str) -> String {
+pub fn failure_fragment(rule: Option<&RuleId>, test: &str) -> String {
     match rule {
         Some(rule) => format!("#{RULE}{rule}: {test}"),
         None => format!("#{test}"),
@@ -155,7 +155,7 @@ impl fmt::Display for ActionResource {
         f.write_str(&label(&self.entity, &self.action))?;
         let properties =
             self.properties.iter().map(|(name, value)| (name.to_string(), value.to_string()));
-        let time = self.time.map(|time| (TIME.to_owned(), crate::model::moment::moment(time)));
+        let time = self.time.map(|time| (TIME.to_owned(), crate::moment::moment(time)));
         for (at, (name, value)) in properties.chain(time).enumerate() {
             write!(f, "{}{}={}", if at == 0 { '?' } else { '&' }, encode(&name), encode(&value))?;
         }

@@ -7,16 +7,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::model::codec::released::action_table::{ActionRow, ActionTable};
-use crate::model::condition::{
+pub use crate::codec::released::action_table::{ActionRow, ActionTable};
+use crate::condition::{
     Clause, MinuteOfWeek, Operand, Properties, Property, PropertyType, Source, Test, Value,
 };
-use crate::model::ids::{EntityId, ScopeId, Tick};
-use crate::model::state::OrgState;
+use crate::ids::{EntityId, ScopeId, Tick};
+use crate::state::OrgState;
 
 /// Only a custom entity has an action table, and it cannot take the ID of a platform entity, such
 /// as `user`. A type without a custom entity uses the table of the entity with this prefix.
-pub(crate) const STAND_IN_PREFIX: &str = "authzen.";
+#[doc(hidden)]
+pub const STAND_IN_PREFIX: &str = "authzen.";
 
 /// The action table of an entity. Without conditions, its JSON form is that of [`ActionTable`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -156,7 +157,8 @@ impl OrgState {
         self.entities.keys().filter_map(table)
     }
 
-    pub(crate) fn time_zone(&self, store: &str) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn time_zone(&self, store: &str) -> Option<&str> {
         self.stores.get(store)?.details.as_ref()?.time_zone.as_deref()
     }
 

@@ -3,13 +3,14 @@
 
 use std::fmt;
 
-use crate::model::action_table::{Condition, Row};
-use crate::model::condition::{Comparison, Property, Test};
-use crate::model::state::State;
+use crate::action_table::{Condition, Row};
+use crate::condition::{Comparison, Property, Test};
+use crate::state::State;
 
 /// A valid row that is probably a mistake.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum RowFlaw<'a> {
+#[doc(hidden)]
+pub enum RowFlaw<'a> {
     /// A test compares with a text that reads like a person or a property.
     MisleadingValue(Test),
     /// A number has an upper limit, and no lower one.
@@ -17,7 +18,8 @@ pub(crate) enum RowFlaw<'a> {
 }
 
 impl Row {
-    pub(crate) fn flaws(&self) -> Vec<RowFlaw<'_>> {
+    #[doc(hidden)]
+    pub fn flaws(&self) -> Vec<RowFlaw<'_>> {
         let tests = self.when.iter().map(Condition::test).chain(self.require.iter().cloned());
         let misleading = tests.filter(|test| test.misleading_value().is_some());
         let mut flaws: Vec<_> = misleading.map(RowFlaw::MisleadingValue).collect();

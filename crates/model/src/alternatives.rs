@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::model::access_rule::{AccessRule, RuleAction};
-use crate::model::action_table::{Row, Table};
-use crate::model::condition::{Clause, Facts, Properties, Property, PropertyType, Test};
-use crate::model::entity_action::{EntityAction, STANDARD_ACTIONS, scopes_of_entity};
-use crate::model::ids::ScopeId;
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
+use crate::access_rule::{AccessRule, RuleAction};
+use crate::action_table::{Row, Table};
+use crate::condition::{Clause, Facts, Properties, Property, PropertyType, Test};
+use crate::entity_action::{EntityAction, STANDARD_ACTIONS, scopes_of_entity};
+use crate::ids::ScopeId;
+use crate::place::Place;
+use crate::state::{OrgState, State};
 
 /// What defines an alternative.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,7 +22,7 @@ pub enum Origin<'a> {
 }
 
 /// Everything that defines one action on a type of resource.
-pub(crate) struct Definition<'a> {
+pub struct Definition<'a> {
     pub table: Option<&'a Table>,
     /// The standard action, and whether it is about a single instance. Rows replace it.
     pub standard: Option<(EntityAction, bool)>,
@@ -146,22 +146,26 @@ impl<'a> Origin<'a> {
     }
 
     /// The tests that the alternative requires, apart from a rule's exceptions.
-    pub(crate) fn tests(self) -> impl Iterator<Item = &'a Test> {
+    #[doc(hidden)]
+    pub fn tests(self) -> impl Iterator<Item = &'a Test> {
         let of_row = if let Self::Row(_, row) = self { row.require.as_slice() } else { &[] };
         of_row.iter().chain(self.rule().into_iter().flat_map(|rule| rule.terms.lowered()))
     }
 
     /// Whether a request meets the tests, and is not excepted.
-    pub(crate) fn admits(self, facts: &impl Facts) -> bool {
+    #[doc(hidden)]
+    pub fn admits(self, facts: &impl Facts) -> bool {
         self.tests().all(|test| test.holds(facts)) && !self.excepts(facts)
     }
 
     /// Whether a rule has exceptions, and the request names no store outside them.
-    pub(crate) fn excepts(self, facts: &impl Facts) -> bool {
+    #[doc(hidden)]
+    pub fn excepts(self, facts: &impl Facts) -> bool {
         !self.exceptions().is_empty() && facts.is_outside(self.exceptions()) != Some(true)
     }
 
-    pub(crate) fn exceptions(self) -> &'a [Place] {
+    #[doc(hidden)]
+    pub fn exceptions(self) -> &'a [Place] {
         self.rule().map(|rule| rule.terms.except.as_slice()).unwrap_or_default()
     }
 }

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{Revision, Tick};
-use crate::model::object::Meta;
-use crate::model::state::State;
+use crate::ids::{Revision, Tick};
+use crate::object::Meta;
+use crate::state::State;
 
 /// The milliseconds of a day.
 pub const DAY_MS: u64 = 86_400_000;

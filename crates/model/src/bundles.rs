@@ -1,10 +1,10 @@
 //! Looks up what a permission set or a role grants. An org's own bundle wins over the platform's
 //! bundle of the same id.
 
-use crate::model::ids::*;
-use crate::model::people::{RoleGrant, SetGrant};
-use crate::model::permission::{ModuleGrant, Permission};
-use crate::model::state::{OrgState, State};
+use crate::ids::*;
+use crate::people::{RoleGrant, SetGrant};
+use crate::permission::{ModuleGrant, Permission};
+use crate::state::{OrgState, State};
 
 /// Returns the grants of a permission set, including those that the catalogue no longer offers.
 pub fn grants_of_set<'a>(state: &'a State, org: &'a OrgState, id: &SetId) -> &'a [ModuleGrant] {

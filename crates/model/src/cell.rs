@@ -1,8 +1,8 @@
 //! The cell of an access group's matrix that decides a call.
 
-use crate::model::access::Levels;
-use crate::model::ids::ResourceId;
-use crate::model::object::{Endpoint, Group};
+use crate::access::Levels;
+use crate::ids::ResourceId;
+use crate::object::{Endpoint, Group};
 
 /// A group's cell, as far as it matters for one endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,23 +6,22 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::model::access::{Class, Grant};
-use crate::model::ids::*;
-use crate::model::issuer::Issuer;
-use crate::model::name::Name;
-use crate::model::object::{ApplicationType, Audience, CredentialKind, Secret};
-use crate::model::permission::{ModuleGrant, Permission};
-use crate::model::place::Bounds;
-use crate::model::platform::Platform;
+use crate::access::{Class, Grant};
+pub use crate::codec::released::{Compound, Extended};
+use crate::ids::*;
+use crate::issuer::Issuer;
+use crate::name::Name;
+use crate::object::{ApplicationType, Audience, CredentialKind, Secret};
+use crate::permission::{ModuleGrant, Permission};
+use crate::place::Bounds;
+use crate::platform::Platform;
+pub use parts::*;
 
 mod parts;
 
-pub use parts::*;
-
-pub use crate::model::codec::released::{Compound, Extended};
-
 /// The author of the changes that [`Actor::System`] makes.
-pub(crate) const CLUSTER_LABEL: &str = "the cluster";
+#[doc(hidden)]
+pub const CLUSTER_LABEL: &str = "the cluster";
 
 /// Who sends a command. What the actor may do isn't stored here: `plan` reads it from the state
 /// when the command is applied.
@@ -244,13 +243,13 @@ pub enum Command {
         /// Revision of the entry.
         of: Revision,
         /// The inverted changes of the entry, the last one first.
-        changes: Vec<crate::model::outcome::Change>,
+        changes: Vec<crate::outcome::Change>,
     },
     /// Applies a policy file: the differences between the file and the state (see `document`).
     Apply {
         org: OrgCode,
         /// The differences, ordered so that an object comes before those that refer to it.
-        changes: Vec<crate::model::outcome::Change>,
+        changes: Vec<crate::outcome::Change>,
     },
     /// Retires the id of a node that is being removed from the cluster, so that it is never used
     /// again.

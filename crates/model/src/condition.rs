@@ -13,12 +13,12 @@ mod rule_test;
 mod window;
 mod written;
 
-use core::net::IpAddr;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
+use core::net::IpAddr;
 use ipnet::IpNet;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ pub use self::rule_test::RuleTest;
 pub use self::window::{DayWindow, MinuteOfWeek, Window, is_time_zone};
 pub use self::written::{WrittenTest, is_misleading, parse_all};
 use crate::limits::PROPERTY_BYTES_MAX;
-use crate::model::place::Place;
+use crate::place::Place;
 
 /// One test on a request. Only rules have the variants after `Time`, which no table can decode.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -230,7 +230,8 @@ impl Test {
 
     /// Whether the test says which requests its row is for, as `resource.currency = USD` does.
     /// Other tests set a limit, or a requirement on the caller such as `context.mfa = true`.
-    pub(crate) fn is_selector(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_selector(&self) -> bool {
         let (Self::OneOf(property, _) | Self::NotEqual(property, _)) = self else { return false };
         match self.kind() {
             Some(PropertyType::Number | PropertyType::Text) => true,
@@ -271,7 +272,8 @@ impl Comparison {
     }
 
     /// The comparison that means the same once its two sides are swapped.
-    pub(crate) fn mirrored(self) -> Self {
+    #[doc(hidden)]
+    pub fn mirrored(self) -> Self {
         match self {
             Self::Below => Self::Above,
             Self::AtMost => Self::AtLeast,
@@ -308,7 +310,8 @@ impl Value {
     }
 
     /// The value as the name of a subject: text, or an integer in decimal notation.
-    pub(crate) fn as_name(&self) -> Option<Cow<'_, str>> {
+    #[doc(hidden)]
+    pub fn as_name(&self) -> Option<Cow<'_, str>> {
         match self {
             Self::Text(text) => Some(Cow::Borrowed(text)),
             Self::Number(number) => Some(number.to_integer()?.to_string().into()),

@@ -2,10 +2,9 @@
 
 mod certificate_name;
 
+pub use crate::codec::PLATFORM_ORG;
+use crate::ids::{ApplicationId, OrgCode, UserId};
 pub use certificate_name::{CertificateName, InvalidCertificateName};
-
-pub use crate::model::codec::PLATFORM_ORG;
-use crate::model::ids::{ApplicationId, OrgCode, UserId};
 
 /// Who holds a credential.
 #[derive(Clone, PartialEq, Eq, Debug)]

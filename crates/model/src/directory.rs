@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::ids::{ApplicationId, ExternalId, UserGroupId, UserId};
 use crate::limits::NAME_CHARS_MAX;
-use crate::model::ids::{ApplicationId, ExternalId, UserGroupId, UserId};
-use crate::model::mutation::EntryKind;
-use crate::model::name::{BadName, Name};
-use crate::model::object::{Profile, User};
-use crate::model::place::Place;
+use crate::mutation::EntryKind;
+use crate::name::{BadName, Name};
+use crate::object::{Profile, User};
+use crate::place::Place;
 
 /// The settings of a directory.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -121,7 +121,8 @@ impl Link {
     }
 
     /// Whether two links differ at most in the local suspension.
-    pub(crate) fn has_same_attributes(&self, other: &Self) -> bool {
+    #[doc(hidden)]
+    pub fn has_same_attributes(&self, other: &Self) -> bool {
         *self == Self { suspended: self.suspended, ..other.clone() }
     }
 }
@@ -147,7 +148,8 @@ impl DirectoryUser {
     }
 
     /// The user's name: the display name, else the first and last names, else the user name.
-    pub(crate) fn name(&self) -> Result<Name, BadName> {
+    #[doc(hidden)]
+    pub fn name(&self) -> Result<Name, BadName> {
         if let Some(name) = &self.display_name {
             return Ok(name.clone());
         }

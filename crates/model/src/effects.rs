@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::Actor;
-use crate::model::erasure::{Erased, Erasure};
-use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
-use crate::model::outcome::{AuditRow, Recorded};
-use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
-use crate::model::version::ClusterVersion;
+use crate::command::Actor;
+use crate::erasure::{Erased, Erasure};
+use crate::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use crate::outcome::{AuditRow, Recorded};
+use crate::state::State;
+use crate::stored::{Delta, Stored};
+use crate::version::ClusterVersion;
 
 /// The random ID of a log entry with effects.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

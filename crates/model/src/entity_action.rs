@@ -4,11 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::ScopeId;
-use crate::model::name::abbreviate;
-use crate::model::platform::ScopeLevel;
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
+use crate::ids::ScopeId;
+use crate::name::abbreviate;
+use crate::platform::ScopeLevel;
+use crate::scopes;
+use crate::state::{OrgState, State};
 
 /// The actions on an entity whose action table has no rows: the name, the action of the check, and
 /// whether it is about a single instance. `view` must not become the check's `view`, which opens a

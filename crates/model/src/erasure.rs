@@ -13,15 +13,14 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::model::command::CLUSTER_LABEL;
-use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, UserId};
-use crate::model::mutation::Mutation;
-use crate::model::name::Name;
-use crate::model::object::{CredentialKind, Meta};
-use crate::model::outcome::Recorded;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, ErasureMarker, Stored};
-
+use crate::command::CLUSTER_LABEL;
+use crate::ids::{ObjectId, OrgCode, RequestId, Revision, UserId};
+use crate::mutation::Mutation;
+use crate::name::Name;
+use crate::object::{CredentialKind, Meta};
+use crate::outcome::Recorded;
+use crate::state::{OrgState, State};
+use crate::stored::{Delta, ErasureMarker, Stored};
 pub use redactor::Redactor;
 pub(super) use redactor::erased_name;
 
@@ -52,7 +51,8 @@ pub struct Erased {
 
 impl Erasure {
     /// Returns `None` unless the user exists or was removed.
-    pub(crate) fn new(org: &OrgState, user: &UserId, pseudonym: UserId) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn new(org: &OrgState, user: &UserId, pseudonym: UserId) -> Option<Self> {
         let (_, revision) = known_users(org).find(|(id, _)| *id == user.as_str())?;
         let mut of_revision = known_users(org).filter(|(_, at)| *at == revision);
         let position = of_revision.position(|(id, _)| id == user.as_str())?;
@@ -75,7 +75,8 @@ impl Erasure {
         self.rewritten = full.blanked_beyond(&plain, org).collect();
     }
 
-    pub(crate) fn marker(&self, meta: Meta) -> Stored {
+    #[doc(hidden)]
+    pub fn marker(&self, meta: Meta) -> Stored {
         let (org, pseudonym) = (self.org.clone(), self.pseudonym.clone());
         Stored::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
     }
@@ -98,7 +99,8 @@ fn known_users(org: &OrgState) -> impl Iterator<Item = (&str, Revision)> {
 
 impl OrgState {
     /// Whether an ID belonged to an object that was removed, or to a user who was erased.
-    pub(crate) fn is_retired(&self, id: &ObjectId) -> bool {
+    #[doc(hidden)]
+    pub fn is_retired(&self, id: &ObjectId) -> bool {
         let is_erased = |user| self.retired.contains_key(&self.erased_id(user));
         !self.retired.is_empty()
             && (self.retired.contains_key(id.to_string().as_str())
@@ -107,7 +109,8 @@ impl OrgState {
 
     /// The text under which an erased user's ID stays retired. It is a salted hash, because the ID
     /// may name the user. It is stored, so it must never change.
-    pub(crate) fn erased_id(&self, user: &UserId) -> Arc<str> {
+    #[doc(hidden)]
+    pub fn erased_id(&self, user: &UserId) -> Arc<str> {
         let hash =
             Sha256::digest(format!("{} {} {user}", self.org.org, self.org.meta.created_at.0));
         let number = hash.iter().take(16).fold(0, |all, byte| all << 8 | u128::from(*byte));
@@ -117,7 +120,8 @@ impl OrgState {
 
 impl State {
     /// The names on a user's invitations that another author has as a label too.
-    pub(crate) fn shared_labels(&self, org: &OrgCode, user: &UserId) -> BTreeSet<Name> {
+    #[doc(hidden)]
+    pub fn shared_labels(&self, org: &OrgCode, user: &UserId) -> BTreeSet<Name> {
         let holder = ObjectId::User(org.clone(), user.clone());
         let is_shared = |label: &Name| {
             let mut same = self.credentials.values().filter(|other| other.label == *label);
@@ -143,7 +147,8 @@ impl State {
 
     /// Redacts every object and outcome of the user's organisation. Returns `None` and changes
     /// nothing if the user is not found.
-    pub(crate) fn erase(&mut self, erasure: &Erasure) -> Option<Erased> {
+    #[doc(hidden)]
+    pub fn erase(&mut self, erasure: &Erasure) -> Option<Erased> {
         let org = self.orgs.get(&erasure.org)?;
         let redactor =
             Redactor::new(self, &erasure.org, &erasure.user(org)?, erasure.pseudonym.clone());

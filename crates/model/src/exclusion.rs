@@ -10,15 +10,14 @@ use imbl::OrdSet;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId};
-use crate::model::object::{RoleGrant, User, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-use crate::model::state::OrgState;
-use crate::model::stored::{AttachmentKind, AttachmentValue};
-
-pub(crate) use bypass::{Bypass, BypassSearch};
-pub(crate) use extent::Extents;
+use crate::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId};
+use crate::object::{RoleGrant, User, UserType};
+use crate::place::{Bounds, Place};
+use crate::reach::Reach;
+use crate::state::OrgState;
+use crate::stored::{AttachmentKind, AttachmentValue};
+pub use bypass::{Bypass, BypassSearch};
+pub use extent::Extents;
 
 pub type Exclusions = BTreeMap<ExclusionId, Exclusion>;
 
@@ -46,7 +45,7 @@ pub struct Conflict {
 
 /// A user or an application. A user need not be stored yet. The default holds nothing.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Holder<'a> {
+pub struct Holder<'a> {
     user: Option<&'a User>,
     roles: &'a [RoleGrant],
 }
@@ -88,7 +87,8 @@ impl Exclusion {
     }
 
     /// Whether an object is one of the members.
-    pub(crate) fn names(&self, object: &ObjectId) -> bool {
+    #[doc(hidden)]
+    pub fn names(&self, object: &ObjectId) -> bool {
         match object {
             ObjectId::Set(_, id) => self.permission_sets.contains(id),
             ObjectId::UserGroup(_, id) => self.user_groups.contains(id),
@@ -97,7 +97,8 @@ impl Exclusion {
         }
     }
 
-    pub(crate) fn without(&self, member: &ObjectId) -> Self {
+    #[doc(hidden)]
+    pub fn without(&self, member: &ObjectId) -> Self {
         let mut rest = self.clone();
         match member {
             ObjectId::Set(_, id) => _ = rest.permission_sets.remove(id),
@@ -109,7 +110,8 @@ impl Exclusion {
     }
 
     /// Users and applications, among which are all that hold two members.
-    pub(crate) fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
+    #[doc(hidden)]
+    pub fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
         let code = &org.org.org;
         let of_sets = self.permission_sets.iter().map(|set| org.set_holders(set));
         let of_roles = self.roles.iter().filter_map(|role| org.role_users.get(role));
@@ -182,11 +184,11 @@ impl Exclusion {
 }
 
 impl<'a> Holder<'a> {
-    pub(crate) fn of_user(user: &'a User) -> Self {
+    pub fn of_user(user: &'a User) -> Self {
         Self { user: Some(user), roles: &user.more().roles }
     }
 
-    pub(crate) fn find(org: &'a OrgState, subject: &ObjectId) -> Option<Self> {
+    pub fn find(org: &'a OrgState, subject: &ObjectId) -> Option<Self> {
         match subject {
             ObjectId::User(_, id) => Some(Self::of_user(org.users.get(id)?)),
             ObjectId::Application(_, id) => {
@@ -197,12 +199,7 @@ impl<'a> Holder<'a> {
     }
 
     /// The conflicts that the holder has now or will have later.
-    pub(crate) fn conflicts(
-        self,
-        org: &'a OrgState,
-        all: &Exclusions,
-        now: Tick,
-    ) -> BTreeSet<Conflict> {
+    pub fn conflicts(self, org: &'a OrgState, all: &Exclusions, now: Tick) -> BTreeSet<Conflict> {
         self.overlaps(org, all, now).into_iter().map(|overlap| overlap.conflict).collect()
     }
 
@@ -288,7 +285,8 @@ impl OrgState {
 
     /// The places and the period of each permission set, access control and rule of a user group.
     /// No places mean the whole organisation.
-    pub(crate) fn places_granted_by(
+    #[doc(hidden)]
+    pub fn places_granted_by(
         &self,
         group: &UserGroupId,
     ) -> impl Iterator<Item = (&[Place], Bounds)> + use<'_> {
@@ -310,7 +308,8 @@ impl OrgState {
     }
 
     /// Everyone who violates one of some exclusions.
-    pub(crate) fn violations(&self, all: &Exclusions, now: Tick) -> Vec<(ObjectId, Conflict)> {
+    #[doc(hidden)]
+    pub fn violations(&self, all: &Exclusions, now: Tick) -> Vec<(ObjectId, Conflict)> {
         let subjects: BTreeSet<ObjectId> =
             all.values().flat_map(|exclusion| exclusion.possible_violators(self)).collect();
 

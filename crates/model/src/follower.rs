@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::codec::Compound;
-use crate::model::command::Command;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision};
-use crate::model::name::{Name, fold};
-use crate::model::object::{Credential, CredentialKind, Secret};
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentEdit, AttachmentValue};
+use crate::codec::Compound;
+use crate::command::Command;
+use crate::ids::{CredentialId, ObjectId, OrgCode, Revision};
+use crate::name::{Name, fold};
+use crate::object::{Credential, CredentialKind, Secret};
+use crate::place::Place;
+use crate::reach::Reach;
+use crate::state::{OrgState, State};
+use crate::stored::{AttachmentEdit, AttachmentValue};
 
 const OFFLINE_SECONDS_DEFAULT: u64 = 72 * 60 * 60;
 
@@ -49,9 +49,11 @@ pub struct FollowerKey {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Extent {
     pub place: Place,
-    pub(crate) has_emails: bool,
+    #[doc(hidden)]
+    pub has_emails: bool,
     /// The names that several subjects share, of whom the copy may have only one.
-    pub(crate) ambiguous_names: BTreeSet<Arc<str>>,
+    #[doc(hidden)]
+    pub ambiguous_names: BTreeSet<Arc<str>>,
     /// The certificates by which the cluster identifies callers. A copy that lacks such a credential
     /// must not take its caller for someone else.
     pub certificates: Arc<BTreeSet<Secret>>,
@@ -152,7 +154,8 @@ impl State {
         keys.into_iter().map(|key| key.id.clone()).collect()
     }
 
-    pub(crate) fn credential_in_force(&self, id: &CredentialId) -> Option<&Arc<Credential>> {
+    #[doc(hidden)]
+    pub fn credential_in_force(&self, id: &CredentialId) -> Option<&Arc<Credential>> {
         self.credentials.get(id).filter(|it| !it.revoked && it.bounds.hold(self.clock))
     }
 
@@ -179,7 +182,8 @@ impl OrgState {
     }
 
     /// Whether this is a copy that cannot tell whether a name means one of its subjects.
-    pub(crate) fn may_lack_name(&self, name: &str, is_known: bool) -> bool {
+    #[doc(hidden)]
+    pub fn may_lack_name(&self, name: &str, is_known: bool) -> bool {
         self.extent.as_ref().is_some_and(|extent| {
             (!is_known && !extent.has_emails && fold(name).contains('@'))
                 || extent.ambiguous_names.iter().any(|it| fold(name).contains(&fold(it)))
@@ -187,7 +191,8 @@ impl OrgState {
     }
 
     /// Limits a reach to the place of a copy, which does not know what is closed elsewhere.
-    pub(crate) fn within_extent(&self, reach: Reach) -> Reach {
+    #[doc(hidden)]
+    pub fn within_extent(&self, reach: Reach) -> Reach {
         match &self.extent {
             Some(extent) => reach.and(self, &Reach::of_places(std::slice::from_ref(&extent.place))),
             None => reach,

@@ -6,15 +6,15 @@
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::{Assign, Reference, Verb};
-use crate::model::ids::{SetId, Tick, UserGroupId, UserId};
-use crate::model::memberships::EffectiveMembership;
-use crate::model::object::{Membership, SetGrant, User};
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-use crate::model::scopes::overlap;
-use crate::model::state::OrgState;
-use crate::model::stored::{Grants, Stored};
+use crate::command::{Assign, Reference, Verb};
+use crate::ids::{SetId, Tick, UserGroupId, UserId};
+use crate::memberships::EffectiveMembership;
+use crate::object::{Membership, SetGrant, User};
+use crate::place::{Bounds, Place};
+use crate::reach::Reach;
+use crate::scopes::overlap;
+use crate::state::OrgState;
+use crate::stored::{Grants, Stored};
 
 /// Changes the permission sets of a user group, as `Command::AssignSets` does for a user.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::model::access_rule::AccessRule;
-use crate::model::memberships::EffectiveMembership;
-use crate::model::object::{User, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-use crate::model::scopes::overlap;
-use crate::model::state::OrgState;
+use crate::access_rule::AccessRule;
+use crate::memberships::EffectiveMembership;
+use crate::object::{User, UserType};
+use crate::place::{Bounds, Place};
+use crate::reach::Reach;
+use crate::scopes::overlap;
+use crate::state::OrgState;
 
 /// A rule of a user, with its source.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

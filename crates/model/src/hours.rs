@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::condition::{Date, DayWindow, Window};
-use crate::model::ids::{OrgCode, Tick};
-use crate::model::object::Meta;
-use crate::model::place::Place;
-use crate::model::state::OrgState;
+use crate::condition::{Date, DayWindow, Window};
+use crate::ids::{OrgCode, Tick};
+use crate::object::Meta;
+use crate::place::Place;
+use crate::state::OrgState;
 
 /// The weekly hours of a place, or its hours on one date.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -123,7 +123,7 @@ impl OrgState {
 
 /// Compares two results of [`OrgState::effective_hours`]: whether `own` is open at a local time at
 /// which `other` is closed. Dates that are past in every time zone at `from` are ignored.
-pub(crate) fn opens_beyond(own: &[&Arc<Hours>], other: &[&Arc<Hours>], from: Tick) -> bool {
+pub fn opens_beyond(own: &[&Arc<Hours>], other: &[&Arc<Hours>], from: Tick) -> bool {
     let Some(first) = Date::in_zone(from, "UTC").and_then(Date::previous) else { return true };
 
     let mut week = std::iter::successors(Some(first), |date| date.following()).take(7);

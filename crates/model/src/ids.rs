@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{CODE_CHARS_MAX, EXTERNAL_ID_CHARS_MAX, NAME_CHARS_MAX};
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 /// Why a text is not the identifier it was given for.
 #[derive(Clone, Debug, PartialEq, Eq)]

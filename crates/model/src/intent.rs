@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{CredentialId, ObjectId};
-use crate::model::stored::Delta;
+use crate::ids::{CredentialId, ObjectId};
+use crate::stored::Delta;
 
 /// Stored beside a pending proposal or schedule, from cluster version 3 on.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

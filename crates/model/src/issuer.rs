@@ -11,9 +11,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::IssuerId;
-use crate::model::name::abbreviate;
-
+use crate::ids::IssuerId;
+use crate::name::abbreviate;
 pub use key_set::KeySet;
 pub use options::*;
 
@@ -49,7 +48,8 @@ impl KeySource {
 }
 
 impl Issuer {
-    pub(crate) fn names_users_by_id(&self) -> bool {
+    #[doc(hidden)]
+    pub fn names_users_by_id(&self) -> bool {
         matches!(&self.subject, TokenSubject::User(claim) if !is_email_claim(claim))
     }
 

@@ -12,7 +12,7 @@ use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
 use crate::limits::{LABEL_KEY_CHARS_MAX, LABEL_VALUE_CHARS_MAX};
-use crate::model::name::{abbreviate, is_bidirectional_control, is_visible};
+use crate::name::{abbreviate, is_bidirectional_control, is_visible};
 
 /// Precedes a key in a selector or a header, to tell it from a field of the store.
 pub const LABEL_PREFIX: &str = "label.";

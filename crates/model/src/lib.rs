@@ -1,9 +1,10 @@
 //! The objects of the policy, the commands that change them, and the state that holds them. The
-//! rules are in `plan` and `decide`.
+//! rules are in `bailiwick-plan` and `bailiwick-decide`.
 //!
 //! Read in this order: `ids`, `name`, `access`, `path`, `place`, `object` and `stored` define what
 //! exists; `mutation` defines the requests, `outcome` their results, and `state` the data that they
-//! change. `codec` converts between these types and the released encodings.
+//! change. `codec` converts between these types and the released encodings. `request` and
+//! `report` define what clients ask and receive.
 
 pub mod access;
 #[doc(hidden)]
@@ -11,7 +12,8 @@ pub mod access_rule;
 #[doc(hidden)]
 pub mod action_resource;
 pub mod action_table;
-pub(crate) mod action_table_lint;
+#[doc(hidden)]
+pub mod action_table_lint;
 pub mod admin_module;
 #[doc(hidden)]
 pub mod alternatives;
@@ -27,7 +29,8 @@ pub mod condition;
 pub mod credential;
 pub mod directory;
 pub mod effects;
-pub(crate) mod entity_action;
+#[doc(hidden)]
+pub mod entity_action;
 pub mod erasure;
 #[doc(hidden)]
 pub mod exclusion;
@@ -42,6 +45,7 @@ pub mod ids;
 pub mod intent;
 pub mod issuer;
 pub mod labels;
+pub mod limits;
 #[doc(hidden)]
 pub mod memberships;
 #[doc(hidden)]
@@ -50,14 +54,16 @@ pub mod moment;
 #[doc(hidden)]
 pub mod mutation;
 pub mod name;
-pub(crate) mod not_found;
+#[doc(hidden)]
+pub mod not_found;
 pub mod object;
 pub mod outcome;
 pub mod path;
 pub mod people;
 pub mod permission;
 pub mod place;
-pub(crate) mod place_set;
+#[doc(hidden)]
+pub mod place_set;
 pub mod platform;
 pub mod proposal;
 #[doc(hidden)]
@@ -69,7 +75,8 @@ pub mod relations;
 pub mod report;
 pub mod request;
 pub mod review;
-pub(crate) mod rule_lint;
+#[doc(hidden)]
+pub mod rule_lint;
 mod rule_tests;
 pub mod schedule;
 pub mod scopes;

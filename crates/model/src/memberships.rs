@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::{Reference, Verb};
-use crate::model::ids::{UserGroupId, UserId};
-use crate::model::object::User;
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-use crate::model::state::OrgState;
+use crate::command::{Reference, Verb};
+use crate::ids::{UserGroupId, UserId};
+use crate::object::User;
+use crate::place::{Bounds, Place};
+use crate::reach::Reach;
+use crate::state::OrgState;
 
 /// A membership at one place. The JSON form is stored.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

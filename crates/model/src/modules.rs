@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::ids::{ModuleId, ObjectId};
-use crate::model::permission::Actions;
-use crate::model::platform::{Module, Platform};
-use crate::model::state::OrgState;
-use crate::model::stored::{AttachmentKind, AttachmentValue};
+use crate::ids::{ModuleId, ObjectId};
+use crate::permission::Actions;
+use crate::platform::{Module, Platform};
+use crate::state::OrgState;
+use crate::stored::{AttachmentKind, AttachmentValue};
 
 /// The actions that permission sets may grant on each sub-module.
 pub type CustomModules = BTreeMap<ModuleId, Actions>;

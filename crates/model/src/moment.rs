@@ -4,7 +4,7 @@
 mod days;
 
 pub use self::days::{Direction, date_of, describe_day, describe_end, parse_period};
-use crate::model::ids::Tick;
+use crate::ids::Tick;
 
 const SECOND_MS: u64 = 1_000;
 const DAY_S: i64 = 86_400;

@@ -9,27 +9,26 @@ mod urgency;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crate::access_rule::RuleCommand;
+use crate::audit_retention::Floor;
+use crate::command::{Actor, Command, Envelope};
+use crate::directory::Provision;
+use crate::group_sets::AssignGroupSets;
+use crate::hours::HoursCommand;
+use crate::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, RuleId, Tick, UserId};
+use crate::memberships::{EditMayAssign, PlaceMembers};
+use crate::object::Proposal;
+use crate::place::Place;
+use crate::provider_session::ProviderSession;
+use crate::reassignment::Reassignment;
+use crate::review::ReviewCommand;
+use crate::schedule::{Failure, ScheduleId};
+use crate::sign_in::SignInCommand;
+use crate::state::State;
+use crate::stored::{AttachmentEdit, Delta};
+use crate::temporary_places::Widening;
 pub use entry_kind::EntryKind;
 pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
-
-use crate::model::access_rule::RuleCommand;
-use crate::model::audit_retention::Floor;
-use crate::model::command::{Actor, Command, Envelope};
-use crate::model::directory::Provision;
-use crate::model::group_sets::AssignGroupSets;
-use crate::model::hours::HoursCommand;
-use crate::model::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, RuleId, Tick, UserId};
-use crate::model::memberships::{EditMayAssign, PlaceMembers};
-use crate::model::object::Proposal;
-use crate::model::place::Place;
-use crate::model::provider_session::ProviderSession;
-use crate::model::reassignment::Reassignment;
-use crate::model::review::ReviewCommand;
-use crate::model::schedule::{Failure, ScheduleId};
-use crate::model::sign_in::SignInCommand;
-use crate::model::state::State;
-use crate::model::stored::{AttachmentEdit, Delta};
-use crate::model::temporary_places::Widening;
 
 /// A requested change. Rules match every variant by name, so that a new one does not compile until
 /// each rule has classified it.

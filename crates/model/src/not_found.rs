@@ -1,16 +1,18 @@
 //! Rejections for objects that don't exist. Objects that the caller may not see get the same
 //! rejections, so that a refusal doesn't reveal whether an object exists.
 
-use crate::model::ids::*;
-use crate::model::name::abbreviate;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Place;
+use crate::ids::*;
+use crate::name::abbreviate;
+use crate::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::place::Place;
 
-pub(crate) fn org(org: &OrgCode) -> Rejection {
+#[doc(hidden)]
+pub fn org(org: &OrgCode) -> Rejection {
     Rejection::new(RejectionCode::OrgUnknown, format!("organisation `{org}` not found"))
 }
 
-pub(crate) fn place(place: &Place) -> Rejection {
+#[doc(hidden)]
+pub fn place(place: &Place) -> Rejection {
     match place {
         Place::Org => Rejection::new(RejectionCode::OrgUnknown, "organisation not found"),
         Place::Zone(code) => {
@@ -23,11 +25,13 @@ pub(crate) fn place(place: &Place) -> Rejection {
     }
 }
 
-pub(crate) fn store(code: &StoreCode) -> Rejection {
+#[doc(hidden)]
+pub fn store(code: &StoreCode) -> Rejection {
     Rejection::new(RejectionCode::StoreUnknown, format!("store `{code}` not found"))
 }
 
-pub(crate) fn stores(codes: &[&StoreCode]) -> Rejection {
+#[doc(hidden)]
+pub fn stores(codes: &[&StoreCode]) -> Rejection {
     match codes {
         [one] => store(one),
         several => Rejection::new(
@@ -38,15 +42,18 @@ pub(crate) fn stores(codes: &[&StoreCode]) -> Rejection {
     }
 }
 
-pub(crate) fn till(store: &StoreCode, code: &TillCode) -> Rejection {
+#[doc(hidden)]
+pub fn till(store: &StoreCode, code: &TillCode) -> Rejection {
     Rejection::new(RejectionCode::TillUnknown, format!("till `{store}/{code}` not found"))
 }
 
-pub(crate) fn user(user: &UserId) -> Rejection {
+#[doc(hidden)]
+pub fn user(user: &UserId) -> Rejection {
     Rejection::new(RejectionCode::UserUnknown, format!("user `{user}` not found"))
 }
 
-pub(crate) fn users(ids: &[&UserId]) -> Rejection {
+#[doc(hidden)]
+pub fn users(ids: &[&UserId]) -> Rejection {
     match ids {
         [one] => user(one),
         several => {
@@ -56,39 +63,48 @@ pub(crate) fn users(ids: &[&UserId]) -> Rejection {
     }
 }
 
-pub(crate) fn user_group(group: &str) -> Rejection {
+#[doc(hidden)]
+pub fn user_group(group: &str) -> Rejection {
     Rejection::new(RejectionCode::UserGroupUnknown, format!("user group `{group}` not found"))
 }
 
-pub(crate) fn control(control: &str) -> Rejection {
+#[doc(hidden)]
+pub fn control(control: &str) -> Rejection {
     Rejection::new(RejectionCode::ControlUnknown, format!("access control `{control}` not found"))
 }
 
-pub(crate) fn set(id: &SetId) -> Rejection {
+#[doc(hidden)]
+pub fn set(id: &SetId) -> Rejection {
     Rejection::new(RejectionCode::SetUnknown, format!("permission set `{id}` not found"))
 }
 
-pub(crate) fn role(text: &str) -> Rejection {
+#[doc(hidden)]
+pub fn role(text: &str) -> Rejection {
     Rejection::new(RejectionCode::RoleUnknown, format!("role `{}` not found", abbreviate(text)))
 }
 
-pub(crate) fn application(id: &ApplicationId) -> Rejection {
+#[doc(hidden)]
+pub fn application(id: &ApplicationId) -> Rejection {
     Rejection::new(RejectionCode::ApplicationUnknown, format!("application `{id}` not found"))
 }
 
-pub(crate) fn directory(id: &ApplicationId) -> Rejection {
+#[doc(hidden)]
+pub fn directory(id: &ApplicationId) -> Rejection {
     Rejection::new(NewerCode::DirectoryUnknown, format!("directory `{id}` not found"))
 }
 
-pub(crate) fn credential(id: &CredentialId) -> Rejection {
+#[doc(hidden)]
+pub fn credential(id: &CredentialId) -> Rejection {
     Rejection::new(RejectionCode::CredentialUnknown, format!("credential `{id}` not found"))
 }
 
-pub(crate) fn issuer(id: &IssuerId) -> Rejection {
+#[doc(hidden)]
+pub fn issuer(id: &IssuerId) -> Rejection {
     Rejection::new(RejectionCode::IssuerUnknown, format!("issuer `{id}` not found"))
 }
 
-pub(crate) fn proposal(id: RequestId) -> Rejection {
+#[doc(hidden)]
+pub fn proposal(id: RequestId) -> Rejection {
     let message = format!(
         "proposal `{id}` not found: it may have been approved, declined or withdrawn, or have \
          expired"
@@ -96,7 +112,8 @@ pub(crate) fn proposal(id: RequestId) -> Rejection {
     Rejection::new(RejectionCode::ProposalUnknown, message)
 }
 
-pub(crate) fn attachment_target(target: &ObjectId) -> Rejection {
+#[doc(hidden)]
+pub fn attachment_target(target: &ObjectId) -> Rejection {
     match target {
         ObjectId::User(_, id) => user(id),
         ObjectId::Application(_, id) => application(id),
@@ -109,10 +126,12 @@ pub(crate) fn attachment_target(target: &ObjectId) -> Rejection {
     }
 }
 
-pub(crate) fn review(id: &ReviewId) -> Rejection {
+#[doc(hidden)]
+pub fn review(id: &ReviewId) -> Rejection {
     Rejection::new(NewerCode::ReviewUnknown, format!("review `{id}` not found"))
 }
 
-pub(crate) fn rule(id: &RuleId) -> Rejection {
+#[doc(hidden)]
+pub fn rule(id: &RuleId) -> Rejection {
     Rejection::new(NewerCode::RuleUnknown, format!("rule `{id}` not found"))
 }

@@ -7,16 +7,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::{Class, Grant, Level, Levels};
-use crate::model::ids::*;
-use crate::model::name::{Name, abbreviate};
-use crate::model::permission::Permission;
-use crate::model::place::Bounds;
-
-pub use crate::model::codec::released::Object;
-pub use crate::model::people::*;
-pub use crate::model::platform::Platform;
-pub use crate::model::proposal::Proposal;
+use crate::access::{Class, Grant, Level, Levels};
+pub use crate::codec::released::Object;
+use crate::ids::*;
+use crate::name::{Name, abbreviate};
+pub use crate::people::*;
+use crate::permission::Permission;
+use crate::place::Bounds;
+pub use crate::platform::Platform;
+pub use crate::proposal::Proposal;
 
 /// Who last touched an object, and when.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -6,12 +6,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::codec::released::Change;
+use crate::command::{Actor, Idempotency};
+use crate::ids::*;
 use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};
-pub use crate::model::codec::released::Change;
-use crate::model::command::{Actor, Idempotency};
-use crate::model::ids::*;
-use crate::model::stored::Delta;
+use crate::stored::Delta;
 
+/// Declares an enum whose variants have stable identifiers.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! codes {
     ($(#[$doc:meta])* $name:ident { $($(#[$vdoc:meta])* $variant:ident = $text:literal,)* }) => {
         $(#[$doc])*
@@ -36,7 +39,6 @@ macro_rules! codes {
         }
     };
 }
-pub(crate) use codes;
 
 codes! {
     /// Why a command was refused.

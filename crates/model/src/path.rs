@@ -13,7 +13,8 @@ pub use template::{
     Part, Template, TemplateNote, canonical_segments, covers, example, method_and_parts,
     parts_meet, takes_calls, template, unheard_of,
 };
-pub(crate) use template::{TAIL, fill};
+#[doc(hidden)]
+pub use template::{TAIL, fill};
 
 /// Returns the value of a query parameter that occurs exactly once, as it is written. Names are
 /// decoded, and their case is ignored: a server may take another spelling for the same parameter.

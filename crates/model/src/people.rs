@@ -7,12 +7,12 @@ use std::sync::Arc;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::model::ids::*;
-use crate::model::issuer::Issuer;
-use crate::model::name::{Name, abbreviate};
-use crate::model::object::Meta;
-use crate::model::permission::ModuleGrant;
-use crate::model::place::{Bounds, Place, PlaceLevel};
+use crate::ids::*;
+use crate::issuer::Issuer;
+use crate::name::{Name, abbreviate};
+use crate::object::Meta;
+use crate::permission::ModuleGrant;
+use crate::place::{Bounds, Place, PlaceLevel};
 
 /// The people that a control or a group is for (AC-5): those who work for the org, or its customers
 /// (business buyers, partners).

@@ -6,8 +6,8 @@ use std::str::FromStr;
 use bitflags::bitflags;
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::ModuleId;
-use crate::model::name::abbreviate;
+use crate::ids::ModuleId;
+use crate::name::abbreviate;
 
 /// The module whose sub-modules govern administration.
 pub const ADMINISTRATION: &str = "Administration/";
@@ -191,7 +191,7 @@ impl FromStr for Permission {
             )
         })?;
         Ok(Self {
-            module: module.parse().map_err(|why: crate::model::ids::BadId| why.to_string())?,
+            module: module.parse().map_err(|why: crate::ids::BadId| why.to_string())?,
             action: action.parse()?,
         })
     }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::*;
-use crate::model::name::abbreviate;
-use crate::model::state::OrgState;
+use crate::ids::*;
+use crate::name::abbreviate;
+use crate::state::OrgState;
 
 /// The place at which an assignment holds. A zone or a concept includes everything below it, now
 /// and later (UM-9).

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use imbl::OrdSet;
 
-use crate::model::ids::{ConceptCode, StoreCode, ZoneCode};
-use crate::model::object::Store;
-use crate::model::place::Place;
-use crate::model::state::OrgState;
+use crate::ids::{ConceptCode, StoreCode, ZoneCode};
+use crate::object::Store;
+use crate::place::Place;
+use crate::state::OrgState;
 
 /// Places by their kind. Each question takes some lookups, however many places there are.
 pub struct PlaceSet<'a> {
@@ -161,10 +161,10 @@ impl<'a> PlaceSet<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::object::{Concept, Meta, Org, Zone};
-    use crate::model::reach::intersection;
-    use crate::model::state::State;
-    use crate::model::stored::Stored;
+    use crate::object::{Concept, Meta, Org, Zone};
+    use crate::reach::intersection;
+    use crate::state::State;
+    use crate::stored::Stored;
 
     /// Zones and concepts in trees, and a store for each way to lie in them.
     fn state() -> State {

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::Grant;
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::object::Meta;
-use crate::model::path::{Part, method_and_parts};
-use crate::model::people::Audience;
-use crate::model::permission::{Actions, ModuleGrant};
+use crate::access::Grant;
+use crate::ids::*;
+use crate::name::Name;
+use crate::object::Meta;
+use crate::path::{Part, method_and_parts};
+use crate::people::Audience;
+use crate::permission::{Actions, ModuleGrant};
 
 /// All of it. Lists are sorted by id, each id once.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

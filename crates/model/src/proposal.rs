@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::Command;
-use crate::model::credential::Principal;
-use crate::model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick, UserId};
-use crate::model::object::{CredentialKind, Meta, Secret};
+use crate::command::Command;
+use crate::credential::Principal;
+use crate::ids::{CredentialId, OrgCode, RequestId, Revision, Tick, UserId};
+use crate::object::{CredentialKind, Meta, Secret};
 
 /// A proposed command. A proposal never changes. It is removed when it is approved, declined or
 /// withdrawn, or when its time ends. `Meta` says when it was made, and by whom.
@@ -40,7 +40,8 @@ impl Proposal {
         self.is_made_by(&kind.into())
     }
 
-    pub(crate) fn is_made_by(&self, principal: &Principal) -> bool {
+    #[doc(hidden)]
+    pub fn is_made_by(&self, principal: &Principal) -> bool {
         principal.org().is_none_or(|org| *org == self.org)
             && principal.is_person(self.user.as_ref())
     }

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use crate::ids::{CredentialId, Tick};
 use crate::limits::REVOKED_SESSIONS_MAX;
-use crate::model::ids::{CredentialId, Tick};
 
 /// The times in a token are whole seconds.
 const RESOLUTION_MS: u64 = 1_000;

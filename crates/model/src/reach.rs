@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use imbl::OrdSet;
 
-use crate::model::ids::StoreCode;
-use crate::model::object::{User, UserType};
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::state::OrgState;
+use crate::ids::StoreCode;
+use crate::object::{User, UserType};
+use crate::place::Place;
+use crate::place_set::PlaceSet;
+use crate::state::OrgState;
 
 /// The part of an org where something holds. In stored lists of places, an empty list means the
 /// whole org for an assignment, and nowhere for a user's own places. Converting them to a `Reach`

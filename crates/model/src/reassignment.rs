@@ -3,10 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::{Command, Reference, UserRow};
-use crate::model::ids::{OrgCode, UserId};
-use crate::model::mutation::Mutation;
-use crate::model::place::Place;
+use crate::command::{Command, Reference, UserRow};
+use crate::ids::{OrgCode, UserId};
+use crate::mutation::Mutation;
+use crate::place::Place;
 
 /// Proposals and schedules store the JSON form.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::ids::{ObjectId, OrgCode, Revision};
-use crate::model::object::{RoleGrant, SetGrant};
-use crate::model::place::{Bounds, Place};
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+use crate::ids::{ObjectId, OrgCode, Revision};
+use crate::object::{RoleGrant, SetGrant};
+use crate::place::{Bounds, Place};
+use crate::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// The objects whose relations a change adds, removes or alters.
 ///
@@ -24,19 +24,19 @@ pub fn changes_group_sets(change: &Delta) -> bool {
 
 /// A reference from its holder to another object, at one place.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Relation {
-    pub(crate) target: ObjectId,
-    pub(crate) place: Option<Place>,
-    pub(crate) terms: Terms,
+pub struct Relation {
+    pub target: ObjectId,
+    pub place: Option<Place>,
+    pub terms: Terms,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct Terms {
-    pub(crate) bounds: Bounds,
+pub struct Terms {
+    pub bounds: Bounds,
     /// Whether an access group only observes, or a till is suspended.
-    pub(crate) is_inactive: bool,
+    pub is_inactive: bool,
     /// The version of a rule or of opening hours, every edit of which concerns its target.
-    pub(crate) version: Option<Revision>,
+    pub version: Option<Revision>,
 }
 
 impl Relation {
@@ -69,11 +69,11 @@ impl Relation {
 }
 
 /// The holder's relations before and after a change.
-pub(crate) fn sides(change: &Delta) -> [BTreeSet<Relation>; 2] {
+pub fn sides(change: &Delta) -> [BTreeSet<Relation>; 2] {
     [&change.before, &change.after].map(|side| side.iter().flat_map(relations_of).collect())
 }
 
-pub(crate) fn relations_of(object: &Stored) -> Vec<Relation> {
+pub fn relations_of(object: &Stored) -> Vec<Relation> {
     let Some(org) = object.org() else { return Vec::new() };
     let access_group = |id| Relation::to(ObjectId::Group(org.clone(), id));
     let zone = |code| Relation::to(ObjectId::Zone(org.clone(), code));

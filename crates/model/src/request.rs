@@ -5,9 +5,9 @@ use std::fmt;
 use bitflags::bitflags;
 use serde::{Deserialize, Serialize};
 
-pub use crate::model::entity_action::EntityAction;
-use crate::model::outcome::codes;
-use crate::model::permission::Action;
+use crate::codes;
+pub use crate::entity_action::EntityAction;
+use crate::permission::Action;
 
 /// Whose access is in question. A till's id is exactly `STORE/TILL`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

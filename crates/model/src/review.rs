@@ -11,14 +11,15 @@ mod scope;
 
 use std::sync::Arc;
 
-pub use command::{ReviewCommand, SeenRight};
-pub use right::{RightKey, RightKind};
-pub(crate) use scope::ReviewScope;
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{ReviewId, Revision, Tick, UserId};
-use crate::model::place::Place;
-use crate::model::stored::{Delta, Record, RecordValue};
+use crate::ids::{ReviewId, Revision, Tick, UserId};
+use crate::place::Place;
+use crate::stored::{Delta, Record, RecordValue};
+pub use command::{ReviewCommand, SeenRight};
+pub use right::{RightKey, RightKind};
+#[doc(hidden)]
+pub use scope::ReviewScope;
 
 /// A campaign. The record's `Meta` says who opened it, and who set its status.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

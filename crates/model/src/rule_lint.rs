@@ -4,22 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::model::access_rule::{AccessRule, RuleAction};
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::action_table_lint::{RowFlaw, lacking_lower_limit};
-use crate::model::alternatives::Origin;
-use crate::model::condition::{Clause, Property, Test};
-use crate::model::ids::{ObjectId, OrgCode, RuleId, ScopeId, UserGroupId};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::model::temporary_places::{has_time_left, lasts_for};
+use crate::access_rule::{AccessRule, RuleAction};
+use crate::action_table::STAND_IN_PREFIX;
+use crate::action_table_lint::{RowFlaw, lacking_lower_limit};
+use crate::alternatives::Origin;
+use crate::condition::{Clause, Property, Test};
+use crate::ids::{ObjectId, OrgCode, RuleId, ScopeId, UserGroupId};
+use crate::place::{Bounds, Place};
+use crate::place_set::PlaceSet;
+use crate::scopes;
+use crate::state::{OrgState, State};
+use crate::stored::{Delta, Stored};
+use crate::temporary_places::{has_time_left, lasts_for};
 
 /// A valid rule that is probably a mistake.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum RuleFlaw<'a> {
+#[doc(hidden)]
+pub enum RuleFlaw<'a> {
     /// A number has an upper limit, and no lower one.
     LowerLimitMissing(&'a Property),
     /// At one of the rule's places, its group has an alternative that permits all that the rule
@@ -27,11 +28,8 @@ pub(crate) enum RuleFlaw<'a> {
     Ineffective { wider: Origin<'a>, place: Place },
 }
 
-pub(crate) fn flaws<'a>(
-    state: &State,
-    org: &'a OrgState,
-    rule: &'a AccessRule,
-) -> Vec<RuleFlaw<'a>> {
+#[doc(hidden)]
+pub fn flaws<'a>(state: &State, org: &'a OrgState, rule: &'a AccessRule) -> Vec<RuleFlaw<'a>> {
     let alternatives = without_exceptions(org, &rule.terms.allow);
     let ineffective = Limit { state, org, rule }.find_wider(&alternatives);
 
@@ -40,7 +38,8 @@ pub(crate) fn flaws<'a>(
 
 /// Warns of the flaws of changed rules, and of the limits that a changed rule or table makes
 /// ineffective.
-pub(crate) fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
+#[doc(hidden)]
+pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for ((code, action), changed) in changed_actions(after, changes) {
         let Some(org) = after.orgs.get(code) else { continue };
@@ -63,7 +62,8 @@ pub(crate) fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
 }
 
 /// Warns of the limits that become ineffective because their group gets further scopes.
-pub(crate) fn warn_of_controls(
+#[doc(hidden)]
+pub fn warn_of_controls(
     state: &State,
     old: &OrgState,
     org: &OrgState,

@@ -5,10 +5,10 @@ use std::fmt;
 
 use itertools::Itertools;
 
-use crate::model::access_rule::{RuleAction, RuleTerms};
-use crate::model::alternatives::Origin;
-use crate::model::condition::{Clause, Property, PropertyType, RuleTest, Test};
-use crate::model::state::OrgState;
+use crate::access_rule::{RuleAction, RuleTerms};
+use crate::alternatives::Origin;
+use crate::condition::{Clause, Property, PropertyType, RuleTest, Test};
+use crate::state::OrgState;
 
 impl<Group> RuleTerms<Group> {
     /// The requests that the rule permits to those who hold it.
@@ -56,7 +56,8 @@ impl<Group> RuleTerms<Group> {
         ))
     }
 
-    pub(crate) fn lowered(&self) -> impl Iterator<Item = &Test> {
+    #[doc(hidden)]
+    pub fn lowered(&self) -> impl Iterator<Item = &Test> {
         self.tests.iter().flat_map(RuleTest::lowered)
     }
 }
@@ -89,7 +90,8 @@ impl OrgState {
 
 impl Origin<'_> {
     /// One of the alternative's tests as its author wrote it: a bound of a range gives the range.
-    pub(crate) fn as_written(self, test: &Test) -> String {
+    #[doc(hidden)]
+    pub fn as_written(self, test: &Test) -> String {
         let mut written = self.rule().into_iter().flat_map(|rule| &rule.terms.tests);
         let found = written.find(|written| written.lowered().contains(test));
         found.map_or_else(|| test.to_string(), RuleTest::to_string)

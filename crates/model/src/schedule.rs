@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::Command;
-use crate::model::credential::Principal;
-use crate::model::ids::{CredentialId, Tick, UserId};
-use crate::model::name::abbreviate;
-use crate::model::object::CredentialKind;
-use crate::model::stored::Delta;
+use crate::command::Command;
+use crate::credential::Principal;
+use crate::ids::{CredentialId, Tick, UserId};
+use crate::name::abbreviate;
+use crate::object::CredentialKind;
+use crate::stored::Delta;
 
 /// Identifies a scheduled change. It is the revision at which the change was scheduled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -95,7 +95,8 @@ impl Schedule {
         self.is_made_by(&kind.into())
     }
 
-    pub(crate) fn is_made_by(&self, principal: &Principal) -> bool {
+    #[doc(hidden)]
+    pub fn is_made_by(&self, principal: &Principal) -> bool {
         principal.is_person(self.user.as_ref())
     }
 }
@@ -118,7 +119,8 @@ impl ScheduleStatus {
 
 /// The author's credential, if these changes are the run of a schedule. The audit log attributes
 /// the run to it.
-pub(crate) fn author_of_run(changes: &[Delta]) -> Option<CredentialId> {
+#[doc(hidden)]
+pub fn author_of_run(changes: &[Delta]) -> Option<CredentialId> {
     let mut schedules = changes.iter().filter_map(|it| it.after.as_ref()?.record()?.as_schedule());
     schedules.find(|it| it.status == ScheduleStatus::Done).map(|it| it.credential.clone())
 }

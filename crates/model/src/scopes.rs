@@ -5,13 +5,13 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::model::ids::*;
-use crate::model::memberships::EffectiveMembership;
-use crate::model::object::{Application, User, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::platform::{Platform, PlatformScope, ScopeLevel};
-use crate::model::reach::Reach;
-use crate::model::state::{OrgState, State};
+use crate::ids::*;
+use crate::memberships::EffectiveMembership;
+use crate::object::{Application, User, UserType};
+use crate::place::{Bounds, Place};
+use crate::platform::{Platform, PlatformScope, ScopeLevel};
+use crate::reach::Reach;
+use crate::state::{OrgState, State};
 
 /// Where a scope comes from (AC-11).
 #[derive(
@@ -296,7 +296,8 @@ pub fn granted_to(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> 
 
 /// Returns the scopes that a decision evaluates, as if the user had only the selected access
 /// controls.
-pub(crate) fn granted_through<'a>(
+#[doc(hidden)]
+pub fn granted_through<'a>(
     state: &State,
     org: &'a OrgState,
     user: &'a User,
@@ -378,7 +379,8 @@ fn unbound(scope: ScopeId, implied_by: Option<ScopeId>) -> HeldScope {
 }
 
 /// Like [`tighter`], but `None` if the periods have no moment in common.
-pub(crate) fn overlap(a: Bounds, b: Bounds) -> Option<Bounds> {
+#[doc(hidden)]
+pub fn overlap(a: Bounds, b: Bounds) -> Option<Bounds> {
     let both = tighter(a, b);
     both.not_before.zip(both.not_after).is_none_or(|(from, end)| from < end).then_some(both)
 }

@@ -3,37 +3,42 @@
 //!
 //! `parse` reads the text, and `pattern` compares one value.
 
-pub(crate) mod parse;
-pub(crate) mod pattern;
+#[doc(hidden)]
+pub mod parse;
+#[doc(hidden)]
+pub mod pattern;
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use crate::model::codec::{decode_selector, encode_selector};
-use crate::model::labels::LabelKey;
-use crate::model::report::list::{GroupFilter, List};
-use crate::model::selector::pattern::Pattern;
+use crate::codec::{decode_selector, encode_selector};
+use crate::labels::LabelKey;
+use crate::report::list::{GroupFilter, List};
+use crate::selector::pattern::Pattern;
 
 /// Conditions that a store must all meet. There is at least one.
 #[derive(Clone, Debug)]
 pub struct Selector {
     text: Arc<str>,
-    pub(crate) terms: Vec<Term>,
+    #[doc(hidden)]
+    pub terms: Vec<Term>,
 }
 
 /// Why a selector is invalid, with the remedy.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SelectorError(pub(crate) String);
+pub struct SelectorError(#[doc(hidden)] pub String);
 
 #[derive(Clone, Debug)]
-pub(crate) struct Term<C = Condition> {
-    pub(crate) is_negated: bool,
-    pub(crate) condition: C,
+#[doc(hidden)]
+pub struct Term<C = Condition> {
+    pub is_negated: bool,
+    pub condition: C,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Condition {
+#[doc(hidden)]
+pub enum Condition {
     /// Text that the code or the name contains.
     Text(String),
     /// A field or a label that matches one of the patterns.
@@ -45,7 +50,8 @@ pub(crate) enum Condition {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Field {
+#[doc(hidden)]
+pub enum Field {
     Code,
     /// The store's code, also in a list of tills.
     Store,

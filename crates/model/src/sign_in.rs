@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{CredentialId, IssuerId, ObjectId, Revision, Tick, UserId};
-use crate::model::object::{Credential, Secret};
-use crate::model::outcome::AuditRow;
-use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta};
+use crate::ids::{CredentialId, IssuerId, ObjectId, Revision, Tick, UserId};
+use crate::object::{Credential, Secret};
+use crate::outcome::AuditRow;
+use crate::state::State;
+use crate::stored::{AttachmentKind, AttachmentValue, Delta};
 
 /// Starts the credential ID under which a node submits a [`SignInCommand`].
 pub const NODE_ACTOR_PREFIX: &str = "sso-node-";
@@ -82,12 +82,14 @@ impl SignInCommand {
 }
 
 /// Whether a node could submit a change under this ID.
-pub(crate) fn has_node_prefix(id: &CredentialId) -> bool {
+#[doc(hidden)]
+pub fn has_node_prefix(id: &CredentialId) -> bool {
     id.as_str().starts_with(NODE_ACTOR_PREFIX) || rescuing_node(id).is_some()
 }
 
 /// The ID of the node that acts under this ID when it restores an operator's access.
-pub(crate) fn rescuing_node(id: &CredentialId) -> Option<u64> {
+#[doc(hidden)]
+pub fn rescuing_node(id: &CredentialId) -> Option<u64> {
     id.as_str().strip_prefix(RESCUE_ACTOR_PREFIX)?.parse().ok()
 }
 
@@ -97,7 +99,8 @@ pub fn is_sign_in_entry(row: &AuditRow) -> bool {
 }
 
 /// The credential that a sign-in command changed. The audit log attributes the entry to it.
-pub(crate) fn changed_credential(changes: &[Delta]) -> Option<CredentialId> {
+#[doc(hidden)]
+pub fn changed_credential(changes: &[Delta]) -> Option<CredentialId> {
     match changes.first()?.id()?.subject() {
         ObjectId::Credential(id) => Some(id),
         _other => None,

@@ -12,21 +12,28 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use crate::model::audit_retention::AuditRetention;
-use crate::model::codec::IdKind;
-use crate::model::condition::Date;
-use crate::model::directory::Directory;
-use crate::model::effects::EntryId;
-use crate::model::follower::Extent;
-use crate::model::hours::Hours;
-use crate::model::ids::*;
-use crate::model::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
-use crate::model::object::*;
-use crate::model::outcome::Recorded;
-use crate::model::place::Place;
-use crate::model::schedule::ScheduleId;
-use crate::model::stored::{ErasureMarker, Stored, Tombstone};
-use crate::model::version::ClusterVersion;
+use crate::audit_retention::AuditRetention;
+use crate::codec::IdKind;
+use crate::condition::Date;
+use crate::directory::Directory;
+use crate::effects::EntryId;
+use crate::follower::Extent;
+use crate::hours::Hours;
+use crate::ids::*;
+use crate::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
+use crate::object::*;
+use crate::outcome::Recorded;
+use crate::place::Place;
+use crate::schedule::ScheduleId;
+use crate::stored::{ErasureMarker, Stored, Tombstone};
+use crate::version::ClusterVersion;
+#[doc(hidden)]
+pub use attachments::external_id_of;
+pub use attachments::{Attachments, Linked};
+pub use names::*;
+#[doc(hidden)]
+pub use put::bounds_of;
+pub use records::Records;
 
 mod attachments;
 mod authors;
@@ -40,11 +47,6 @@ mod records;
 mod requests;
 mod rules;
 
-pub(crate) use attachments::external_id_of;
-pub use attachments::{Attachments, Linked};
-pub use names::*;
-pub(crate) use put::bounds_of;
-pub use records::Records;
 #[doc(hidden)]
 pub use rules::Rules;
 

@@ -6,16 +6,16 @@ mod record;
 
 use std::sync::Arc;
 
-pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Grants};
-pub use record::{Record, RecordId, RecordValue};
 use serde::{Deserialize, Serialize};
 
-use crate::model::access_rule::AccessRule;
-use crate::model::audit_retention::AuditRetention;
-use crate::model::hours::Hours;
-use crate::model::ids::{ObjectId, OrgCode, UserId};
-use crate::model::object::*;
-use crate::model::version::Feature;
+use crate::access_rule::AccessRule;
+use crate::audit_retention::AuditRetention;
+use crate::hours::Hours;
+use crate::ids::{ObjectId, OrgCode, UserId};
+use crate::object::*;
+use crate::version::Feature;
+pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Grants};
+pub use record::{Record, RecordId, RecordValue};
 
 /// The unit that is stored, replicated, audited and undone.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -78,7 +78,7 @@ pub struct Delta {
 /// The caller supplies the rows of the variants that only its enum has.
 macro_rules! object_accessors {
     ($name:ident: $($own:tt)*) => {
-        $crate::model::stored::object_accessors! {
+        $crate::stored::object_accessors! {
             @rows $name:
             Cluster(_o) => ObjectId::Cluster, None;
             Org(o) => ObjectId::Org(o.org.clone()), Some(&o.org);
@@ -256,7 +256,8 @@ impl Delta {
 
     /// Whether this changes at most the name and the description of a scope, an entity, a bundle or
     /// a user group, and so leaves the access of all its holders as it was.
-    pub(crate) fn is_relabelling(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_relabelling(&self) -> bool {
         let (Some(before), Some(after)) = (&self.before, &self.after) else { return false };
         match (before, after) {
             (Stored::Scope(old), Stored::Scope(new)) => old.own == new.own,

@@ -9,18 +9,19 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::{Assign, Command, Reference, Verb};
-use crate::model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
-use crate::model::object::{Meta, User, UserMore};
-use crate::model::place::{Bounds, Place};
-use crate::model::scopes::tighter;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
+use crate::command::{Assign, Command, Reference, Verb};
+use crate::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
+use crate::object::{Meta, User, UserMore};
+use crate::place::{Bounds, Place};
+use crate::scopes::tighter;
+use crate::state::{OrgState, State};
+use crate::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 /// The warning that a permission set lies outside its user's own places, which a [`Widening`] would
 /// remedy. Warnings have no codes on the wire, so clients of every release recognise this one by
 /// its two fixed parts, which must never change.
-pub(crate) struct OutsideOwnPlaces<'a> {
+#[doc(hidden)]
+pub struct OutsideOwnPlaces<'a> {
     pub user: &'a UserId,
     pub places: String,
     /// Whether the user has the places for a part of the assignment's period.
@@ -216,11 +217,8 @@ pub fn settled(
 impl State {
     /// The state at a later time, if nothing changes until then. Only the users among `subjects`
     /// have the temporary places of that time.
-    pub(crate) fn projected(
-        &self,
-        clock: Tick,
-        subjects: impl IntoIterator<Item = ObjectId>,
-    ) -> Self {
+    #[doc(hidden)]
+    pub fn projected(&self, clock: Tick, subjects: impl IntoIterator<Item = ObjectId>) -> Self {
         let mut later = Self { clock, ..self.clone() };
         for subject in subjects {
             let ObjectId::User(code, id) = subject else { continue };

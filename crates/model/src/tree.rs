@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::ids::{ConceptCode, StoreCode, ZoneCode};
 use crate::limits::TREE_LEVELS_MAX;
-use crate::model::ids::{ConceptCode, StoreCode, ZoneCode};
-use crate::model::object::Store;
-use crate::model::place::Place;
-use crate::model::state::OrgState;
+use crate::object::Store;
+use crate::place::Place;
+use crate::state::OrgState;
 
 impl OrgState {
     /// Returns a zone and those above it, the nearest first. The limit keeps damaged data with a

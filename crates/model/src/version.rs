@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::outcome::{NewerCode, Rejection};
+use crate::outcome::{NewerCode, Rejection};
 
 /// The rules version of cluster version 1, where every node plans each command. At that cluster
 /// version, `plan` must keep producing the same objects and rejection codes, so this number never

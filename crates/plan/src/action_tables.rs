@@ -3,21 +3,22 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::invariants::Transition;
-use super::objects::list_names;
-use super::scopes;
-use crate::limits::{
+use bailiwick_model::action_table::{Row, Scalar, Table};
+use bailiwick_model::condition::{Clause, is_time_zone};
+use bailiwick_model::ids::{EntityId, ObjectId, ScopeId};
+use bailiwick_model::limits::{
     ACTION_ALTERNATIVES_MAX, ACTION_PROPERTIES_MAX, ACTION_ROWS_MAX, ACTION_SCOPES_MAX,
     NAME_CHARS_MAX, ROW_TESTS_MAX,
 };
-use crate::model::action_table::{Row, Scalar, Table};
-use crate::model::condition::{Clause, is_time_zone};
-use crate::model::ids::{EntityId, ObjectId, ScopeId};
-use crate::model::name::abbreviate;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::scopes::canonical;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+use bailiwick_model::name::abbreviate;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::scopes::canonical;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
+use super::invariants::Transition;
+use super::objects::list_names;
+use super::scopes;
 
 /// Gives the scopes of each row their canonical names, and sorts them.
 pub(super) fn normalise(org: &OrgState, table: &mut Table) {

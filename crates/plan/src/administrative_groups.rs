@@ -5,17 +5,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::rights::is_administrative;
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::group_sets::group_of_sets;
+use bailiwick_model::ids::UserGroupId;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::platform::Platform;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::temporary_places::has_time_left;
+
 use super::invariants::Transition;
 use super::{may_assign, placed_memberships};
-use crate::authority::rights::is_administrative;
-use crate::model::bundles::grants_of_set;
-use crate::model::group_sets::group_of_sets;
-use crate::model::ids::UserGroupId;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::platform::Platform;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::model::temporary_places::has_time_left;
 
 /// Checks the groups whose permissions the changes can extend.
 pub(super) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {

@@ -3,19 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::{Assign, Command, Field, NewKey, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{KEY_MS_MAX, KEY_MS_MIN};
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::{not_found, scopes};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::roles::{self, check_count};
 use super::{credentials, groups, org as org_of};
-use crate::limits::{KEY_MS_MAX, KEY_MS_MIN};
-use crate::model::command::{Assign, Command, Field, NewKey, Verb};
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::model::{not_found, scopes};
 
 /// Registers an application (APP-1, APP-12, APP-13). If roles are given, it gets exactly these.
 /// Otherwise it gets the default role and, for compatibility, internal roles that grant it nothing,

@@ -2,27 +2,28 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::action_table::STAND_IN_PREFIX;
+use bailiwick_model::command::Actor;
+use bailiwick_model::credential::Principal;
+use bailiwick_model::exclusion::Exclusion;
+use bailiwick_model::group_sets::normalise;
+use bailiwick_model::ids::{ExclusionId, ModuleId, ObjectId, OrgCode};
+use bailiwick_model::name::abbreviate;
+use bailiwick_model::not_found;
+use bailiwick_model::object::Meta;
+use bailiwick_model::outcome::{Code, NewerCode, Rejection, RejectionCode};
+use bailiwick_model::permission::Actions;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{
+    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
+};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{
     action_tables, directories, group_sets, issuer_options, labels, may_assign, org as org_of,
     placed_memberships, temporary_places,
-};
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::command::Actor;
-use crate::model::credential::Principal;
-use crate::model::exclusion::Exclusion;
-use crate::model::group_sets::normalise;
-use crate::model::ids::{ExclusionId, ModuleId, ObjectId, OrgCode};
-use crate::model::name::abbreviate;
-use crate::model::not_found;
-use crate::model::object::Meta;
-use crate::model::outcome::{Code, NewerCode, Rejection, RejectionCode};
-use crate::model::permission::Actions;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{
-    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
 };
 
 /// Applies an edit to a scratch state, and returns the ID of the attachment. The resulting change

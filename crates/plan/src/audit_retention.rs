@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::audit_retention::{AuditRetention, Floor, Retention};
+use bailiwick_model::ids::Tick;
+use bailiwick_model::moment::moment;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::stored::Stored;
+
 use super::draft::Draft;
-use crate::model::audit_retention::{AuditRetention, Floor, Retention};
-use crate::model::ids::Tick;
-use crate::model::moment::moment;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::stored::Stored;
 
 pub(super) fn set(draft: &mut Draft<'_>, days: Option<u32>) -> Result<(), Rejection> {
     if days == Some(0) {

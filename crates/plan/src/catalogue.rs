@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::access::{Class, Level};
+use bailiwick_model::command::*;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::name::check_text;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::path::Template;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::draft::Draft;
 use super::objects::list_items;
 use super::{org as org_of, routes, rows};
-use crate::limits::EXAMPLES_MAX;
-use crate::model::access::{Class, Level};
-use crate::model::command::*;
-use crate::model::ids::*;
-use crate::model::name::check_text;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::path::Template;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
 
 pub(super) fn resource_unknown<'a>(ids: impl Iterator<Item = &'a ResourceId>) -> Rejection {
     let ids: Vec<&ResourceId> = ids.collect();

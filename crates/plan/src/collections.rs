@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::exclusion::Exclusions;
-use crate::model::modules::CustomModules;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
+use bailiwick_model::exclusion::Exclusions;
+use bailiwick_model::modules::CustomModules;
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// Carries a change of exclusions or modules over to their current version: the entries that it
 /// leaves alone get their current values on both sides. Any other change is returned as it is.
-pub(crate) fn rebased(change: &Delta, current: Option<&Stored>) -> Delta {
+pub fn rebased(change: &Delta, current: Option<&Stored>) -> Delta {
     let Some(attachment) = change.object().and_then(Stored::attachment) else {
         return change.clone();
     };

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_model::limits::{ATTACHMENT_EDITS_MAX, COMPOUND_PARTS_MAX};
+use bailiwick_model::mutation::{Mutation, Nesting, Operation, Submission};
+use bailiwick_model::not_found;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, Delta};
+
 use super::draft::Draft;
 use super::{Origin, attachments, plan_with_origin};
-use crate::limits::{ATTACHMENT_EDITS_MAX, COMPOUND_PARTS_MAX};
-use crate::model::command::Command;
-use crate::model::ids::{ObjectId, OrgCode, Revision};
-use crate::model::mutation::{Mutation, Nesting, Operation, Submission};
-use crate::model::not_found;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta};
 
 /// Plans each part on the result of the previous one, and adds the net changes to the draft. The
 /// caller then authorizes and validates those like the changes of any other mutation.

@@ -3,20 +3,21 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::command::{Reference, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::CONTROL_SCOPES_MAX;
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::scopes::find as find_scope;
+use bailiwick_model::state::{CONTROL, OrgState, State};
+use bailiwick_model::stored::Stored;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::{org as org_of, scopes};
-use crate::limits::CONTROL_SCOPES_MAX;
-use crate::model::command::{Reference, Verb};
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::scopes::find as find_scope;
-use crate::model::state::{CONTROL, OrgState, State};
-use crate::model::stored::Stored;
 
 /// The control that a reference means: the org's own or a predefined one.
 pub(super) fn find(

@@ -5,19 +5,20 @@
 
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::codec::{platform_role, reserved_org};
+use bailiwick_model::command::Actor;
+use bailiwick_model::credential::{CertificateName, Principal};
+use bailiwick_model::ids::{CredentialId, OrgCode, Tick};
+use bailiwick_model::moment::moment;
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{CredentialKind, Secret};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Stored;
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
-use crate::authority::visibility::Viewer;
-use crate::model::codec::{platform_role, reserved_org};
-use crate::model::command::Actor;
-use crate::model::credential::{CertificateName, Principal};
-use crate::model::ids::{CredentialId, OrgCode, Tick};
-use crate::model::moment::moment;
-use crate::model::name::Name;
-use crate::model::object::{CredentialKind, Secret};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::Stored;
-use crate::model::version::ClusterVersion;
 
 /// The first time that RFC 3339 cannot express.
 const YEAR_10000: Tick = Tick(253_402_300_800_000);

@@ -4,22 +4,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_decide::authority::rights::AdminRights;
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::command::Actor;
+use bailiwick_model::group_sets::{group_of_sets, stored_sets};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, UserGroupId, UserId};
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Grants, Stored};
+
 use super::draft::Draft;
 use super::objects::{list_items, list_names};
 use super::{credential_terms, follower_keys, org as org_of, sign_ins};
-use crate::authority::rights::AdminRights;
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::EXAMPLES_MAX;
-use crate::model::command::Actor;
-use crate::model::group_sets::{group_of_sets, stored_sets};
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, UserGroupId, UserId};
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
 
 /// The most users whose credentials a warning names. The others are only counted.
 const USERS_NAMED: usize = 5;

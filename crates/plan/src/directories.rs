@@ -3,19 +3,20 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::directory::{Directory, Link};
+use bailiwick_model::ids::{ObjectId, OrgCode};
+use bailiwick_model::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
+use bailiwick_model::name::{abbreviate, check_text, is_visible};
+use bailiwick_model::not_found;
+use bailiwick_model::object::{Audience, User};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{applications, users};
-use crate::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
-use crate::model::directory::{Directory, Link};
-use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::name::{abbreviate, check_text, is_visible};
-use crate::model::not_found;
-use crate::model::object::{Audience, User};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// Completes a requested link from the state. Linking again to the same directory keeps the
 /// attributes that the request omits.

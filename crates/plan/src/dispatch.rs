@@ -1,5 +1,9 @@
 //! Hands each mutation to the function that computes its changes.
 
+use bailiwick_model::command::Command;
+use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+
 use super::draft::Draft;
 use super::{
     Origin, applications, audit_retention, catalogue, compound, controls, credential_terms,
@@ -8,9 +12,6 @@ use super::{
     removals, reviews, roles, rules, schedules, scopes, sets, sign_ins, time, undo, user_groups,
     users, widening,
 };
-use crate::model::command::Command;
-use crate::model::mutation::{Mutation, Submission};
-use crate::model::outcome::{Rejection, RejectionCode};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

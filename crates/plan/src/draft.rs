@@ -4,14 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::erasure::Erasure;
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision, Tick};
+use bailiwick_model::limits::REVERT_CHANGES_MAX;
+use bailiwick_model::object::Meta;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, Stored};
+
 use super::Plan;
-use crate::limits::REVERT_CHANGES_MAX;
-use crate::model::erasure::Erasure;
-use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
-use crate::model::object::Meta;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 #[derive(Clone)]
 pub(super) struct Draft<'a> {

@@ -3,15 +3,16 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::erasure::{Erasure, Redactor};
+use bailiwick_model::ids::{ObjectId, OrgCode, UserId};
+use bailiwick_model::name::Name;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Stored, Tombstone};
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::{Plan, org as org_of, removals};
-use crate::model::erasure::{Erasure, Redactor};
-use crate::model::ids::{ObjectId, OrgCode, UserId};
-use crate::model::name::Name;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Stored, Tombstone};
-use crate::model::version::ClusterVersion;
 
 pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use crate::model::command::{Actor, CLUSTER_LABEL};
-use crate::model::effects::{AuditHeader, Step};
-use crate::model::ids::{RequestId, Revision, Tick};
-use crate::model::outcome::{Outcome, Recorded};
-use crate::model::state::State;
+use bailiwick_model::command::{Actor, CLUSTER_LABEL};
+use bailiwick_model::effects::{AuditHeader, Step};
+use bailiwick_model::ids::{RequestId, Revision, Tick};
+use bailiwick_model::outcome::{Outcome, Recorded};
+use bailiwick_model::state::State;
 
 /// An operation on the cluster. The caller has authorized it.
 #[derive(Clone, Debug)]

@@ -4,20 +4,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::access_rule::{AccessRule, RuleTerms};
+use bailiwick_model::command::Actor;
+use bailiwick_model::exclusion::{Bypass, BypassSearch, Conflict, Exclusions, Extents, Holder};
+use bailiwick_model::group_sets::group_of_sets;
+use bailiwick_model::ids::{ObjectId, Tick, UserGroupId, UserId};
+use bailiwick_model::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
+use bailiwick_model::outcome::{NewerCode, Rejection};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Grants, Stored};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::objects::list_items;
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
-use crate::model::access_rule::{AccessRule, RuleTerms};
-use crate::model::command::Actor;
-use crate::model::exclusion::{Bypass, BypassSearch, Conflict, Exclusions, Extents, Holder};
-use crate::model::group_sets::group_of_sets;
-use crate::model::ids::{ObjectId, Tick, UserGroupId, UserId};
-use crate::model::outcome::{NewerCode, Rejection};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 /// Validates the exclusions if they have changed, or if a member may have been removed.
 pub(super) fn validate(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {

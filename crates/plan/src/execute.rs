@@ -4,20 +4,25 @@
 
 use std::sync::Arc;
 
-use crate::limits::{REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS};
-use crate::model::codec;
-use crate::model::command::{Actor, Command, Envelope, Idempotency};
-use crate::model::effects::{AuditHeader, Step, Write};
-use crate::model::erasure::Erasure;
-use crate::model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick};
-use crate::model::mutation::{Mutation, Submission};
-use crate::model::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode, few_warnings};
-use crate::model::schedule::author_of_run;
-use crate::model::sign_in::changed_credential;
-use crate::model::state::State;
-use crate::model::stored::Delta;
-use crate::plan::time::is_ahead;
-use crate::plan::{Plan, erasure, plan_submission, version_gate};
+use bailiwick_model::codec;
+use bailiwick_model::command::{Actor, Command, Envelope, Idempotency};
+use bailiwick_model::effects::{AuditHeader, Step, Write};
+use bailiwick_model::erasure::Erasure;
+use bailiwick_model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_model::limits::{
+    REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS,
+};
+use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::outcome::{
+    AuditRow, Outcome, Recorded, Rejection, RejectionCode, few_warnings,
+};
+use bailiwick_model::schedule::author_of_run;
+use bailiwick_model::sign_in::changed_credential;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Delta;
+
+use crate::time::is_ahead;
+use crate::{Plan, erasure, plan_submission, version_gate};
 
 /// The result of executing an envelope.
 #[derive(Clone, Debug)]

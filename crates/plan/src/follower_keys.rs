@@ -4,16 +4,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::follower::FollowerKey;
+use bailiwick_model::ids::{CredentialId, ObjectId};
+use bailiwick_model::object::Credential;
+use bailiwick_model::outcome::Rejection;
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
 use super::credentials::put_revoked;
 use super::draft::Draft;
 use super::followers::invalid;
 use super::invariants::Transition;
 use super::objects::list_names;
-use crate::model::follower::FollowerKey;
-use crate::model::ids::{CredentialId, ObjectId};
-use crate::model::object::Credential;
-use crate::model::outcome::Rejection;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// Checks that keys are only added to their follower, or retired. `new_keys` are the credentials
 /// that the same change creates.

@@ -4,19 +4,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::credential::{CertificateName, Principal};
+use bailiwick_model::follower::Follower;
+use bailiwick_model::ids::{CredentialId, ObjectId};
+use bailiwick_model::limits::{
+    FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
+};
+use bailiwick_model::object::{CredentialKind, Secret};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
 use super::invariants::Transition;
 use super::objects::list_items;
 use super::{follower_keys, users};
-use crate::limits::{
-    FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
-};
-use crate::model::credential::{CertificateName, Principal};
-use crate::model::follower::Follower;
-use crate::model::ids::{CredentialId, ObjectId};
-use crate::model::object::{CredentialKind, Secret};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 pub(super) fn check(
     org: Transition<'_>,

@@ -3,22 +3,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::rights::reserved;
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::group_sets::{AssignGroupSets, normalise};
+use bailiwick_model::ids::{ObjectId, OrgCode, SetId, UserGroupId};
+use bailiwick_model::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
+use bailiwick_model::memberships::EffectiveMembership;
+use bailiwick_model::not_found;
+use bailiwick_model::object::{Audience, SetGrant, User};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::objects::list_items;
 use super::{org as org_of, sets, user_groups, users};
-use crate::authority::rights::reserved;
-use crate::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
-use crate::model::bundles::grants_of_set;
-use crate::model::group_sets::{AssignGroupSets, normalise};
-use crate::model::ids::{ObjectId, OrgCode, SetId, UserGroupId};
-use crate::model::memberships::EffectiveMembership;
-use crate::model::not_found;
-use crate::model::object::{Audience, SetGrant, User};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 pub(super) fn assign(
     draft: &mut Draft<'_>,

@@ -4,21 +4,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::access::{Class, Grant, Narrow};
+use bailiwick_model::command::{AllocationRow, Command, GroupRef};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{ALLOCATE_STORES_MAX, EXAMPLES_MAX, NARROW_ENDPOINTS_MAX};
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::{GROUP, OrgState};
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::catalogue::resource_unknown;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::org as org_of;
-use crate::limits::{ALLOCATE_STORES_MAX, EXAMPLES_MAX, NARROW_ENDPOINTS_MAX};
-use crate::model::access::{Class, Grant, Narrow};
-use crate::model::command::{AllocationRow, Command, GroupRef};
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::{GROUP, OrgState};
-use crate::model::stored::{Delta, Stored};
 
 fn known<'a>(org: &'a OrgState, reference: &GroupRef) -> Result<&'a Arc<Group>, Rejection> {
     org.group(&reference.0).ok_or_else(|| {
@@ -148,7 +149,7 @@ pub(super) fn check_removable(org: &OrgState, group: &Group) -> Result<(), Rejec
 }
 
 /// Checks that a group is not the default, and that no store or application has it (AG-27).
-pub(crate) fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection> {
+pub fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection> {
     if org.org.default_group.as_ref() == Some(&group.id) {
         let inheriting = org.stores_inherited(&group.id);
         let message = format!(

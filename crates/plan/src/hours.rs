@@ -2,17 +2,18 @@
 
 mod effects;
 
+use bailiwick_model::condition::Date;
+use bailiwick_model::hours::{Hours, HoursCommand, Opening};
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::limits::{HOURS_DATES_MAX, HOURS_WINDOWS_MAX};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
+
 pub(super) use self::effects::warnings;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{org as org_of, users};
-use crate::limits::{HOURS_DATES_MAX, HOURS_WINDOWS_MAX};
-use crate::model::condition::Date;
-use crate::model::hours::{Hours, HoursCommand, Opening};
-use crate::model::ids::{ObjectId, OrgCode, Tick};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::OrgState;
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

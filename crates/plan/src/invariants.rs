@@ -8,21 +8,22 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::PLACES_REWRITTEN_MAX;
+use bailiwick_model::name::check_text;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Grants, Stored};
+use bailiwick_model::version::ClusterVersion;
+
 use super::{
     administrative_groups, applications, attachments, catalogue, controls, directories, exclusions,
     followers, group_sets, groups, hours, issuers, modules, names, placed_memberships, proposals,
     removals, roles, routes, rows, rules, scopes, sets, user_groups, users,
 };
-use crate::limits::PLACES_REWRITTEN_MAX;
-use crate::model::ids::*;
-use crate::model::name::check_text;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
-use crate::model::version::ClusterVersion;
 
 /// An org before and after a plan.
 #[derive(Clone, Copy)]

@@ -4,17 +4,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::ids::{IssuerId, ObjectId, OrgCode};
+use bailiwick_model::issuer::*;
+use bailiwick_model::limits::{ISSUER_LIST_MAX, TEXT_CHARS_MAX};
+use bailiwick_model::not_found;
+use bailiwick_model::object::Meta;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::issuers::is_text;
-use crate::limits::{ISSUER_LIST_MAX, TEXT_CHARS_MAX};
-use crate::model::ids::{IssuerId, ObjectId, OrgCode};
-use crate::model::issuer::*;
-use crate::model::not_found;
-use crate::model::object::Meta;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
-use crate::model::version::ClusterVersion;
 
 /// Updates the options of an issuer that the draft adds or replaces.
 pub(super) fn initialise(draft: &mut Draft<'_>, org: &OrgState, issuer: &Issuer) {

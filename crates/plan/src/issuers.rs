@@ -3,19 +3,20 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::issuer::*;
+use bailiwick_model::limits::{ISSUER_LIST_MAX, ISSUERS_MAX, LEEWAY_S_MAX, TEXT_CHARS_MAX};
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::users::settings_of;
 use super::{issuer_options, org as org_of};
-use crate::limits::{ISSUER_LIST_MAX, ISSUERS_MAX, LEEWAY_S_MAX, TEXT_CHARS_MAX};
-use crate::model::ids::*;
-use crate::model::issuer::*;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
-use crate::model::version::ClusterVersion;
 
 /// Adds an issuer, or replaces the one with its id.
 pub(super) fn put(draft: &mut Draft<'_>, org: &OrgCode, issuer: &Issuer) -> Result<(), Rejection> {

@@ -1,12 +1,12 @@
 //! The rules for the labels of stores.
 
-use crate::limits::{LABELS_BYTES_MAX, LABELS_MAX};
-use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::labels::{LabelEdits, Labels, edited, size_in_bytes};
-use crate::model::object::Meta;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
+use bailiwick_model::ids::{ObjectId, OrgCode};
+use bailiwick_model::labels::{LabelEdits, Labels, edited, size_in_bytes};
+use bailiwick_model::limits::{LABELS_BYTES_MAX, LABELS_MAX};
+use bailiwick_model::object::Meta;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
 /// Applies edits to the labels of a store in a scratch state.
 pub(super) fn edit(

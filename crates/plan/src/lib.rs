@@ -1,5 +1,5 @@
 //! Plans a command: computes what it would change, or why it is refused. All rules of
-//! administration are in this directory. Each is a function of the state and the envelope, so a
+//! administration are in this crate. Each is a function of the state and the envelope, so a
 //! preview plans what the leader does.
 //!
 //! Start at `plan_with_origin`, which has the steps: authorize the actor, check that what the
@@ -71,26 +71,30 @@ mod widening;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::authority::visibility::{Viewer, visible};
-use crate::authority::{authorize, out_of_reach};
-use crate::model::command::{Actor, Command, Envelope};
-use crate::model::erasure::Erasure;
-use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
-use crate::model::mutation::{Mutation, Sender, Submission};
-use crate::model::name::check_text;
-use crate::model::object::Proposal;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Delta;
-pub use crate::model::version::RULES;
-use crate::model::{codec, not_found};
-pub(crate) use collections::rebased;
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_decide::authority::{authorize, out_of_reach};
+use bailiwick_model::command::{Actor, Command, Envelope};
+use bailiwick_model::erasure::Erasure;
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision, Tick};
+use bailiwick_model::mutation::{Mutation, Sender, Submission};
+use bailiwick_model::name::check_text;
+use bailiwick_model::object::Proposal;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Delta;
+pub use bailiwick_model::version::RULES;
+use bailiwick_model::{codec, not_found};
+
+#[doc(hidden)]
+pub use collections::rebased;
 pub use deferred::targets;
 use draft::Draft;
 pub use events::ClusterEvent;
-pub(crate) use groups::unallocated;
+#[doc(hidden)]
+pub use groups::unallocated;
 use invariants::Transition;
-pub(crate) use proposals::could_decide;
+#[doc(hidden)]
+pub use proposals::could_decide;
 pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
 pub use undo::{inverse, inverse_changes, is_undoable, undoes};
@@ -143,7 +147,8 @@ pub fn plan_submission(
 
 /// Like [`plan`], but a proposal or a schedule yields what its change would do to this state. Also
 /// returns whether the command defers its change in that way.
-pub(crate) fn plan_outcome(
+#[doc(hidden)]
+pub fn plan_outcome(
     state: &State,
     envelope: &Envelope,
     now: Tick,

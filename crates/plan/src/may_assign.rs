@@ -4,19 +4,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::Verb;
+use bailiwick_model::ids::{ObjectId, OrgCode, UserGroupId};
+use bailiwick_model::limits::MAY_ASSIGN_MAX;
+use bailiwick_model::memberships::EditMayAssign;
+use bailiwick_model::not_found;
+use bailiwick_model::object::Audience;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::objects::list_items;
 use super::{administrative_groups, org as org_of, user_groups};
-use crate::limits::MAY_ASSIGN_MAX;
-use crate::model::command::Verb;
-use crate::model::ids::{ObjectId, OrgCode, UserGroupId};
-use crate::model::memberships::EditMayAssign;
-use crate::model::not_found;
-use crate::model::object::Audience;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::state::OrgState;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

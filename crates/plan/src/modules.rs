@@ -1,12 +1,13 @@
 //! The rules for the sub-modules that an organisation defines.
 
+use bailiwick_model::ids::{ModuleId, ObjectId};
+use bailiwick_model::limits::CUSTOM_MODULES_MAX;
+use bailiwick_model::name::{abbreviate, check_text, fold, is_visible};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::permission::{ADMINISTRATION, Actions};
+
 use super::invariants::Transition;
 use super::names::KnownNames;
-use crate::limits::CUSTOM_MODULES_MAX;
-use crate::model::ids::{ModuleId, ObjectId};
-use crate::model::name::{abbreviate, check_text, fold, is_visible};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::permission::{ADMINISTRATION, Actions};
 
 /// Validates the custom sub-modules, if they have changed.
 pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {

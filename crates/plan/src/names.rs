@@ -5,17 +5,17 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::limits::CODE_CHARS_MAX;
-use crate::model::ids::BadId;
-use crate::model::name::{Name, confusable, fold, is_visible, lookup_keys};
-use crate::model::object::GroupKind;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::platform::Platform;
-use crate::model::state::{
+use bailiwick_model::ids::BadId;
+use bailiwick_model::limits::CODE_CHARS_MAX;
+use bailiwick_model::name::{Name, confusable, fold, is_visible, lookup_keys};
+use bailiwick_model::object::GroupKind;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::platform::Platform;
+use bailiwick_model::state::{
     APPLICATION, CONTROL, EMAIL, GROUP, OrgState, ROLE, SET, State, USER_GROUP, shown_name,
     unique_name,
 };
-use crate::model::stored::{Delta, Stored};
+use bailiwick_model::stored::{Delta, Stored};
 
 /// The highest number at the end of an id.
 const NUMBER_MAX: u32 = 99_999;

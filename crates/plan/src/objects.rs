@@ -7,15 +7,16 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::REVERT_CHANGES_MAX;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::state::{State, bounds_of};
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::draft::Draft;
 use super::{collections, removals};
-use crate::limits::REVERT_CHANGES_MAX;
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::state::{State, bounds_of};
-use crate::model::stored::{Delta, Stored};
 
 /// Adds the changes to the draft. `retires` selects the removed objects whose IDs are retired.
 pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Stored) -> bool) {

@@ -3,19 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::catalogue;
+use bailiwick_model::command::GroupRef;
+use bailiwick_model::ids::*;
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Stored;
+
 use super::credentials::{is_open_invitation, put_revoked};
 use super::draft::Draft;
 use super::org as org_of;
-use crate::catalogue;
-use crate::model::command::GroupRef;
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::state::State;
-use crate::model::stored::Stored;
 
 /// The id of the first operator's credential.
 pub(crate) const FIRST_OPERATOR: &str = "operator-1";

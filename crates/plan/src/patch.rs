@@ -14,23 +14,24 @@ mod merge;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_model::group_sets::stored_sets;
+use bailiwick_model::ids::{ObjectId, OrgCode, StoreCode};
+use bailiwick_model::intent::Intent;
+use bailiwick_model::labels::{difference, edited};
+use bailiwick_model::limits::PROPOSAL_PLACES_MAX;
+use bailiwick_model::mutation::{Edit, Mutation};
+use bailiwick_model::object::{Meta, Proposal, Settings};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
+use bailiwick_model::temporary_places::{self, without_temporary};
+use bailiwick_model::version::ClusterVersion;
+
 use super::deferred::Pending;
 use super::draft::Draft;
 use super::invariants::places_rewritten;
 use super::{collections, group_sets, issuer_options, labels};
-use crate::limits::PROPOSAL_PLACES_MAX;
-use crate::model::group_sets::stored_sets;
-use crate::model::ids::{ObjectId, OrgCode, StoreCode};
-use crate::model::intent::Intent;
-use crate::model::labels::{difference, edited};
-use crate::model::mutation::{Edit, Mutation};
-use crate::model::object::{Meta, Proposal, Settings};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::State;
-use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
-use crate::model::temporary_places::{self, without_temporary};
-use crate::model::version::ClusterVersion;
 use assignments::Run;
 use merge::{Conflict, Versions};
 

@@ -1,10 +1,11 @@
 //! What adding an assignment does to the period of an existing one, and the warnings about that.
 
+use bailiwick_model::moment::moment;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::temporary_places::lasts_for;
+
 use super::draft::Draft;
-use crate::model::moment::moment;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::temporary_places::lasts_for;
 
 /// Whether an assignment holds now or will hold later.
 pub(super) fn is_current(draft: &Draft<'_>, period: Bounds) -> bool {

@@ -5,21 +5,22 @@ mod validation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserGroupId, UserId};
+use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
+use bailiwick_model::memberships::{PlaceMembers, PlacedMembership, PlacedMemberships, Placement};
+use bailiwick_model::object::User;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place, cover};
+use bailiwick_model::reach::Reach;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
+use bailiwick_model::temporary_places::{has_time_left, lasts_for};
+
 pub(super) use self::validation::{check, validate};
 use super::draft::Draft;
 use super::objects::list_items;
 use super::temporary_places::warn;
 use super::{org as org_of, periods, user_groups, users};
-use crate::limits::PLACED_MEMBERSHIPS_MAX;
-use crate::model::ids::{ObjectId, OrgCode, Tick, UserGroupId, UserId};
-use crate::model::memberships::{PlaceMembers, PlacedMembership, PlacedMemberships, Placement};
-use crate::model::object::User;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place, cover};
-use crate::model::reach::Reach;
-use crate::model::state::OrgState;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
-use crate::model::temporary_places::{has_time_left, lasts_for};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::*;
+use bailiwick_model::ids::*;
+use bailiwick_model::name::Name;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::stored::Stored;
+
 use super::draft::Draft;
 use super::rows::TreeRow;
 use super::{org as org_of, rows};
-use crate::model::command::*;
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::stored::Stored;
 
 /// Checks all rows before any change is planned: either all rows are applied, or none.
 fn check_rows(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Rejection> {

@@ -4,18 +4,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::catalogue::{self, check};
+use bailiwick_model::ids::EndpointId;
+use bailiwick_model::issuer::{KeySource, host_of};
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::{CONTROL, GROUP, OrgState, ROLE, SET, State};
+use bailiwick_model::stored::Stored;
+
 use super::administrative_groups;
 use super::draft::Draft;
 use super::names::Bundles;
 use super::objects::list_names;
 use super::routes::never_for_applications;
-use crate::catalogue::{self, check};
-use crate::model::ids::EndpointId;
-use crate::model::issuer::{KeySource, host_of};
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::{CONTROL, GROUP, OrgState, ROLE, SET, State};
-use crate::model::stored::Stored;
 
 /// Replaces the catalogue, and every org's built-in groups. A bundle keeps its references to what
 /// the catalogue has dropped, without effect, until it is edited.

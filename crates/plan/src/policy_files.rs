@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::draft::Draft;
 use super::objects::{
     check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
 };
 use super::{invariants, time};
-use crate::model::ids::*;
-use crate::model::mutation::Mutation;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
 
 /// Applies the changes that make an org what a policy file describes.
 pub(super) fn apply(

@@ -6,22 +6,23 @@
 
 use std::sync::Arc;
 
+use bailiwick_decide::authority::authorize;
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
+use bailiwick_model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, Submission};
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentValue, Stored};
+
 use super::deferred::{self, Pending};
 use super::draft::Draft;
 use super::{Origin, Plan, org as org_of, patch, plan_with_origin, quotas, requests, schedules};
-use crate::authority::authorize;
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
-use crate::model::command::{Actor, Command};
-use crate::model::credential::Principal;
-use crate::model::ids::*;
-use crate::model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, Submission};
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentValue, Stored};
 
 /// How to recover if no owner of an organisation can use their credentials.
 const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, \
@@ -349,7 +350,7 @@ fn check_may_decline(
 
 /// Whether a user who sees a proposal should be asked to decide on it. Owners always are, since
 /// they can at least decline it.
-pub(crate) fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) -> bool {
+pub fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) -> bool {
     let pending = Pending::Proposal(proposal);
     let is_large =
         pending.intent(state).is_some_and(|intent| intent.objects.len() > CHECKED_OBJECTS_MAX);

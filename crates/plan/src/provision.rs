@@ -4,23 +4,24 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::directories::acting_directory;
+use bailiwick_decide::authority::rights::can_administer;
+use bailiwick_model::command::Actor;
+use bailiwick_model::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
+use bailiwick_model::exclusion::{Extents, Holder};
+use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, Tick, UserGroupId, UserId};
+use bailiwick_model::limits::MEMBERS_MAX;
+use bailiwick_model::name::{Name, fold};
+use bailiwick_model::not_found;
+use bailiwick_model::object::{Audience, Membership, User, UserGroup, UserMore, UserType};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::state::{EMAIL, OrgState};
+use bailiwick_model::stored::{AttachmentKind, Stored};
+
 use super::directories::put_link;
 use super::draft::Draft;
 use super::{may_assign, org as org_of, removals, user_groups};
-use crate::authority::directories::acting_directory;
-use crate::authority::rights::can_administer;
-use crate::limits::MEMBERS_MAX;
-use crate::model::command::Actor;
-use crate::model::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
-use crate::model::exclusion::{Extents, Holder};
-use crate::model::ids::{ApplicationId, ObjectId, OrgCode, Tick, UserGroupId, UserId};
-use crate::model::name::{Name, fold};
-use crate::model::not_found;
-use crate::model::object::{Audience, Membership, User, UserGroup, UserMore, UserType};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::state::{EMAIL, OrgState};
-use crate::model::stored::{AttachmentKind, Stored};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

@@ -1,11 +1,11 @@
 //! The limits that the users of an organisation share. Each also limits single users, so that
 //! nobody can keep the others from working.
 
-use crate::authority::visibility::Viewer;
-use crate::limits::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::{OrgState, State};
-use crate::model::version::ClusterVersion;
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::limits::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::version::ClusterVersion;
 
 pub(super) struct Quota {
     of_org: usize,

@@ -4,16 +4,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::ids::*;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Stored, Tombstone};
+
 use super::draft::Draft;
 use super::{group_sets, hours, org as org_of, placed_memberships, rules};
-use crate::model::access_rule::AccessRule;
-use crate::model::ids::*;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::OrgState;
-use crate::model::stored::{Stored, Tombstone};
 
 /// Removes an object, if its kind can be removed. Validation refuses the result if the object is
 /// still in use.

@@ -3,20 +3,21 @@
 //! A request is not planned when it is submitted, so that its proposer learns nothing from it. It
 //! carries no authority: its approver makes the change, or proposes it where two people must agree.
 
+use bailiwick_model::command::{Command, Verb};
+use bailiwick_model::ids::{OrgCode, UserId};
+use bailiwick_model::intent::Intent;
+use bailiwick_model::limits::REQUEST_BYTES_MAX;
+use bailiwick_model::mutation::{Deferred, Mutation, Submission};
+use bailiwick_model::object::Proposal;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::reassignment::Reassignment;
+use bailiwick_model::state::State;
+use bailiwick_model::version::ClusterVersion;
+
 use super::deferred::{self, Pending};
 use super::draft::Draft;
 use super::{Plan, proposals};
-use crate::limits::REQUEST_BYTES_MAX;
-use crate::model::command::{Command, Verb};
-use crate::model::ids::{OrgCode, UserId};
-use crate::model::intent::Intent;
-use crate::model::mutation::{Deferred, Mutation, Submission};
-use crate::model::object::Proposal;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::reassignment::Reassignment;
-use crate::model::state::State;
-use crate::model::version::ClusterVersion;
 
 /// Whether a proposal that is refused in this way becomes a request.
 pub(super) fn is_possible(state: &State, proposed: &Deferred, refusal: &Rejection) -> bool {

@@ -6,28 +6,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::draft::Draft;
-use super::quotas;
-use super::{Origin, compound, org as org_of, placed_memberships};
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
-use crate::model::command::{Assign, Command, Field, PutMode, UserRow, Verb};
-use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
-use crate::model::memberships::{PlaceMembers, PlacedMemberships, Placement};
-use crate::model::moment::moment;
-use crate::model::mutation::{Mutation, Submission};
-use crate::model::name::{Name, check_text};
-use crate::model::not_found;
-use crate::model::object::{User, UserType};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::review::{
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::command::{Assign, Command, Field, PutMode, UserRow, Verb};
+use bailiwick_model::ids::{OrgCode, ReviewId, Tick, UserId};
+use bailiwick_model::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
+use bailiwick_model::memberships::{PlaceMembers, PlacedMemberships, Placement};
+use bailiwick_model::moment::moment;
+use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::name::{Name, check_text};
+use bailiwick_model::not_found;
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::review::{
     Decision, Review, ReviewCommand, ReviewScope, ReviewStatus, ReviewedRight, ReviewedUser,
     RightKey, RightKind, SeenRight, Verdict,
 };
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Record, RecordId, RecordValue};
-use crate::model::version::ClusterVersion;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Record, RecordId, RecordValue};
+use bailiwick_model::version::ClusterVersion;
+
+use super::draft::Draft;
+use super::{Origin, compound, org as org_of, placed_memberships, quotas};
 
 /// Who sends a command, and in which organisation.
 struct Request<'a> {

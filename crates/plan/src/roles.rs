@@ -4,19 +4,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::{Assign, Reference, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::HELD_MAX;
+use bailiwick_model::name::{Name, fold};
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::platform::{Platform, PlatformRole, PrivilegeKind};
+use bailiwick_model::state::{OrgState, ROLE};
+use bailiwick_model::stored::Stored;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{org as org_of, periods, user_groups};
-use crate::limits::HELD_MAX;
-use crate::model::command::{Assign, Reference, Verb};
-use crate::model::ids::*;
-use crate::model::name::{Name, fold};
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::platform::{Platform, PlatformRole, PrivilegeKind};
-use crate::model::state::{OrgState, ROLE};
-use crate::model::stored::Stored;
 
 /// An existing role: the org's own, or a predefined one.
 #[derive(Clone, Copy, Debug)]

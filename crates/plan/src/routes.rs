@@ -3,15 +3,16 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::command::{EndpointRow, Field, PutMode};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::ENDPOINT_ROUTES_MAX;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Code, Rejection, RejectionCode};
+use bailiwick_model::path;
+use bailiwick_model::scopes::{canonical, find};
+use bailiwick_model::state::{OrgState, State};
+
 use super::invariants::Transition;
-use crate::limits::ENDPOINT_ROUTES_MAX;
-use crate::model::command::{EndpointRow, Field, PutMode};
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::outcome::{Code, Rejection, RejectionCode};
-use crate::model::path;
-use crate::model::scopes::{canonical, find};
-use crate::model::state::{OrgState, State};
 
 /// Whether a template is about one instance: it has a parameter, other than the tenant's.
 pub fn is_instance(template: &str) -> bool {

@@ -7,16 +7,17 @@ pub(super) mod users;
 
 use std::collections::BTreeMap;
 
+use bailiwick_model::command::*;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::name::{Name, abbreviate, check_text, is_visible};
+use bailiwick_model::object::Store;
+use bailiwick_model::outcome::{Code, Rejection, RejectionCode};
+use bailiwick_model::path;
+use bailiwick_model::state::{OrgState, State};
+
 pub(super) use self::tree_row::TreeRow;
-use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
-use crate::model::command::*;
-use crate::model::ids::*;
-use crate::model::mutation::Mutation;
-use crate::model::name::{Name, abbreviate, check_text, is_visible};
-use crate::model::object::Store;
-use crate::model::outcome::{Code, Rejection, RejectionCode};
-use crate::model::path;
-use crate::model::state::{OrgState, State};
 
 /// A fault in a row.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -467,7 +468,7 @@ pub(super) fn validate_details(store: &Store) -> Result<(), Rejection> {
 
 fn short_text(text: &str) -> Result<(), String> {
     check_text(text).map_err(|why| why.to_string())?;
-    if text.chars().count() > crate::limits::NAME_CHARS_MAX {
+    if text.chars().count() > bailiwick_model::limits::NAME_CHARS_MAX {
         return Err("must be at most 100 characters long".to_owned());
     }
     Ok(())

@@ -5,6 +5,19 @@ mod validation;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::access_rule::{
+    AccessRule, RuleAction, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
+};
+use bailiwick_model::command::{Actor, Reference};
+use bailiwick_model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
+use bailiwick_model::outcome::{NewerCode, Rejection};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::{not_found, rule_lint};
+
 pub(super) use self::validation::{check, check_member_count, check_types, validate};
 use super::draft::Draft;
 use super::invariants::Transition;
@@ -12,18 +25,6 @@ use super::objects::list_items;
 use super::temporary_places::warn;
 use super::user_groups::{check_future_bounds, whole_or_sorted};
 use super::{org as org_of, periods, user_groups, users};
-use crate::authority::visibility::Viewer;
-use crate::model::access_rule::{
-    AccessRule, RuleAction, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
-};
-use crate::model::command::{Actor, Reference};
-use crate::model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
-use crate::model::outcome::{NewerCode, Rejection};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
-use crate::model::{not_found, rule_lint};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

@@ -8,28 +8,31 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
+use bailiwick_model::intent::Intent;
+use bailiwick_model::limits::{
+    SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, TEXT_CHARS_MAX,
+};
+use bailiwick_model::moment::moment;
+use bailiwick_model::mutation::{
+    Deferred, Edit, Mutation, Nesting, Operation, Submission, Urgency,
+};
+use bailiwick_model::name::{Name, abbreviate};
+use bailiwick_model::not_found;
+use bailiwick_model::object::Proposal;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{
+    Attachment, AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
+};
+use bailiwick_model::version::ClusterVersion;
+
 use super::deferred::{self, Pending};
 use super::draft::Draft;
 use super::objects::list_items;
 use super::{Origin, Plan, org as org_of, patch, plan_with_origin, quotas};
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{
-    SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, TEXT_CHARS_MAX,
-};
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
-use crate::model::intent::Intent;
-use crate::model::moment::moment;
-use crate::model::mutation::{Deferred, Edit, Mutation, Nesting, Operation, Submission, Urgency};
-use crate::model::name::{Name, abbreviate};
-use crate::model::not_found;
-use crate::model::object::Proposal;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{
-    Attachment, AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
-};
-use crate::model::version::ClusterVersion;
 
 /// What a scheduled mutation would do at its due time if the policy stayed as it is. Refuses
 /// results that cannot wait.

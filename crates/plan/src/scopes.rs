@@ -4,19 +4,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::name::{Name, abbreviate};
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::platform::{Platform, ScopeLevel};
+use bailiwick_model::scopes::{all, canonical, find, generated};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::KnownNames;
 use super::org as org_of;
-use crate::model::ids::*;
-use crate::model::name::{Name, abbreviate};
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::platform::{Platform, ScopeLevel};
-use crate::model::scopes::{all, canonical, find, generated};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::model::version::ClusterVersion;
 
 /// The other spellings of the ends of generated scopes (AC-13).
 const ALIASES: [&str; 2] = ["_read_own", "_manage_own"];

@@ -3,26 +3,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_decide::authority::rights;
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::command::{Assign, Reference, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::permission::{Actions, ModuleGrant, Permission};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::state::{OrgState, SET, State};
+use bailiwick_model::stored::Stored;
+use bailiwick_model::temporary_places::{OutsideOwnPlaces, lasts_for};
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::objects::list_items;
 use super::{group_sets, org as org_of, periods, user_groups, users};
-use crate::authority::rights;
-use crate::model::bundles::grants_of_set;
-use crate::model::command::{Assign, Reference, Verb};
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::permission::{Actions, ModuleGrant, Permission};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::state::{OrgState, SET, State};
-use crate::model::stored::Stored;
-use crate::model::temporary_places::{OutsideOwnPlaces, lasts_for};
-use crate::model::version::ClusterVersion;
 
 /// The places of a holder's assignments, by set and period.
 type AssignedPlaces = BTreeMap<(SetId, Bounds), Vec<Place>>;

@@ -4,12 +4,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::ids::{ObjectId, UserGroupId};
+use bailiwick_model::issuer::Issuer;
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::invariants::Transition;
 use super::objects::list_items;
-use crate::model::ids::{ObjectId, UserGroupId};
-use crate::model::issuer::Issuer;
-use crate::model::object::{User, UserType};
-use crate::model::stored::{Delta, Stored};
 
 pub(super) fn warnings(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> {
     if org.new.attachments.all_may_assign().next().is_none() {

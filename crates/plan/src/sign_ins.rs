@@ -2,21 +2,22 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::command::Actor;
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
+use bailiwick_model::limits::{LEEWAY_S_MAX, SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::{Credential, CredentialKind, Secret};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::provider_session::{ProviderSession, ProviderSessions, SessionId};
+use bailiwick_model::sign_in::*;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
 use super::deferred::Pending;
 use super::draft::Draft;
 use super::{credentials, org as org_of, users};
-use crate::limits::{LEEWAY_S_MAX, SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
-use crate::model::command::Actor;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::{Credential, CredentialKind, Secret};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::provider_session::{ProviderSession, ProviderSessions, SessionId};
-use crate::model::sign_in::*;
-use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// The credential of a sign-in, with its record.
 type StoredSignIn<'a> = (&'a Arc<Credential>, &'a SignInRecord);

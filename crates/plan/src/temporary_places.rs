@@ -3,22 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::codec::IdKind;
+use bailiwick_model::command::{PutMode, UserRow};
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserId};
+use bailiwick_model::limits::PLACES_REWRITTEN_MAX;
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
+use bailiwick_model::temporary_places::{
+    TemporaryPlace, attachment_id, permanent, settled, stored_places, to_stored, user_of,
+};
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::objects::list_items;
 use super::users;
-use crate::limits::PLACES_REWRITTEN_MAX;
-use crate::model::codec::IdKind;
-use crate::model::command::{PutMode, UserRow};
-use crate::model::ids::{ObjectId, OrgCode, Tick, UserId};
-use crate::model::object::{User, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, Delta, Stored};
-use crate::model::temporary_places::{
-    TemporaryPlace, attachment_id, permanent, settled, stored_places, to_stored, user_of,
-};
 
 /// A user with their temporary places, as a plan leaves them.
 pub(super) type Settled = (User, Vec<TemporaryPlace>);

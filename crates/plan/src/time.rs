@@ -8,16 +8,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::GroupRef;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS, TICK_EXPIRIES_MAX};
+use bailiwick_model::moment::moment;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::stored::Stored;
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::{groups, org as org_of, temporary_places};
-use crate::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS, TICK_EXPIRIES_MAX};
-use crate::model::command::GroupRef;
-use crate::model::ids::*;
-use crate::model::moment::moment;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::stored::Stored;
-use crate::model::version::ClusterVersion;
 
 /// Whether a request comes from the future: its sender's clock is further ahead than clocks may
 /// differ.

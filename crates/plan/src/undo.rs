@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::*;
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{AuditRow, Rejection, RejectionCode};
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::credentials::is_open_invitation;
 use super::draft::Draft;
 use super::objects::{
     check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
 };
 use super::time;
-use crate::model::command::Command;
-use crate::model::ids::*;
-use crate::model::mutation::Mutation;
-use crate::model::object::*;
-use crate::model::outcome::{AuditRow, Rejection, RejectionCode};
-use crate::model::stored::{Delta, Stored};
 
 /// Returns the command that undoes an entry of the audit log: its inverted changes, the last one
 /// first. For an approval these are the changes that it made. The command doesn't restore the

@@ -3,26 +3,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::command::{Assign, Reference, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{
+    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
+    MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, MEMBERS_MAX,
+};
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::scopes::{of_control, tighter};
+use bailiwick_model::state::{OrgState, State, USER_GROUP};
+use bailiwick_model::stored::Stored;
+use bailiwick_model::version::ClusterVersion;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::objects::{list_items, list_names};
 use super::{controls, may_assign, org as org_of, periods, placed_memberships, rules, users};
-use crate::limits::{
-    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
-    MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, MEMBERS_MAX,
-};
-use crate::model::command::{Assign, Reference, Verb};
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::scopes::{of_control, tighter};
-use crate::model::state::{OrgState, State, USER_GROUP};
-use crate::model::stored::Stored;
-use crate::model::version::ClusterVersion;
 
 /// Finds a user group by ID, or by name if none has that ID.
 pub(super) fn find<'a>(

@@ -4,21 +4,22 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::command::{Actor, Command, Field, PutMode, UserRow};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::{INVITATION_MS_MAX, PLACES_MAX};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::name::Name;
+use bailiwick_model::not_found;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Stored;
+
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{credentials, org as org_of, rows, temporary_places};
-use crate::authority::visibility::Viewer;
-use crate::limits::{INVITATION_MS_MAX, PLACES_MAX};
-use crate::model::command::{Actor, Command, Field, PutMode, UserRow};
-use crate::model::ids::*;
-use crate::model::mutation::Mutation;
-use crate::model::name::Name;
-use crate::model::not_found;
-use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
 
 /// Creates, edits or imports users. Either all rows are applied, or none.
 pub(super) fn put(

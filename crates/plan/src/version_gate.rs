@@ -1,11 +1,11 @@
 //! The version gate: keeps a plan from storing what some node of the cluster could not read.
 
-use crate::model::codec;
-use crate::model::command::Command;
-use crate::model::mutation::Mutation;
-use crate::model::outcome::Rejection;
-use crate::model::stored::Delta;
-use crate::model::version::{ClusterVersion, Feature};
+use bailiwick_model::codec;
+use bailiwick_model::command::Command;
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::outcome::Rejection;
+use bailiwick_model::stored::Delta;
+use bailiwick_model::version::{ClusterVersion, Feature};
 
 /// Rejects a mutation that the cluster cannot run. At version 1, the released rules do that.
 pub(super) fn check_mutation(
@@ -44,9 +44,9 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::model::ids::{OrgCode, RequestId, Revision, Tick};
-    use crate::model::object::{Meta, Proposal};
-    use crate::model::stored::Stored;
+    use bailiwick_model::ids::{OrgCode, RequestId, Revision, Tick};
+    use bailiwick_model::object::{Meta, Proposal};
+    use bailiwick_model::stored::Stored;
 
     fn created(proposal: Proposal) -> Delta {
         Delta { before: None, after: Some(Stored::Proposal(Arc::new(proposal))) }

@@ -2,21 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::command::{Assign, Reference, Verb};
+use bailiwick_model::ids::{OrgCode, Tick, UserId};
+use bailiwick_model::limits::PLACES_REWRITTEN_MAX;
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::scopes::tighter;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::temporary_places::{
+    PlaceSource, TemporaryPlace, Widening, has_time_left, lasts_for,
+};
+
 use super::draft::Draft;
 use super::objects::list_items;
 use super::{org as org_of, periods, roles, sets, temporary_places, user_groups, users};
-use crate::limits::PLACES_REWRITTEN_MAX;
-use crate::model::command::{Assign, Reference, Verb};
-use crate::model::ids::{OrgCode, Tick, UserId};
-use crate::model::object::{User, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::scopes::tighter;
-use crate::model::state::OrgState;
-use crate::model::temporary_places::{
-    PlaceSource, TemporaryPlace, Widening, has_time_left, lasts_for,
-};
 
 /// One assignment of a request, with the places that it adds.
 type Addition<'a> = (PlaceSource, Bounds, &'a [Place]);

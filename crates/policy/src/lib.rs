@@ -2,23 +2,13 @@
 //! here is pure: no IO, no async, no clock and no randomness. The same arguments give the same
 //! answer on every replica.
 //!
-//! Read in the order below. Each module may use those above it and none below: a test compares
-//! their imports with the table in ARCHITECTURE.md.
+//! This crate only re-exports four others. Read them in this order: [`model`], [`decide`], [`plan`]
+//! and [`report`]. Each uses only those before it.
 
-#[path = "../../decide/src/authority/mod.rs"]
-pub mod authority;
-#[path = "../../decide/src/catalogue/mod.rs"]
-pub mod catalogue;
-#[path = "../../decide/src/lib.rs"]
-pub mod decide;
-#[path = "../../model/src/limits.rs"]
-pub mod limits;
-#[path = "../../model/src/lib.rs"]
-pub mod model;
-#[path = "../../plan/src/lib.rs"]
-pub mod plan;
-#[path = "../../report/src/lib.rs"]
-pub mod report;
+pub use bailiwick_decide::{self as decide, authority, catalogue};
+pub use bailiwick_model::{self as model, limits};
+pub use bailiwick_plan as plan;
+pub use bailiwick_report as report;
 
 // Shorter paths for the modules that other crates use most.
 pub use decide::index;

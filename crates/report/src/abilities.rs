@@ -1,22 +1,22 @@
 //! What a viewer may see or change anywhere in their organisation, so that a user interface can
 //! omit the rest. The answer is advisory: every command is still authorized when it is applied.
 
-use crate::authority::authorize::may_somewhere;
-use crate::authority::delegation::Giver;
-use crate::authority::rights::AdminRights;
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::admin_module::AdminModule;
-use crate::model::command::{Command, PutMode, StoreRow, UserRow, Verb, ZoneRow};
-use crate::model::credential::Principal;
-use crate::model::group_sets::AssignGroupSets;
-use crate::model::ids::{ObjectId, UserId};
-use crate::model::mutation::Mutation;
-use crate::model::name::Name;
-use crate::model::object::{ApplicationType, CredentialKind, Secret};
-use crate::model::permission::Action;
-use crate::model::place::Place;
-pub use crate::model::report::abilities::{Abilities, Ability, Assignable};
-use crate::model::state::{OrgState, State};
+use bailiwick_decide::authority::authorize::may_somewhere;
+use bailiwick_decide::authority::delegation::Giver;
+use bailiwick_decide::authority::rights::AdminRights;
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::command::{Command, PutMode, StoreRow, UserRow, Verb, ZoneRow};
+use bailiwick_model::credential::Principal;
+use bailiwick_model::group_sets::AssignGroupSets;
+use bailiwick_model::ids::{ObjectId, UserId};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{ApplicationType, CredentialKind, Secret};
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::Place;
+pub use bailiwick_model::report::abilities::{Abilities, Ability, Assignable};
+use bailiwick_model::state::{OrgState, State};
 
 /// Returns the abilities of a viewer.
 pub fn abilities(state: &State, viewer: &Viewer) -> Abilities {
@@ -220,6 +220,7 @@ fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command>
             Command::Suspend { target: ObjectId::Application(org, id.parse().ok()?) }
         }
         Ability::DeleteApplication => remove(ObjectId::Application(org, id.parse().ok()?)),
+        _other => return None,
     })
 }
 

@@ -8,23 +8,23 @@ mod places;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_model::access_rule::{AccessRule, RuleTerms};
+use bailiwick_model::ids::{EntityId, ObjectId, ScopeId, Tick};
+use bailiwick_model::object::{User, UserGroup};
+use bailiwick_model::place::{Bounds, Place, cover};
+use bailiwick_model::reach::Reach;
+pub use bailiwick_model::report::actions::{ActionMatrix, ActionRight, GroupActions, LimitPlace};
+use bailiwick_model::report::limit::Limit;
+use bailiwick_model::request::{Obligations, Subject};
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
 use itertools::Itertools;
 
 use self::places::VisiblePlaces;
 use super::entitlements::Held;
 use super::split::places_of_rule;
-use crate::authority::visibility::{Viewer, visible};
-use crate::decide::evaluate::people::named_place;
-use crate::model::access_rule::{AccessRule, RuleTerms};
-use crate::model::ids::{EntityId, ObjectId, ScopeId, Tick};
-use crate::model::object::{User, UserGroup};
-use crate::model::place::{Bounds, Place, cover};
-use crate::model::reach::Reach;
-pub use crate::model::report::actions::{ActionMatrix, ActionRight, GroupActions, LimitPlace};
-use crate::model::report::limit::Limit;
-use crate::model::request::{Obligations, Subject};
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
 
 /// The rows and rules that a user or an application can use, anywhere or at a place.
 pub fn of_subject(

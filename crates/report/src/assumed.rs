@@ -3,15 +3,16 @@
 mod properties;
 mod time;
 
+use bailiwick_decide::evaluate::decide;
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::ids::{Tick, UserId};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::request::{Ask, Context, Reason, Request, Subject};
+use bailiwick_model::state::State;
+
 pub use self::properties::property_faults;
 pub use self::time::{period_limits, state_at};
-use crate::decide::evaluate::decide;
-use crate::model::command::{Actor, Command};
-use crate::model::ids::{Tick, UserId};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::request::{Ask, Context, Reason, Request, Subject};
-use crate::model::state::State;
-use crate::report::preview::preview;
+use crate::preview::preview;
 
 /// Returns the state after an actor's commands. If they need an approval, it is assumed too.
 pub fn state_after(

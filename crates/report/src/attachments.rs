@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::object::CredentialKind;
-use crate::model::state::State;
-use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::ids::{ObjectId, OrgCode};
+use bailiwick_model::object::CredentialKind;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
 
 /// The kinds of attachment that an object can have.
 pub fn kinds_of(object: &Stored) -> Vec<AttachmentKind> {

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, UserId};
-use crate::model::name::fold;
-use crate::model::object::Meta;
-use crate::model::outcome::AuditRow;
-use crate::model::report::audit::holder;
-pub use crate::model::report::audit::{Who, who};
-use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
-pub use crate::plan::undoes;
-use crate::plan::{inverse_changes, rebased};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Revision, UserId};
+use bailiwick_model::name::fold;
+use bailiwick_model::object::Meta;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::report::audit::holder;
+pub use bailiwick_model::report::audit::{Who, who};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
+pub use bailiwick_plan::undoes;
+use bailiwick_plan::{inverse_changes, rebased};
 
 /// Every credential that a person has or had, in one org or in all: by the person's id, name or
 /// address. A removed user is found by the labels of their credentials too: if they chose no
@@ -20,7 +20,7 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
     let wanted = fold(person);
     let is_meant = |of: &OrgCode, id: &UserId| {
         let user = state.orgs.get(of).and_then(|org| org.users.get(id));
-        let called = |user: &crate::model::object::User| {
+        let called = |user: &bailiwick_model::object::User| {
             fold(user.name.as_str()) == wanted
                 || user.more().email.as_deref().is_some_and(|email| fold(email) == wanted)
         };

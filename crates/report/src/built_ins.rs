@@ -3,15 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_model::ids::{OrgCode, RoleId, ScopeId, SetId};
+use bailiwick_model::object::GroupKind;
+use bailiwick_model::platform::Platform;
+use bailiwick_model::report::list::Item;
+use bailiwick_model::report::matrix::window::HeadingKind as Kind;
+use bailiwick_model::scopes;
+use bailiwick_model::state::OrgState;
+
 use super::matrix::Viewpoint;
-use crate::authority::visibility::Sight;
-use crate::model::ids::{OrgCode, RoleId, ScopeId, SetId};
-use crate::model::object::GroupKind;
-use crate::model::platform::Platform;
-use crate::model::report::list::Item;
-use crate::model::report::matrix::window::HeadingKind as Kind;
-use crate::model::scopes;
-use crate::model::state::OrgState;
 
 /// The IDs of unused built-in objects, by kind. The default has none.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::model::place::{Bounds, Place};
-use crate::model::report::actions::ActionRight;
-use crate::model::report::what_can::WhatCan;
-use crate::model::request::Reason;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::report::actions::ActionRight;
+use bailiwick_model::report::what_can::WhatCan;
+use bailiwick_model::request::Reason;
 
 /// The kind of access that is compared.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -196,8 +196,8 @@ fn held(all: &mut Rights, kind: Kind, name: String, places: &[Place], bounds: Bo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::permission::Actions;
-    use crate::report::what_can::{NodeCan, PermissionCan};
+    use crate::what_can::{NodeCan, PermissionCan};
+    use bailiwick_model::permission::Actions;
 
     fn permission(set: &str, actions: &str, places: &[&str]) -> PermissionCan {
         let places = places.iter().map(|place| place.parse().expect("a place")).collect();

@@ -1,11 +1,11 @@
 //! Summarizes an organisation's directories.
 
-use crate::model::directory::{Directory, Link};
-use crate::model::ids::ObjectId;
-use crate::model::object::Application;
-pub use crate::model::report::directories::{DirectoryKey, DirectorySummary};
-use crate::model::report::wording::counted;
-use crate::model::state::{OrgState, State};
+use bailiwick_model::directory::{Directory, Link};
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::object::Application;
+pub use bailiwick_model::report::directories::{DirectoryKey, DirectorySummary};
+use bailiwick_model::report::wording::counted;
+use bailiwick_model::state::{OrgState, State};
 
 /// The fields of a linked user that only the directory can change, by their names in results.
 pub const MANAGED_USER_FIELDS: &[&str] =

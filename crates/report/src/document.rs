@@ -13,13 +13,19 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::model::ids::ObjectId;
-use crate::model::name::fold;
-use crate::model::object::*;
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State, unique_name};
-use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
-use crate::report::cancel;
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::name::fold;
+use bailiwick_model::object::*;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State, unique_name};
+use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, Stored};
+
+use crate::cancel;
+pub use attachments::*;
+use convert::*;
+pub use hours::HoursPart;
+pub use parts::*;
+pub use rules::RulePart;
 
 mod attachments;
 mod convert;
@@ -30,12 +36,6 @@ mod objects;
 mod parts;
 mod rules;
 mod temporary_places;
-
-pub use attachments::*;
-use convert::*;
-pub use hours::HoursPart;
-pub use parts::*;
-pub use rules::RulePart;
 
 /// An error in a document: where it is, and what is wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]

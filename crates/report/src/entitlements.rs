@@ -9,13 +9,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::decide::evaluate::endpoints;
-use crate::model::ids::ResourceId;
-use crate::model::object::{Endpoint, Group};
-pub use crate::model::report::entitlements::{Entitlement, What};
-use crate::model::request::Subject;
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
+use bailiwick_decide::evaluate::endpoints;
+use bailiwick_model::ids::ResourceId;
+use bailiwick_model::object::{Endpoint, Group};
+pub use bailiwick_model::report::entitlements::{Entitlement, What};
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::{OrgState, State};
+
+use crate::cancel;
 pub use held::Held;
 
 mod extent;

@@ -4,15 +4,15 @@
 //! Explanations are computed from the state on demand, never during a check. The steps are those of
 //! the reference evaluation, and contain everything that the decision depends on.
 
-use crate::decide::evaluate::people::{Principal, places_of};
-use crate::decide::evaluate::{MatchedEndpoint, Trace, evaluate};
-use crate::model::access::{Class, Level, Levels};
-use crate::model::cell::Cell;
-use crate::model::reach::Reach;
-use crate::model::report::explain::prose;
-pub use crate::model::report::explain::{Explanation, Miss, Remedy, Step, Way};
-use crate::model::request::{Decision, Obligations, Reason, Request, Verdict};
-use crate::model::state::State;
+use bailiwick_decide::evaluate::people::{Principal, places_of};
+use bailiwick_decide::evaluate::{MatchedEndpoint, Trace, evaluate};
+use bailiwick_model::access::{Class, Level, Levels};
+use bailiwick_model::cell::Cell;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::report::explain::prose;
+pub use bailiwick_model::report::explain::{Explanation, Miss, Remedy, Step, Way};
+use bailiwick_model::request::{Decision, Obligations, Reason, Request, Verdict};
+use bailiwick_model::state::State;
 
 mod action;
 mod assign;

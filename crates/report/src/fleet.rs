@@ -4,18 +4,19 @@ mod old_copy;
 
 use std::collections::BTreeMap;
 
-pub use self::old_copy::OldCopy;
-use super::projection::{Projector, Selection};
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::FOLLOWER_OFFLINE_MS_MAX;
-pub use crate::model::follower::Follower;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
-use crate::model::object::Meta;
-pub use crate::model::report::fleet::{
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+pub use bailiwick_model::follower::Follower;
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
+use bailiwick_model::limits::FOLLOWER_OFFLINE_MS_MAX;
+use bailiwick_model::object::Meta;
+pub use bailiwick_model::report::fleet::{
     Contact, CopyUser, FollowerRow, FollowerStatus, Machine, Standing,
 };
-use crate::model::state::{OrgState, State};
-use crate::model::stored::AttachmentKind;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::AttachmentKind;
+
+pub use self::old_copy::OldCopy;
+use super::projection::{Projector, Selection};
 
 /// How long before its expiry a follower's certificate needs attention.
 #[doc(hidden)]

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::authority::rights::AdminRights;
-use crate::authority::visibility::{Viewer, visible, visible_part};
-use crate::decide::reason::DecisionReason;
-use crate::model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
-use crate::model::object::{CredentialKind, Store, User};
-use crate::model::outcome::AuditRow;
-use crate::model::place::Place;
-use crate::model::request::Subject;
-use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
+use bailiwick_decide::authority::rights::AdminRights;
+use bailiwick_decide::authority::visibility::{Viewer, visible, visible_part};
+use bailiwick_decide::reason::DecisionReason;
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
+use bailiwick_model::object::{CredentialKind, Store, User};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::place::Place;
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
 
 /// The revision that represents a point in time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -18,19 +18,20 @@ mod users;
 
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_decide::index::Index;
+use bailiwick_decide::target::Target;
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::object::User;
+use bailiwick_model::place::Place;
+pub use bailiwick_model::report::holders::{HeldGrant, Holder, NamedPlace, Source};
+use bailiwick_model::request::{Context, Subject};
+use bailiwick_model::state::{OrgState, State};
+
 use self::sources::Describer;
 use self::users::{UserSearch, candidates_after};
 use super::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
-use crate::authority::visibility::Viewer;
-use crate::decide::evaluate::people::named_place;
-use crate::decide::index::Index;
-use crate::decide::target::Target;
-use crate::limits::PAGE_ROWS_MAX;
-use crate::model::object::User;
-use crate::model::place::Place;
-pub use crate::model::report::holders::{HeldGrant, Holder, NamedPlace, Source};
-use crate::model::request::{Context, Subject};
-use crate::model::state::{OrgState, State};
 
 #[doc(hidden)]
 pub use self::sought::Sought;

@@ -20,15 +20,15 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::object::Org;
+pub use bailiwick_model::report::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
+pub use bailiwick_model::report::wording::{among, counted, stores_and_tills};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Delta;
 use sha2::{Digest, Sha256};
 
-use crate::limits::EXAMPLES_MAX;
-use crate::model::ids::*;
-use crate::model::object::Org;
-pub use crate::model::report::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
-pub use crate::model::report::wording::{among, counted, stores_and_tills};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Delta;
 pub(super) use covering::places_covering;
 use notes::Notes;
 pub use notes::is_uncounted_loss;

@@ -1,9 +1,9 @@
 //! The permission sets that a user inherits from user groups, with the group of each. The released
 //! reports `whoami` and `what_can` include these sets, but cannot name their source.
 
-use crate::model::object::User;
-pub use crate::model::report::list::InheritedSet;
-use crate::model::state::{OrgState, State};
+use bailiwick_model::object::User;
+pub use bailiwick_model::report::list::InheritedSet;
+use bailiwick_model::state::{OrgState, State};
 
 /// Returns the inherited sets that are in force or start later.
 pub fn inherited_sets(state: &State, org: &OrgState, user: &User) -> Vec<InheritedSet> {

@@ -43,4 +43,4 @@ pub mod who_can;
 pub mod whoami;
 #[doc(hidden)]
 pub mod zone_groups;
-pub use crate::model::report::limit;
+pub use bailiwick_model::report::limit;

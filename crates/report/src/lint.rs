@@ -13,21 +13,21 @@ mod scopes;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use bailiwick_model::codes;
+use bailiwick_model::ids::{EndpointId, ResourceId};
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::name::fold;
+use bailiwick_model::object::Endpoint;
+use bailiwick_model::path::{self, TemplateNote};
+use bailiwick_model::place::Place;
+pub use bailiwick_model::report::lint::Finding;
+use bailiwick_model::report::matrix::window::HeadingKind;
+use bailiwick_model::report::wording::counted;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_plan::{endpoint_id, unallocated};
 use serde::{Deserialize, Serialize};
 
-use crate::limits::EXAMPLES_MAX;
-use crate::model::ids::{EndpointId, ResourceId};
-use crate::model::name::fold;
-use crate::model::object::Endpoint;
-use crate::model::outcome::codes;
-use crate::model::path::{self, TemplateNote};
-use crate::model::place::Place;
-pub use crate::model::report::lint::Finding;
-use crate::model::report::matrix::window::HeadingKind;
-use crate::model::report::wording::counted;
-use crate::model::state::{OrgState, State};
-use crate::plan::{endpoint_id, unallocated};
-use crate::report::built_ins::UnusedBuiltIns;
+use crate::built_ins::UnusedBuiltIns;
 pub use applications::applications;
 pub use directories::directories;
 pub use issuers::issuers;
@@ -533,7 +533,7 @@ fn groups(org: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
             continue;
         }
         let place = format!("access-group:{}", group.id);
-        let custom = group.kind == crate::model::object::GroupKind::Custom;
+        let custom = group.kind == bailiwick_model::object::GroupKind::Custom;
         let inert = group
             .grants
             .iter()

@@ -4,18 +4,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_model::access::Class;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::name::{fold, has_words, search_form};
+use bailiwick_model::object::*;
+pub use bailiwick_model::report::list::{Anchor, GroupFilter, Item, List, ListQuery, Window};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Stored;
 use imbl::OrdSet;
 
-use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::limits::PAGE_ROWS_MAX;
-use crate::model::access::Class;
-use crate::model::ids::*;
-use crate::model::name::{fold, has_words, search_form};
-use crate::model::object::*;
-pub use crate::model::report::list::{Anchor, GroupFilter, Item, List, ListQuery, Window};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
-use crate::report::built_ins::UnusedBuiltIns;
+use crate::built_ins::UnusedBuiltIns;
 use item::*;
 pub use selection::try_list;
 use walk::*;

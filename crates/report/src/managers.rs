@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::rights::AdminRights;
+use bailiwick_model::ids::UserId;
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+
 use super::impact::places_covering;
-use crate::authority::rights::AdminRights;
-use crate::model::ids::UserId;
-use crate::model::object::{User, UserType};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
 
 /// The active admins of an organisation who are people. They are indexed by place, so that no user
 /// is compared with all of them.

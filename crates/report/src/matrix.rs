@@ -26,18 +26,18 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_model::ids::{OrgCode, Revision, StoreCode};
+use bailiwick_model::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS_MAX};
+use bailiwick_model::place::Place;
+use bailiwick_model::report::matrix::{query, window};
+use bailiwick_model::selector::{Selector, SelectorError};
+use bailiwick_model::state::State;
 pub use query::*;
 pub use window::*;
 
-use crate::authority::visibility::{Sight, Viewer};
-use crate::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS_MAX};
-use crate::model::ids::{OrgCode, Revision, StoreCode};
-use crate::model::place::Place;
-use crate::model::report::matrix::{query, window};
-use crate::model::selector::{Selector, SelectorError};
-use crate::model::state::State;
-use crate::report::built_ins::UnusedBuiltIns;
-use crate::report::selector::select_stores;
+use crate::built_ins::UnusedBuiltIns;
+use crate::selector::select_stores;
 use axis::Grid;
 use layout::Layout;
 use scene::Scene;

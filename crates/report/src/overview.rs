@@ -13,18 +13,19 @@ mod suspensions;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::ids::{GroupId, ObjectId, OrgCode, StoreCode, Tick};
-use crate::model::object::{Store, UserType};
-use crate::model::place::Place;
-use crate::model::reach::stores_in;
-pub use crate::model::report::notices::{Notice, NoticeKind, Recipient};
-pub use crate::model::report::overview::{
+use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, StoreCode, Tick};
+use bailiwick_model::object::{Store, UserType};
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::stores_in;
+pub use bailiwick_model::report::notices::{Notice, NoticeKind, Recipient};
+pub use bailiwick_model::report::overview::{
     ApplicationCounts, ChangeSummary, Expiry, GroupShare, LISTED, Listed, Overview,
     PendingProposal, ScheduleSummary, StoreCounts, UserCounts,
 };
-use crate::model::state::{OrgState, State};
-use crate::report::reviews::open_reviews;
+use bailiwick_model::state::{OrgState, State};
+
+use crate::reviews::open_reviews;
 use names::Names;
 pub use notices::notices;
 pub use schedules::schedules;

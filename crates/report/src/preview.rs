@@ -3,19 +3,20 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::codec::IdKind;
-use crate::model::command::{Actor, Command, Envelope};
-use crate::model::ids::{ObjectId, RequestId, Revision, Tick};
-use crate::model::mutation::Mutation;
-use crate::model::outcome::Rejection;
-use crate::model::report::impact::Impact;
-use crate::model::state::State;
-use crate::model::stored::{Delta, RecordId};
-use crate::plan::{Plan, plan, plan_outcome};
-use crate::report::cancel;
-use crate::report::impact::{RelevantExamples, impact_with_notes};
-use crate::report::overview::schedules;
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::codec::IdKind;
+use bailiwick_model::command::{Actor, Command, Envelope};
+use bailiwick_model::ids::{ObjectId, RequestId, Revision, Tick};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::outcome::Rejection;
+use bailiwick_model::report::impact::Impact;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, RecordId};
+use bailiwick_plan::{Plan, plan, plan_outcome};
+
+use crate::cancel;
+use crate::impact::{RelevantExamples, impact_with_notes};
+use crate::overview::schedules;
 
 /// The result of a preview.
 #[derive(Clone, Debug, Default)]

@@ -12,18 +12,17 @@ mod redact;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::follower::{Extent, Follower};
+use bailiwick_model::hours::Hours;
+use bailiwick_model::ids::{ObjectId, Revision, Tick, UserGroupId};
+use bailiwick_model::issuer::{Issuer, KeySource, PublicKey};
+use bailiwick_model::object::{Secret, User};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Stored;
+use bailiwick_model::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
-
-use crate::model::access_rule::AccessRule;
-use crate::model::follower::{Extent, Follower};
-use crate::model::hours::Hours;
-use crate::model::ids::{ObjectId, Revision, Tick, UserGroupId};
-use crate::model::issuer::{Issuer, KeySource, PublicKey};
-use crate::model::object::{Secret, User};
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
-use crate::model::version::{ClusterVersion, VersionRange};
 
 /// Selects the objects for the followers of one organisation.
 pub struct Projector<'a> {

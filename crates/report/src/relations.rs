@@ -3,6 +3,7 @@
 mod history;
 mod wording;
 
+pub use bailiwick_model::relations::{changes_group_sets, related_objects};
+pub use bailiwick_model::report::history::HistoryEvent;
+
 pub use self::history::ObjectHistory;
-pub use crate::model::relations::{changes_group_sets, related_objects};
-pub use crate::model::report::history::HistoryEvent;

@@ -7,24 +7,26 @@ mod query;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::reviews::{sees_items, sees_review};
+use bailiwick_decide::authority::rights::AdminRights;
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::{ApplicationId, ObjectId, ReviewId, UserId};
+use bailiwick_model::limits::REVIEW_PAGE_PLACES_MAX;
+use bailiwick_model::object::User;
+pub use bailiwick_model::report::reviews::usage::ObservedUsage;
+pub use bailiwick_model::report::reviews::{
+    Closing, ItemFilter, ItemStatus, Progress, ReviewItem, ReviewPage, ReviewSummary, Share, Target,
+};
+use bailiwick_model::review::{
+    Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind,
+};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Record;
 use itertools::Either;
 use serde::{Deserialize, Serialize};
 
-use crate::authority::reviews::{sees_items, sees_review};
-use crate::authority::rights::AdminRights;
-use crate::authority::visibility::Viewer;
-use crate::limits::REVIEW_PAGE_PLACES_MAX;
-use crate::model::credential::Principal;
-use crate::model::ids::{ApplicationId, ObjectId, ReviewId, UserId};
-use crate::model::object::User;
-pub use crate::model::report::reviews::usage::ObservedUsage;
-pub use crate::model::report::reviews::{
-    Closing, ItemFilter, ItemStatus, Progress, ReviewItem, ReviewPage, ReviewSummary, Share, Target,
-};
-use crate::model::review::{Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Record;
-use crate::report::cancel;
+use crate::cancel;
 
 /// The reviews that a viewer sees: the open ones, then the newest.
 pub fn reviews(state: &State, viewer: &Viewer, org: &OrgState) -> Vec<ReviewSummary> {

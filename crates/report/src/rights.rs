@@ -7,29 +7,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_decide::index::Index;
+use bailiwick_model::access::Class;
+use bailiwick_model::ids::{ControlId, ModuleId, ResourceId, UserGroupId};
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{Group, Store, User};
+use bailiwick_model::permission::Actions;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::platform::Platform;
+use bailiwick_model::reach::Reach;
+pub use bailiwick_model::report::rights::{
+    AppliedGroup, Basis, ModuleRights, ResourceCell, ResourceRights, Right, Rights, Source,
+};
+use bailiwick_model::report::what_can::{EndpointCan, WhatCan};
+use bailiwick_model::report::whoami::{Who, WhoAmI};
+use bailiwick_model::request::{Context, Obligations, Reason, Subject};
+use bailiwick_model::state::{OrgState, State, Via};
+use bailiwick_model::temporary_places::has_time_left;
+
 use super::actions::written_tests;
 use super::inherited::inherited_sets;
 use super::split::places_of_rule;
 use super::what_can::{permissions, what_can};
 use super::whoami::whoami;
-use crate::authority::visibility::{Sight, Viewer};
-use crate::decide::index::Index;
-use crate::model::access::Class;
-use crate::model::ids::{ControlId, ModuleId, ResourceId, UserGroupId};
-use crate::model::name::Name;
-use crate::model::object::{Group, Store, User};
-use crate::model::permission::Actions;
-use crate::model::place::{Bounds, Place};
-use crate::model::platform::Platform;
-use crate::model::reach::Reach;
-pub use crate::model::report::rights::{
-    AppliedGroup, Basis, ModuleRights, ResourceCell, ResourceRights, Right, Rights, Source,
-};
-use crate::model::report::what_can::{EndpointCan, WhatCan};
-use crate::model::report::whoami::{Who, WhoAmI};
-use crate::model::request::{Context, Obligations, Reason, Subject};
-use crate::model::state::{OrgState, State, Via};
-use crate::model::temporary_places::has_time_left;
 
 /// The most entries in one section of the report. It keeps a reply within one message.
 const SECTION_ENTRIES: usize = 10_000;

@@ -3,11 +3,11 @@
 //! An action can have hundreds of rules, but many users have the same group at the same places. A
 //! report about many users therefore evaluates each [`RuleMember`] once.
 
-use crate::model::access_rule::AccessRule;
-use crate::model::ids::{Tick, UserGroupId};
-use crate::model::object::{User, UserType};
-use crate::model::place::Place;
-use crate::model::state::OrgState;
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::ids::{Tick, UserGroupId};
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
 
 /// Anyone who is a member of a user group at some places.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

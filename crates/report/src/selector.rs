@@ -4,7 +4,8 @@
 mod matcher;
 mod users;
 
-pub use crate::model::selector::{FIELD_KEYS, Selector, SelectorError};
+pub use bailiwick_model::selector::{FIELD_KEYS, Selector, SelectorError};
+
 pub(crate) use matcher::Matcher;
 pub use matcher::select_stores;
 pub(crate) use users::UserMatcher;

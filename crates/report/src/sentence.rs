@@ -7,24 +7,25 @@ mod rules;
 
 use std::fmt::Display;
 
+use bailiwick_model::access::Grant;
+use bailiwick_model::codec::IdKind;
+use bailiwick_model::command::{Assign, Command, Field, GroupRef, PutMode, UserRow, Verb};
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
+use bailiwick_model::moment::{describe_day, describe_end, moment};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::name::Name;
+use bailiwick_model::object::CredentialKind;
+use bailiwick_model::permission::ModuleGrant;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::reassignment::{Reassignment, Transferable};
+use bailiwick_model::report::wording::counted;
+use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, Delta};
+use bailiwick_model::temporary_places::Widening;
+
 use self::attachments::{describe_directory_change, describe_edit, describe_new_followers};
 use self::kind::Kind;
 use super::attachments::subjects;
-use crate::model::access::Grant;
-use crate::model::codec::IdKind;
-use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, UserRow, Verb};
-use crate::model::credential::Principal;
-use crate::model::ids::{ApplicationId, ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
-use crate::model::moment::{describe_day, describe_end, moment};
-use crate::model::mutation::Mutation;
-use crate::model::name::Name;
-use crate::model::object::CredentialKind;
-use crate::model::permission::ModuleGrant;
-use crate::model::place::{Bounds, Place};
-use crate::model::reassignment::{Reassignment, Transferable};
-use crate::model::report::wording::counted;
-use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta};
-use crate::model::temporary_places::Widening;
 
 /// The most items that a sentence lists. Longer lists are counted.
 const LISTED_MAX: usize = 3;

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::access_rule::RuleTerms;
-use crate::model::place::{Place, cover};
-use crate::model::reach::Reach;
-use crate::model::state::OrgState;
-use crate::report::cancel;
+use bailiwick_model::access_rule::RuleTerms;
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::reach::Reach;
+use bailiwick_model::state::OrgState;
+
+use crate::cancel;
 
 /// The largest open places within a reach at whose stores a rule applies.
 pub(super) fn places_of_rule(org: &OrgState, terms: &RuleTerms, within: &Reach) -> Vec<Place> {

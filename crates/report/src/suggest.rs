@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::limits::NARROW_ENDPOINTS_MAX;
-use crate::model::access::{Class, Grant, Levels, Narrow};
-use crate::model::ids::{EndpointId, ResourceId};
-use crate::model::platform::Platform;
-use crate::model::request::Reason;
-use crate::model::state::OrgState;
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_model::access::{Class, Grant, Levels, Narrow};
+use bailiwick_model::ids::{EndpointId, ResourceId};
+use bailiwick_model::limits::NARROW_ENDPOINTS_MAX;
+use bailiwick_model::platform::Platform;
+use bailiwick_model::request::Reason;
+use bailiwick_model::state::OrgState;
 
 /// A suggested group, and the calls that it can't permit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

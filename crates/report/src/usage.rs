@@ -10,7 +10,8 @@
 mod listed;
 mod used;
 
-pub use crate::decide::recent_uses::RecentUses;
-pub use crate::model::report::usage::Used;
+pub use bailiwick_decide::recent_uses::RecentUses;
+pub use bailiwick_model::report::usage::Used;
+
 pub use listed::{Page, listed, unknown_kind};
 pub use used::{of_credential, used_by};

@@ -5,27 +5,27 @@
 
 use std::collections::BTreeMap;
 
-use crate::decide::decide;
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::evaluate::people::{Principal, named_place};
-use crate::decide::index::Index;
-use crate::limits::PATH_SEGMENTS_MAX;
-use crate::model::bundles::{grants_of_set, rights_of};
-use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::*;
-use crate::model::object::{RoleGrant, User, UserType};
-use crate::model::path::{TAIL, example};
-use crate::model::permission::{ADMINISTRATION, Actions};
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-pub use crate::model::report::what_can::{
+use bailiwick_decide::decide;
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_decide::evaluate::people::{Principal, named_place};
+use bailiwick_decide::index::Index;
+use bailiwick_model::bundles::{grants_of_set, rights_of};
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::PATH_SEGMENTS_MAX;
+use bailiwick_model::object::{RoleGrant, User, UserType};
+use bailiwick_model::path::{TAIL, example};
+use bailiwick_model::permission::{ADMINISTRATION, Actions};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::reach::Reach;
+pub use bailiwick_model::report::what_can::{
     EndpointCan, NodeCan, PermissionCan, PrivilegeCan, WhatCan,
 };
-use crate::model::request::{
+use bailiwick_model::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict,
 };
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
 
 /// Returns everything that a subject may do. If the context names a place, only what holds there.
 pub fn what_can(
@@ -134,7 +134,7 @@ pub(super) fn permissions<'a>(
 ) -> Vec<(PermissionCan, Option<&'a UserGroupId>)> {
     let modules = org.modules(&state.platform);
     if user.user_type == UserType::Owner {
-        let everywhere = |module: &crate::model::platform::Module| PermissionCan {
+        let everywhere = |module: &bailiwick_model::platform::Module| PermissionCan {
             module: module.id.clone(),
             actions: Actions::all(),
             set: None,

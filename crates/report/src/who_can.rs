@@ -10,21 +10,21 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use bailiwick_decide::decide;
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_decide::evaluate::{check_group, evaluate};
+use bailiwick_decide::index::Index;
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::object::{Store, Till};
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::stores_in;
+use bailiwick_model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_model::state::{OrgState, State, Via};
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
-use crate::decide::decide;
-use crate::decide::evaluate::people::named_place;
-use crate::decide::evaluate::{check_group, evaluate};
-use crate::decide::index::Index;
-use crate::limits::PAGE_ROWS_MAX;
-use crate::model::ids::*;
-use crate::model::object::{Store, Till};
-use crate::model::place::Place;
-use crate::model::reach::stores_in;
-use crate::model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
-use crate::model::state::{OrgState, State, Via};
-use crate::report::cancel;
+use crate::cancel;
 
 /// A request without its subject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -331,7 +331,7 @@ impl Search<'_> {
 
     fn total(&self, kind: SubjectKind) -> u64 {
         let members = |classes: &BTreeMap<Option<(&GroupId, bool)>, Decision>,
-                       count: fn(&crate::model::state::Members) -> u64|
+                       count: fn(&bailiwick_model::state::Members) -> u64|
          -> u64 {
             let of = |class: &Option<(&GroupId, bool)>| {
                 self.org.members.get(&class.map(|(group, observes)| (group.clone(), observes)))

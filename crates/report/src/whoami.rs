@@ -3,17 +3,17 @@
 
 use std::sync::Arc;
 
-use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::*;
-use crate::model::object::{Application, RoleGrant, User, UserType};
-use crate::model::permission::{Actions, ModuleGrant};
-use crate::model::place::Bounds;
-pub use crate::model::report::whoami::{
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::ids::*;
+use bailiwick_model::object::{Application, RoleGrant, User, UserType};
+use bailiwick_model::permission::{Actions, ModuleGrant};
+use bailiwick_model::place::Bounds;
+pub use bailiwick_model::report::whoami::{
     HeldGroup, HeldKey, HeldRight, HeldRole, HeldSet, Origin, Who, WhoAmI,
 };
-use crate::model::request::Subject;
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
+use bailiwick_model::request::Subject;
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
 
 /// Returns what a user or an application of an org holds. `None` if it doesn't exist, and for
 /// stores and tills, which hold nothing.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::ids::{GroupId, ObjectId, OrgCode, ZoneCode};
-pub use crate::model::report::zone_groups::{GroupColumn, ZoneGroups, ZoneRow};
-use crate::model::state::State;
+use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, ZoneCode};
+pub use bailiwick_model::report::zone_groups::{GroupColumn, ZoneGroups, ZoneRow};
+use bailiwick_model::state::State;
 
 pub fn zone_groups(state: &State, viewer: &Viewer, code: &OrgCode) -> ZoneGroups {
     let Some(org) = state.orgs.get(code) else { return ZoneGroups::default() };

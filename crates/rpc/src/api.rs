@@ -8,36 +8,17 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use bailiwick_policy::ids::{OrgCode, Revision, Tick};
-use bailiwick_policy::limits::REVERT_CHANGES_MAX;
-use bailiwick_policy::report::list::{Item, Window};
+use bailiwick_model::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::limits::REVERT_CHANGES_MAX;
+use bailiwick_model::report::list::{Item, Window};
 use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
-mod abilities;
-mod assumed;
-mod attachments;
-mod audit_feed;
-mod audit_verification;
-mod backup;
-mod change;
-mod check;
-mod denials;
-mod directories;
-mod history;
-mod holders;
-mod matrix;
-mod members;
-mod object_history;
-mod overview;
-mod reviews;
-mod rights;
-mod rules;
-mod schedules;
-mod sign_in;
-mod usage;
-mod versions;
-
+pub use crate::reports::*;
+pub use crate::services::{
+    Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient, Reports,
+    ReportsClient, SingleSignOn, SingleSignOnClient, Versions, VersionsClient,
+};
 pub use abilities::*;
 pub use assumed::*;
 pub use attachments::*;
@@ -62,11 +43,29 @@ pub use sign_in::*;
 pub use usage::*;
 pub use versions::*;
 
-pub use crate::reports::*;
-pub use crate::services::{
-    Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient, Reports,
-    ReportsClient, SingleSignOn, SingleSignOnClient, Versions, VersionsClient,
-};
+mod abilities;
+mod assumed;
+mod attachments;
+mod audit_feed;
+mod audit_verification;
+mod backup;
+mod change;
+mod check;
+mod denials;
+mod directories;
+mod history;
+mod holders;
+mod matrix;
+mod members;
+mod object_history;
+mod overview;
+mod reviews;
+mod rights;
+mod rules;
+mod schedules;
+mod sign_in;
+mod usage;
+mod versions;
 
 /// The services that every release offers, as the preface names them.
 pub const SERVICES: [&str; 4] = ["check", "admin", "browse", "cluster"];

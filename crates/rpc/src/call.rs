@@ -9,12 +9,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_bytes::ByteBuf;
 
+use crate::api::*;
+use crate::codec;
 pub use actions::{ActionMatrixRequest, ActionsRequest};
 pub use followers::FollowersReply;
 pub use requests::*;
-
-use crate::api::*;
-use crate::codec;
 
 /// The name of the [`Calls`](crate::services::Calls) service. Nodes up to release e555e51f do not
 /// offer it.
@@ -47,7 +46,7 @@ macro_rules! with_calls {
                 "follower": FollowerRequest => FollowerReply,
                 "followers": FollowersRequest => FollowersReply,
                 "get": GetRequest => GetReply,
-                "history_start": HistoryStartRequest => Option<bailiwick_policy::ids::Tick>,
+                "history_start": HistoryStartRequest => Option<bailiwick_model::ids::Tick>,
                 "holders": HoldersRequest => HoldersReply,
                 "holdings": HoldingsRequest => HoldingsReply,
                 "hours": RowsRequest<HoursFilter> => ObjectRowsReply,

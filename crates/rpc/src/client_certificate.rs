@@ -1,6 +1,6 @@
 //! What a verified client certificate says about its holder.
 
-use bailiwick_policy::credential::CertificateName;
+use bailiwick_model::credential::CertificateName;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 

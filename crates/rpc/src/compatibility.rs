@@ -1,8 +1,7 @@
 //! Decides from their prefaces whether two nodes can work together. Both ends of a connection apply
 //! the same rule, so its messages name the nodes by ID.
 
-use bailiwick_policy::plan::RULES;
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_model::version::{ClusterVersion, RULES, VersionRange};
 use serde::{Deserialize, Serialize};
 
 use crate::preface::{Refusal, RefusalCode};

@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bailiwick_policy::decide::request::{Obligations, Reason};
-use bailiwick_policy::entitlements::{Entitlement, What};
-use bailiwick_policy::ids::{EndpointId, EntityId, PrivilegeId, ScopeId};
-use bailiwick_policy::permission::Permission;
-use bailiwick_policy::place::Place;
-use bailiwick_policy::platform::ScopeLevel;
+use bailiwick_model::ids::{EndpointId, EntityId, PrivilegeId, ScopeId};
+use bailiwick_model::permission::Permission;
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::report::entitlements::{Entitlement, What};
+use bailiwick_model::request::{Obligations, Reason};
 use bytes::Bytes;
 use rmpv::Value;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -167,7 +167,7 @@ impl Holding {
 mod tests {
     use std::pin::Pin;
 
-    use bailiwick_policy::impact::PeopleRow;
+    use bailiwick_model::report::impact::PeopleRow;
     use bytes::BytesMut;
     use tarpc::Response;
     use tokio_serde::Deserializer;

@@ -113,7 +113,7 @@ impl PeerNames {
         Err(refuse(format!(
             "cluster mismatch: this node belongs to `{}`, but {subject} `{}`",
             self.cluster,
-            bailiwick_policy::name::abbreviate(other)
+            bailiwick_model::name::abbreviate(other)
         )))
     }
 }

@@ -7,8 +7,8 @@
 use std::ops::RangeInclusive;
 use std::{fmt, io};
 
-use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::plan::RULES;
+use bailiwick_model::name::abbreviate;
+use bailiwick_model::version::RULES;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 

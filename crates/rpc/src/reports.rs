@@ -3,20 +3,20 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::access::Grant;
-use bailiwick_policy::audit::who;
-use bailiwick_policy::command::Actor;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
-use bailiwick_policy::impact::Impact;
-use bailiwick_policy::lint::Finding;
-use bailiwick_policy::mutation::EntryKind;
-use bailiwick_policy::name::fold;
-use bailiwick_policy::outcome::{AuditRow, Change};
-use bailiwick_policy::report::what_can::WhatCan;
-use bailiwick_policy::scopes::HeldScope;
-use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
-use bailiwick_policy::whoami::WhoAmI as Holdings;
+use bailiwick_model::access::Grant;
+use bailiwick_model::command::Actor;
+use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_model::mutation::EntryKind;
+use bailiwick_model::name::fold;
+use bailiwick_model::outcome::{AuditRow, Change};
+use bailiwick_model::report::audit::who;
+use bailiwick_model::report::impact::Impact;
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::report::what_can::WhatCan;
+use bailiwick_model::report::whoami::WhoAmI as Holdings;
+use bailiwick_model::scopes::HeldScope;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Stored;
 use serde::{Deserialize, Serialize};
 
 use crate::api::{At, CheckContext};

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::{fmt, io};
 
-use bailiwick_policy::plan::RULES;
+use bailiwick_model::version::RULES;
 use futures::StreamExt;
 use futures::future::{BoxFuture, ready};
 use serde::Serialize;

@@ -1,8 +1,8 @@
 //! The services of the client listener. They are separate from their messages because each
 //! generates a request type that is named after the service.
 
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::report::list::ListQuery;
+use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_model::report::list::ListQuery;
 use serde_bytes::ByteBuf;
 
 use crate::api;

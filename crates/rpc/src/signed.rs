@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bailiwick_policy::ids::Tick;
+use bailiwick_model::ids::Tick;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bailiwick_policy::erasure::Redactor;
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::state::State;
+use bailiwick_model::erasure::Redactor;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::state::State;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::chain::{ChainVerdict, Verifier};

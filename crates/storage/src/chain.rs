@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_model::ids::{OrgCode, Revision};
 use sha2::{Digest, Sha256};
 
 use crate::fault::Fault;

@@ -4,9 +4,9 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::object::{CredentialKind, Meta, Secret};
-use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
+use bailiwick_model::object::{CredentialKind, Meta, Secret};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Stored;
 use sha2::{Digest, Sha256};
 
 use crate::keys::object;
@@ -74,11 +74,11 @@ pub fn content_hash(state: &State) -> [u8; 32] {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::command::{Actor, Command, Envelope};
-    use bailiwick_policy::execute::execute_with;
-    use bailiwick_policy::ids::{RequestId, Tick};
-    use bailiwick_policy::outcome::{Rejection, RejectionCode};
-    use bailiwick_policy::plan::{Plan, plan_submission};
+    use bailiwick_model::command::{Actor, Command, Envelope};
+    use bailiwick_model::ids::{RequestId, Tick};
+    use bailiwick_model::outcome::{Rejection, RejectionCode};
+    use bailiwick_plan::execute::execute_with;
+    use bailiwick_plan::{Plan, plan_submission};
 
     use super::*;
     use crate::sample;

@@ -1,10 +1,10 @@
 //! Prepares log entries for a node that is not running, where there is no planner.
 
-use bailiwick_policy::command::Envelope;
-use bailiwick_policy::effects::{EntryId, Position};
-use bailiwick_policy::execute::execute;
-use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_model::command::Envelope;
+use bailiwick_model::effects::{EntryId, Position};
+use bailiwick_model::state::State;
+use bailiwick_model::version::ClusterVersion;
+use bailiwick_plan::execute::execute;
 
 use crate::codec::{
     EncodedStep, Logged, StepError, decode_payload, encode_effects, encode_envelope,

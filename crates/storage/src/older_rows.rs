@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use tokio::sync::oneshot;

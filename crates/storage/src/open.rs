@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::thread;
 
-use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::index::Index;
+use bailiwick_decide::PolicyView;
+use bailiwick_decide::index::Index;
+use bailiwick_model::ids::Revision;
 
 use crate::audit::{AuditReader, PendingRows};
 use crate::disk::{self, DiskSpace};

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::object::Store;
-use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_model::object::Store;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
 
 /// A bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,10 +6,10 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::command::Actor;
-use bailiwick_policy::erasure::Redactor;
-use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::outcome::AuditRow;
+use bailiwick_model::command::Actor;
+use bailiwick_model::erasure::Redactor;
+use bailiwick_model::ids::{ObjectId, Revision};
+use bailiwick_model::outcome::AuditRow;
 use parking_lot::Mutex;
 
 use crate::engine::{Batch, Engine, Order, Space, Visit};

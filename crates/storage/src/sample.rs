@@ -4,25 +4,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
-use bailiwick_policy::codec;
-use bailiwick_policy::command::{Actor, Command, Envelope};
-use bailiwick_policy::effects::{AuditHeader, Effects, EntryId, Position, Step, Write};
-use bailiwick_policy::ids::*;
-use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode};
-use bailiwick_policy::place::Bounds;
-use bailiwick_policy::stored::{Delta, Stored, Tombstone};
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_model::access::{Class, Grant, Level, Levels, Narrow};
+use bailiwick_model::codec;
+use bailiwick_model::command::{Actor, Command, Envelope};
+use bailiwick_model::effects::{AuditHeader, Effects, EntryId, Position, Step, Write};
+use bailiwick_model::ids::*;
+use bailiwick_model::object::*;
+use bailiwick_model::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::stored::{Delta, Stored, Tombstone};
+use bailiwick_model::version::ClusterVersion;
 
 use crate::codec::{EncodedStep, encode_effects, encode_envelope};
-pub(crate) mod issuers;
-mod people;
-pub(crate) mod proposals;
-
 use crate::types::{
     Entry, EntryPayload, LeaderId, LogId, Membership, Payload, PeerNode, StoredMembership,
 };
+
+pub(crate) mod issuers;
+mod people;
+pub(crate) mod proposals;
 
 pub(crate) fn id<T: std::str::FromStr>(text: &str) -> T
 where

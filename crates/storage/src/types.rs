@@ -3,8 +3,8 @@
 
 use std::fmt;
 
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::outcome::Outcome;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::outcome::Outcome;
 use bytes::Bytes;
 use openraft::RaftTypeConfig;
 use serde::{Deserialize, Serialize};

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use bailiwick_policy::ids::Tick;
+use bailiwick_model::ids::Tick;
 
 use crate::engine::{Batch, Engine, MemoryEngine, Order, Space, Visit};
 use crate::fault::Fault;

@@ -7,11 +7,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
-use bailiwick_policy::erasure::Redactor;
-use bailiwick_policy::ids::Revision;
+use bailiwick_decide::PolicyView;
+use bailiwick_model::erasure::Redactor;
+use bailiwick_model::ids::Revision;
 use parking_lot::{Mutex, MutexGuard};
-
-use bailiwick_policy::decide::PolicyView;
 use tokio::sync::{broadcast, watch};
 
 use crate::types::{LogId, StoredMembership};
@@ -226,9 +225,9 @@ impl Views {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::index::Index;
-    use bailiwick_policy::state::State;
-    use bailiwick_policy::stored::{Delta, Stored};
+    use bailiwick_decide::index::Index;
+    use bailiwick_model::state::State;
+    use bailiwick_model::stored::{Delta, Stored};
 
     use super::*;
 

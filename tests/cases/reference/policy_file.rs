@@ -59,7 +59,7 @@ fn every_section_and_field_is_listed() {
         page.assert_lists(heading, fields);
     }
 
-    let code = source::read("crates/policy/src/report/document/parts.rs");
+    let code = source::read("crates/report/src/document/parts.rs");
     for word in code.split(|c: char| !c.is_alphanumeric()) {
         if word.ends_with("InFile") && word != "InFile" {
             assert!(parts.iter().any(|(_, name, _)| *name == word), "`{word}` is undocumented");

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_model::ids::OrgCode;
 use bailiwick_rpc::tls::KeyFiles;
 use bailiwick_rpc::token::Token;
 

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-use bailiwick_policy::condition::Value;
-use bailiwick_policy::name::abbreviate;
+use bailiwick_model::condition::Value;
+use bailiwick_model::name::abbreviate;
 
 /// The value of a property: a boolean, a number, text or an IP address. There is no conversion from
 /// a float, because limits are compared exactly.

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::time::Duration;
 
-use bailiwick_policy::action_resource::ActionResource;
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::name::abbreviate;
+use bailiwick_model::action_resource::ActionResource;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::name::abbreviate;
 use bailiwick_rpc::api::{At, CheckContext, Receipt};
 
 use super::{Error, ErrorKind, PropertyValue};

@@ -6,9 +6,9 @@ use bailiwick_client::authz::{
     Authorizer, AuthorizerBuilder, Consistency, Decision, EntityAction, Error, ErrorKind,
     ModuleAction, Obligation, Place, Request, Subject, Verdict,
 };
-use bailiwick_policy::decide::request as policy;
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::permission::Action;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::permission::Action;
+use bailiwick_model::request as policy;
 use bailiwick_rpc::api::{ApiError, At, CHECKS_MAX, CheckManyReply, CheckReply, Receipt};
 
 use crate::fake::*;

@@ -9,7 +9,7 @@ use bailiwick_client::failover::Settings;
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::pool::Browsing;
 use bailiwick_client::{Client, ClientConfig, ClientError, Credential, TimeLimits};
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use bailiwick_rpc::api::{ApiError, At, CheckRequest, Receipt, WatchRequest};
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::net::{BoxIo, Listener, Net, Tcp};

@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bailiwick_client::{Client, ClientConfig, Credential, new_request_id};
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
-use bailiwick_policy::limits::REQUEST_KEPT_MS;
-use bailiwick_policy::report::list::ListQuery;
+use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_model::limits::REQUEST_KEPT_MS;
+use bailiwick_model::report::list::ListQuery;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::CALL_SERVICE;
 use bailiwick_rpc::certs::Authority;

@@ -1,8 +1,8 @@
 //! A session's reads are at least as recent as its own writes.
 
 use bailiwick_client::{Change, Session, new_request_id};
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::Revision;
 use bailiwick_rpc::api::{At, Receipt};
 
 use crate::fake::*;

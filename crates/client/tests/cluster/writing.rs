@@ -8,8 +8,8 @@ use bailiwick_client::pool::Browsing;
 use bailiwick_client::{
     Change, Client, ClientConfig, ClientError, TimeLimits, WriteOutcome, new_request_id,
 };
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::RequestId;
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::RequestId;
 use bailiwick_rpc::api::ApiError;
 
 use crate::fake::*;

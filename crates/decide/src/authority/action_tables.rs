@@ -1,12 +1,13 @@
 //! Only owners change the limits in action tables (UM-4). `attachments` guards the tables
 //! themselves. This file guards the other objects that decide whether a table applies, and when.
 
+use bailiwick_model::action_table::STAND_IN_PREFIX;
+use bailiwick_model::ids::{EntityId, ObjectId};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::rights::AdminRights;
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::ids::{EntityId, ObjectId};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
 
 /// Checks the plan of a user other than an owner. `new` is their organisation after the plan.
 pub(super) fn check(

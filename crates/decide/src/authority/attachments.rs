@@ -3,17 +3,18 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::not_found;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{AttachmentKind, Delta};
+
 use super::rights::AdminRights;
 use super::visibility::sees;
 use super::{directories, temporary_places};
-use crate::model::admin_module::AdminModule;
-use crate::model::ids::ObjectId;
-use crate::model::not_found;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::permission::Action;
-use crate::model::place::Place;
-use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, Delta};
 
 /// Checks the attachments that a user's plan changes. `after` is the state after the plan.
 pub(super) fn check(

@@ -4,6 +4,22 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::command::{Actor, CLUSTER_LABEL, Command, PutMode, UserRow};
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
+use bailiwick_model::mutation::{Mutation, Operation, Sender, Submission};
+use bailiwick_model::not_found;
+use bailiwick_model::object::{CredentialKind, UserType};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::sign_in::{SignInCommand, has_node_prefix, rescuing_node};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Delta;
+use bailiwick_model::version::ClusterVersion;
+
 use super::requirements::{
     Requirement, Requirements, change_requirements, requirements, worst_case_requirements,
 };
@@ -12,25 +28,11 @@ use super::{
 };
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, sees};
-use crate::model::admin_module::AdminModule;
-use crate::model::command::{Actor, CLUSTER_LABEL, Command, PutMode, UserRow};
-use crate::model::credential::Principal;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
-use crate::model::mutation::{Mutation, Operation, Sender, Submission};
-use crate::model::not_found;
-use crate::model::object::{CredentialKind, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::permission::Action;
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::sign_in::{SignInCommand, has_node_prefix, rescuing_node};
-use crate::model::state::State;
-use crate::model::stored::Delta;
-use crate::model::version::ClusterVersion;
 
 /// Checks that the actor may submit the mutation, before it is planned. Returns the label to which
 /// the change is attributed: `user:ID`, `directory:ID`, or the label of another credential.
-pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc<str>, Rejection> {
+#[doc(hidden)]
+pub fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc<str>, Rejection> {
     let Submission { actor, mutation, .. } = submission;
     let Operation { name, sender, .. } = mutation.operation();
 
@@ -180,7 +182,8 @@ pub(crate) fn may_schedule(rights: &AdminRights<'_>, mutation: &Mutation) -> boo
 
 /// Whether a user could submit a mutation of this kind for some zone, concept, store or user, not
 /// necessarily those that it names.
-pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
+#[doc(hidden)]
+pub fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     match requirements(rights.org, mutation) {
         Requirements::Holds(all) => all.iter().all(|need| match need.at {
             Some(Place::Org) => rights.holds(need.sub_module, need.action, &Place::Org),
@@ -434,7 +437,8 @@ impl Authorizer<'_> {
 /// Checks the changes of a plan, whatever the command. Users can't grant what they don't hold
 /// (UM-4), nor move places or take access away where they have no right to. `after` is the state
 /// after the plan.
-pub(crate) fn check_plan(
+#[doc(hidden)]
+pub fn check_plan(
     state: &State,
     after: &State,
     submission: Submission<'_>,
@@ -471,11 +475,8 @@ pub(crate) fn check_plan(
 /// Checks that a plan does not take away the actor's last administrative right, for example by
 /// suspending or removing them. Another person must make such a change. An owner who gives up
 /// ownership must leave another one who can sign in (UM-6).
-pub(crate) fn check_self_lockout(
-    state: &State,
-    after: &State,
-    actor: &Actor,
-) -> Result<(), Rejection> {
+#[doc(hidden)]
+pub fn check_self_lockout(state: &State, after: &State, actor: &Actor) -> Result<(), Rejection> {
     let Some(viewer) = Viewer::of_actor(state, actor) else { return Ok(()) };
     let Some(had) = viewer.admin_rights(state).filter(|rights| rights.administers()) else {
         return Ok(());

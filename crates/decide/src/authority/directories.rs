@@ -4,18 +4,20 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::command::Actor;
+use bailiwick_model::directory::{Directory, Link};
+use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId};
+use bailiwick_model::object::{CredentialKind, Membership, User, UserMore, UserType};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
+use bailiwick_model::temporary_places::permanent;
+
 use super::rights::AdminRights;
-use crate::model::command::Actor;
-use crate::model::directory::{Directory, Link};
-use crate::model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId};
-use crate::model::object::{CredentialKind, Membership, User, UserMore, UserType};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, Delta, Stored};
-use crate::model::temporary_places::permanent;
 
 /// The directory whose key the actor is, with its organisation and settings.
-pub(crate) fn acting_directory<'a>(
+#[doc(hidden)]
+pub fn acting_directory<'a>(
     state: &'a State,
     actor: &Actor,
 ) -> Option<(&'a OrgCode, &'a ApplicationId, &'a Directory)> {

@@ -7,15 +7,16 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::group_sets::group_of_sets;
+use bailiwick_model::ids::{SetId, UserGroupId};
+use bailiwick_model::object::{SetGrant, User};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::rights::AdminRights;
-use crate::model::group_sets::group_of_sets;
-use crate::model::ids::{SetId, UserGroupId};
-use crate::model::object::{SetGrant, User};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
 
 /// Checks the plan of a user other than an owner. `after` is the organisation after the plan.
 pub(super) fn check(

@@ -8,14 +8,19 @@
 
 mod action_tables;
 mod attachments;
-pub(crate) mod authorize;
-pub(crate) mod delegation;
-pub(crate) mod directories;
+#[doc(hidden)]
+pub mod authorize;
+#[doc(hidden)]
+pub mod delegation;
+#[doc(hidden)]
+pub mod directories;
 mod group_sets;
-pub(crate) mod out_of_reach;
+#[doc(hidden)]
+pub mod out_of_reach;
 mod placed_memberships;
 mod requirements;
-pub(crate) mod reviews;
+#[doc(hidden)]
+pub mod reviews;
 pub mod rights;
 mod rules;
 mod temporary_places;

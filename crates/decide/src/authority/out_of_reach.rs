@@ -4,18 +4,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::Actor;
+use bailiwick_model::ids::{ControlId, ObjectId, SetId, Tick};
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::object::{ControlGrant, User, UserType};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::temporary_places::has_time_left;
+
 use crate::authority::requirements::control_places;
 use crate::authority::visibility::{Viewer, visible};
-use crate::limits::EXAMPLES_MAX;
-use crate::model::command::Actor;
-use crate::model::ids::{ControlId, ObjectId, SetId, Tick};
-use crate::model::object::{ControlGrant, User, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::reach::Reach;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::model::temporary_places::has_time_left;
 
 /// Maximum number of users and user groups that are looked at. The warnings of a larger change are
 /// examples anyway.
@@ -25,7 +26,8 @@ const ITEMS_NAMED: usize = 3;
 
 /// The permission sets that a user has directly, at places where the user does not act now or
 /// later.
-pub(crate) fn inactive_sets<'a>(
+#[doc(hidden)]
+pub fn inactive_sets<'a>(
     org: &'a OrgState,
     user: &'a User,
     clock: Tick,
@@ -43,7 +45,8 @@ pub(crate) fn inactive_sets<'a>(
 
 /// Returns warnings about controls without effect that the changes assign. If there are many, only
 /// the first ones. They name no user whom the actor doesn't see.
-pub(crate) fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
+#[doc(hidden)]
+pub fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let assignments = changes
         .iter()
         .filter(|change| matches!(change.after, Some(Stored::User(_) | Stored::UserGroup(_))));
@@ -91,11 +94,8 @@ fn no_effect_warning(
 
 /// Warns of the assignments that stop applying where users no longer act. Names no user whom the
 /// actor doesn't see. `state` is the state before the changes.
-pub(crate) fn warn_of_lost_places(
-    state: &State,
-    changes: &[Delta],
-    actor: &Actor,
-) -> Vec<Arc<str>> {
+#[doc(hidden)]
+pub fn warn_of_lost_places(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let Some(viewer) = Viewer::of_actor(state, actor) else { return Vec::new() };
     let warnings = changes.iter().filter_map(|change| lost_places_warning(state, &viewer, change));
     warnings.take(EXAMPLES_MAX).collect()

@@ -6,16 +6,17 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
+use bailiwick_model::object::User;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{AttachmentKind, Delta};
+use bailiwick_model::temporary_places::lasts_for;
+
 use super::group_sets::manager_required;
 use super::rights::AdminRights;
-use crate::model::admin_module::AdminModule;
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::memberships::{PlacedMembership, PlacedMemberships};
-use crate::model::object::User;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::state::OrgState;
-use crate::model::stored::{AttachmentKind, Delta};
-use crate::model::temporary_places::lasts_for;
 
 /// Checks the plan of a user other than an owner. `after` is the organisation after the plan.
 pub(super) fn check(

@@ -7,20 +7,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::admin_module::AdminModule;
-use crate::model::command::{Command, PutMode, UserRow, Verb};
-use crate::model::credential::Principal;
-use crate::model::ids::*;
-use crate::model::memberships::Placement;
-use crate::model::mutation::Mutation;
-use crate::model::object::{ControlGrant, CredentialKind, Meta, Store, User, UserGroup};
-use crate::model::permission::Action;
-use crate::model::place::{Place, cover};
-use crate::model::reassignment::{Reassignment, Transferable};
-use crate::model::scopes::{self, tighter};
-use crate::model::state::{OrgState, State, USER_GROUP};
-use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
-use crate::model::temporary_places::{self, Widening, without_temporary};
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::command::{Command, PutMode, UserRow, Verb};
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::*;
+use bailiwick_model::memberships::Placement;
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::{ControlGrant, CredentialKind, Meta, Store, User, UserGroup};
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::reassignment::{Reassignment, Transferable};
+use bailiwick_model::scopes::{self, tighter};
+use bailiwick_model::state::{OrgState, State, USER_GROUP};
+use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
+use bailiwick_model::temporary_places::{self, Widening, without_temporary};
 
 /// What a command needs of its actor.
 pub(crate) enum Requirements<'a> {

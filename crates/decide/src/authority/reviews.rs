@@ -1,14 +1,16 @@
 //! Who sees an access review, and whose rights they review.
 
+use bailiwick_model::ids::{ReviewId, UserId};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::review::ReviewCommand;
+use bailiwick_model::state::OrgState;
+
 use super::requirements::Requirements;
 use super::rights::AdminRights;
-use crate::model::ids::{ReviewId, UserId};
-use crate::model::place_set::PlaceSet;
-use crate::model::review::ReviewCommand;
-use crate::model::state::OrgState;
 
 /// Owners see every review, and admins those that may overlap their own places.
-pub(crate) fn sees_review(rights: &AdminRights<'_>, id: &ReviewId) -> bool {
+#[doc(hidden)]
+pub fn sees_review(rights: &AdminRights<'_>, id: &ReviewId) -> bool {
     rights.org.records.review(id).is_some_and(|(_, review)| {
         let own = || PlaceSet::new(rights.org, &rights.user.more().places);
         rights.is_owner() || (rights.is_admin() && own().may_meet(&review.place))
@@ -16,7 +18,8 @@ pub(crate) fn sees_review(rights: &AdminRights<'_>, id: &ReviewId) -> bool {
 }
 
 /// Whether a user's items are visible. Only owners see those of a removed user.
-pub(crate) fn sees_items(rights: &AdminRights<'_>, user: &UserId) -> bool {
+#[doc(hidden)]
+pub fn sees_items(rights: &AdminRights<'_>, user: &UserId) -> bool {
     rights.is_owner() || rights.org.users.get(user).is_some_and(|user| rights.manages(user))
 }
 

@@ -3,17 +3,17 @@
 //! to decide which objects a user sees. Permission sets are read in the same way as for access
 //! decisions.
 
-pub use crate::model::admin_module::AdminModule;
-use crate::model::bundles::{grants_of_set, set_grants};
-use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::ModuleId;
-use crate::model::object::{SetGrant, User, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::permission::{Action, ModuleGrant, Permission};
-use crate::model::place::{Place, cover};
-use crate::model::place_set::PlaceSet;
-use crate::model::reach::Reach;
-use crate::model::state::{OrgState, State};
+pub use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::bundles::{grants_of_set, set_grants};
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::ids::ModuleId;
+use bailiwick_model::object::{SetGrant, User, UserType};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::permission::{Action, ModuleGrant, Permission};
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::state::{OrgState, State};
 
 /// Returns the first granted sub-module that only admins and owners can hold.
 pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
@@ -30,7 +30,8 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
 }
 
 /// Whether grants include a sub-module of *Administration*.
-pub(crate) fn is_administrative(grants: &[ModuleGrant]) -> bool {
+#[doc(hidden)]
+pub fn is_administrative(grants: &[ModuleGrant]) -> bool {
     let is_granted = |sub_module: &AdminModule| {
         grants.iter().any(|it| it.module.as_str() == sub_module.module())
     };
@@ -39,7 +40,8 @@ pub(crate) fn is_administrative(grants: &[ModuleGrant]) -> bool {
 
 /// Whether a user administers anything, or can come to without a new assignment. Unlike
 /// [`AdminRights::administers`], it includes suspended users and assignments that start later.
-pub(crate) fn can_administer(state: &State, org: &OrgState, user: &User) -> bool {
+#[doc(hidden)]
+pub fn can_administer(state: &State, org: &OrgState, user: &User) -> bool {
     user.user_type != UserType::Standard
         || org
             .sets_of(user)

@@ -6,17 +6,18 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::access_rule::RuleTerms;
+use bailiwick_model::hours::opens_beyond;
+use bailiwick_model::ids::Tick;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::temporary_places::has_time_left;
+
 use super::action_tables::{may_change_time_zone, recycles_store_code};
 use super::rights::AdminRights;
-use crate::model::access_rule::RuleTerms;
-use crate::model::hours::opens_beyond;
-use crate::model::ids::Tick;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
-use crate::model::temporary_places::has_time_left;
 
 /// Checks the plan of a user other than an owner. `new` is their organisation after the plan.
 pub(super) fn check(

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::state::State;
+use bailiwick_model::temporary_places::settled;
+
 use super::rights::AdminRights;
-use crate::model::ids::ObjectId;
-use crate::model::state::State;
-use crate::model::temporary_places::settled;
 
 /// Whether the actor may change the temporary places of `target` to those in `after`.
 pub(super) fn may_change(rights: &AdminRights<'_>, after: &State, target: &ObjectId) -> bool {

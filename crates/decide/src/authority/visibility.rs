@@ -5,26 +5,26 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::codec::{IdKind, reserved_org};
+use bailiwick_model::command::Actor;
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::{CredentialKind, Platform, Secret, Store, User};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::{Reach, stores_in};
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::{OrgState, Rules, State};
+use bailiwick_model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stored};
 use imbl::{OrdMap, OrdSet};
 
 use crate::authority::authorize::{may_schedule, may_submit};
 use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::AdminRights;
-use crate::decide::evaluate::people::named_place;
-use crate::model::admin_module::AdminModule;
-use crate::model::codec::{IdKind, reserved_org};
-use crate::model::command::Actor;
-use crate::model::credential::Principal;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
-use crate::model::mutation::Mutation;
-use crate::model::object::{CredentialKind, Platform, Secret, Store, User};
-use crate::model::outcome::AuditRow;
-use crate::model::permission::Action;
-use crate::model::place::Place;
-use crate::model::reach::{Reach, stores_in};
-use crate::model::request::Subject;
-use crate::model::state::{OrgState, Rules, State};
-use crate::model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stored};
+use crate::evaluate::people::named_place;
 
 /// An authenticated credential on whose behalf something is read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -286,7 +286,8 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
 /// Returns whether a user sees an object. An object at a place needs View on its sub-module there;
 /// a bundle, which has no place, needs View on its sub-module at any place. An admin sees the
 /// places within their own, standard users whose places all lie there, and all bundles.
-pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
+#[doc(hidden)]
+pub fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     let own_org = &rights.org.org.org;
     if id.org().is_some_and(|org| org != own_org) {
         return false;
@@ -451,7 +452,8 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
 /// The part of a state that a viewer sees, for lists. Kinds of objects that the viewer sees either
 /// completely or not at all are shared or left out as a whole. Stores and users are filtered row by
 /// row. So the cost of a page depends only on what it shows.
-pub(crate) struct Sight<'a> {
+#[doc(hidden)]
+pub struct Sight<'a> {
     /// The state without the objects that are left out as a whole.
     pub state: Cow<'a, State>,
     /// The rights of the viewer; `None` if the viewer sees everything or nothing.
@@ -628,7 +630,8 @@ fn only_visible<K: Ord + Clone, V: Clone>(
 }
 
 /// Returns whether a user sees the bundles of one kind, both the org's and the catalogue's.
-pub(crate) fn sees_bundles(rights: &AdminRights<'_>, kind: AdminModule) -> bool {
+#[doc(hidden)]
+pub fn sees_bundles(rights: &AdminRights<'_>, kind: AdminModule) -> bool {
     rights.is_admin() || rights.holds_anywhere(kind, Action::View)
 }
 

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Arc;
 
-use crate::model::access::Narrow;
-use crate::model::ids::EndpointId;
-use crate::model::name::{check_text, fold};
-use crate::model::path::template;
-use crate::model::platform::{Platform, PrivilegeKind};
+use bailiwick_model::access::Narrow;
+use bailiwick_model::ids::EndpointId;
+use bailiwick_model::name::{check_text, fold};
+use bailiwick_model::path::template;
+use bailiwick_model::platform::{Platform, PrivilegeKind};
 
 /// Returns what is wrong with a catalogue; empty if it is consistent.
 pub fn faults(platform: &Platform) -> Vec<String> {
@@ -167,10 +167,11 @@ fn bundles_resolve(platform: &Platform, faults: &mut Vec<String>) {
             }
         }
     }
-    let has_domain = |domain: &crate::model::ids::DomainId| {
+    let has_domain = |domain: &bailiwick_model::ids::DomainId| {
         platform.domains.iter().any(|known| known.id == *domain)
     };
-    let has_scope = |scope: &crate::model::ids::ScopeId| platform.scope(scope.as_str()).is_some();
+    let has_scope =
+        |scope: &bailiwick_model::ids::ScopeId| platform.scope(scope.as_str()).is_some();
     for scope in &platform.scopes {
         if !has_domain(&scope.domain) {
             faults.push(format!("scope `{}`: domain `{}` not found", scope.id, scope.domain));
@@ -260,7 +261,7 @@ fn endpoints_resolve(platform: &Platform, faults: &mut Vec<String>) {
         if endpoint.endpoint_privilege.is_none() && endpoint.privileges.is_empty() {
             faults.push(format!("endpoint `{}`: no privilege grants it", endpoint.id));
         }
-        let is_endpoints = |right: &crate::model::ids::PrivilegeId| {
+        let is_endpoints = |right: &bailiwick_model::ids::PrivilegeId| {
             platform.privilege(right.as_str()).map(|known| known.kind == PrivilegeKind::Endpoint)
         };
         if let Some(right) = &endpoint.endpoint_privilege {

@@ -5,11 +5,11 @@
 //! the read scopes. Controls for customers cover the customer's own instances, except those of
 //! Administrators, which cover all.
 
+use bailiwick_model::people::Audience;
+use bailiwick_model::platform::{PlatformControl, ScopeLevel};
+
 use super::scopes::{DOMAINS, name};
 use super::{read, read_all};
-use crate::model::people::Audience;
-use crate::model::platform::{PlatformControl, ScopeLevel};
-
 use Audience::{Customer, Employee};
 
 /// Id, name, what for, audience, domain, scopes.

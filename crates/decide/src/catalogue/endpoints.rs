@@ -4,10 +4,11 @@
 //! registrations, roles, profiles and access rights. Eight endpoints also have a privilege of their
 //! own. People call them by the privileges of their internal roles; administrators may call all.
 
+use bailiwick_model::path::template;
+use bailiwick_model::platform::PlatformEndpoint;
+
 use super::privileges::{ADVANCED, ENDPOINT, EXTENSIONS};
 use super::{read, read_all};
-use crate::model::path::template;
-use crate::model::platform::PlatformEndpoint;
 
 const CATALOG: &[&str] = &[ADVANCED, "catalog"];
 const CATALOG_READ: &[&str] =

@@ -1,8 +1,9 @@
 //! The built-in access groups (AG-10).
 
+use bailiwick_model::access::{Class, Grant, Levels};
+use bailiwick_model::platform::BuiltIn;
+
 use super::read;
-use crate::model::access::{Class, Grant, Levels};
-use crate::model::platform::BuiltIn;
 
 const POS_RW_DATA: &[&str] = &["Customer", "Transaction", "Points", "Coupon", "OTP"];
 const POS_R_DATA: &[&str] = &["Product", "Store", "Organization", "Organization Data Fields"];
@@ -54,9 +55,9 @@ fn cells(parts: &[(&[&str], Class, Levels)]) -> Vec<Grant> {
 #[cfg(test)]
 mod tests {
     use crate::catalogue::{authored, groups_of};
-    use crate::model::access::{Class, Levels};
-    use crate::model::ids::OrgCode;
-    use crate::model::object::Meta;
+    use bailiwick_model::access::{Class, Levels};
+    use bailiwick_model::ids::OrgCode;
+    use bailiwick_model::object::Meta;
 
     #[test]
     fn ag_10_built_ins() {

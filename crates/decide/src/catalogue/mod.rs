@@ -16,9 +16,9 @@ mod sets;
 
 use std::str::FromStr;
 
-use crate::model::ids::OrgCode;
-use crate::model::object::{Group, GroupKind, Meta};
-use crate::model::platform::{BuiltIn, Platform};
+use bailiwick_model::ids::OrgCode;
+use bailiwick_model::object::{Group, GroupKind, Meta};
+use bailiwick_model::platform::{BuiltIn, Platform};
 
 /// Version of this catalogue, kept in the cluster's record.
 pub const VERSION: u32 = 1;
@@ -82,7 +82,7 @@ mod tests {
     use std::fmt::Debug;
 
     use super::*;
-    use crate::model::platform::PrivilegeKind;
+    use bailiwick_model::platform::PrivilegeKind;
 
     #[track_caller]
     fn sorted<T: Ord + Clone + Debug>(what: &str, ids: impl Iterator<Item = T>, count: usize) {

@@ -1,8 +1,9 @@
 //! Sub-modules of the back office, with what custom sets may grant on each (UM-13).
 
+use bailiwick_model::permission::Actions;
+use bailiwick_model::platform::Module;
+
 use super::read;
-use crate::model::permission::Actions;
-use crate::model::platform::Module;
 
 /// Sub-modules by module, with the letters of the actions on offer; a row without a name is the
 /// module itself.
@@ -101,7 +102,7 @@ mod tests {
         assert_eq!(offered("Insights+/Reports").as_deref(), Some("VC"));
         assert_eq!(offered("Loyalty+"), None, "only Campaign is granted as a whole");
         let administration = platform.modules.iter().filter(|module| {
-            module.id.as_str().starts_with(crate::model::permission::ADMINISTRATION)
+            module.id.as_str().starts_with(bailiwick_model::permission::ADMINISTRATION)
         });
         let all: Vec<bool> =
             administration.map(|module| module.offered == Actions::all()).collect();

@@ -1,9 +1,10 @@
 //! Privileges and predefined roles (APP-1, APP-5, APP-6, APP-20). A predefined role but the default
 //! one holds the one privilege of its name.
 
+use bailiwick_model::ids::RoleId;
+use bailiwick_model::platform::{PlatformRole, Privilege, PrivilegeKind};
+
 use super::{read, read_all};
-use crate::model::ids::RoleId;
-use crate::model::platform::{PlatformRole, Privilege, PrivilegeKind};
 
 /// The role of an application that is registered without roles (APP-1).
 pub(super) const DEFAULT_ROLE: &str = "ora.advancedApplicationPlusExtensionsRole";

@@ -1,10 +1,10 @@
 //! Domains, their entities, and the scopes of each (AC-3, AC-11, AC-12). Most predefined controls
 //! are derived from this table too.
 
-use super::{read, read_all};
-use crate::model::people::Audience;
-use crate::model::platform::{Domain, PlatformScope, ScopeLevel};
+use bailiwick_model::people::Audience;
+use bailiwick_model::platform::{Domain, PlatformScope, ScopeLevel};
 
+use super::{read, read_all};
 use Audience::{Customer, Employee};
 use ScopeLevel::{Manage, ManageOwn, Read, ReadOwn};
 
@@ -201,7 +201,7 @@ pub(super) fn domains() -> Vec<Domain> {
 }
 
 /// The default scopes of both audiences.
-pub(super) fn defaults() -> Vec<(Audience, Vec<crate::model::ids::ScopeId>)> {
+pub(super) fn defaults() -> Vec<(Audience, Vec<bailiwick_model::ids::ScopeId>)> {
     DEFAULTS.iter().map(|(audience, scopes)| (*audience, read_all(scopes))).collect()
 }
 

@@ -1,9 +1,10 @@
 //! The standard permission sets (UM-10). They may grant actions that custom sets may not:
 //! MemberCare Create lets its holder view cards.
 
+use bailiwick_model::permission::ModuleGrant;
+use bailiwick_model::platform::StandardSet;
+
 use super::read;
-use crate::model::permission::ModuleGrant;
-use crate::model::platform::StandardSet;
 
 /// Id, name, description, and grants: sub-modules with the letters of the actions.
 type Row = (&'static str, &'static str, &'static str, &'static [(&'static str, &'static str)]);

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use crate::model::access::Level;
-use crate::model::ids::{EndpointId, PrivilegeId, ResourceId};
-use crate::model::object::{ApplicationType, Endpoint, Routes};
-use crate::model::path::{
+use bailiwick_model::access::Level;
+use bailiwick_model::ids::{EndpointId, PrivilegeId, ResourceId};
+use bailiwick_model::object::{ApplicationType, Endpoint, Routes};
+use bailiwick_model::path::{
     Part, RequestPath, canonical_segments, covers, fold, is_plain, method_and_parts, parts_meet,
     query_once, readings, takes_calls,
 };
-use crate::model::platform::{Platform, PlatformEndpoint};
-use crate::model::request::Reason;
-use crate::model::state::OrgState;
+use bailiwick_model::platform::{Platform, PlatformEndpoint};
+use bailiwick_model::request::Reason;
+use bailiwick_model::state::OrgState;
 
 /// The endpoint of a call. The org's own endpoint wins over one of the platform (APP-6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

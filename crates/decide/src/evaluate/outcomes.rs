@@ -3,16 +3,16 @@
 
 use std::sync::Arc;
 
-use crate::model::access_rule::AccessRule;
-use crate::model::group_sets::EffectiveSet;
-use crate::model::held_rules::HeldRule;
-use crate::model::ids::{PrivilegeId, ScopeId};
-use crate::model::object::{Group, RoleGrant};
-use crate::model::permission::Permission;
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-use crate::model::request::{Ask, Decision, Obligations, Reason, Verdict};
-use crate::model::scopes::HeldScope;
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::held_rules::HeldRule;
+use bailiwick_model::ids::{PrivilegeId, ScopeId};
+use bailiwick_model::object::{Group, RoleGrant};
+use bailiwick_model::permission::Permission;
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Verdict};
+use bailiwick_model::scopes::HeldScope;
 
 /// What an attempt is based on. If no set, role or group is given, nothing that the subject holds
 /// would permit.

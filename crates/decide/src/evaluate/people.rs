@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::bundles::{rights_of, set_grants};
+use bailiwick_model::cell::Cell;
+pub use bailiwick_model::entity_action::scopes_of_entity;
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::held_rules::HeldRule;
+use bailiwick_model::ids::{ControlId, ModuleId, PrivilegeId, ScopeId};
+use bailiwick_model::object::{Application, Audience, RoleGrant, User, UserType};
+use bailiwick_model::permission::{ADMINISTRATION, Action, Permission};
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::request::{Ask, Context, EntityAction, Obligations, Reason, Request, Subject};
+use bailiwick_model::scopes::{self, GrantedScope};
+use bailiwick_model::state::{OrgState, State, Via};
+
 use super::outcomes::{Attempt, Basis, Outcomes, nearest_deny, permit, reach};
 use super::{MatchedEndpoint, OwnReach, check_cell, codes, own_group};
-use crate::model::bundles::{rights_of, set_grants};
-use crate::model::cell::Cell;
-pub use crate::model::entity_action::scopes_of_entity;
-use crate::model::group_sets::EffectiveSet;
-use crate::model::held_rules::HeldRule;
-use crate::model::ids::{ControlId, ModuleId, PrivilegeId, ScopeId};
-use crate::model::object::{Application, Audience, RoleGrant, User, UserType};
-use crate::model::permission::{ADMINISTRATION, Action, Permission};
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::reach::Reach;
-use crate::model::request::{Ask, Context, EntityAction, Obligations, Reason, Request, Subject};
-use crate::model::scopes::{self, GrantedScope};
-use crate::model::state::{OrgState, State, Via};
 
 /// The sub-module with customers' profiles. Users without `CUSTOMER_PII` see them masked (UM-21).
 pub const CUSTOMER_PROFILE: &str = "Member Care/Customer Profile";
@@ -59,7 +60,8 @@ impl<'a> Principal<'a> {
     }
 
     /// Its scopes. Of a user's access controls, only the selected ones count.
-    pub(crate) fn scopes(
+    #[doc(hidden)]
+    pub fn scopes(
         self,
         state: &State,
         org: &'a OrgState,
@@ -122,7 +124,8 @@ pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Plac
 
 /// Reads a place that is a store or a till. Its kind is read in any case (UM-16), so that another
 /// spelling can't avoid a check.
-pub(crate) fn store_or_till(place: &str) -> Option<Subject<'_>> {
+#[doc(hidden)]
+pub fn store_or_till(place: &str) -> Option<Subject<'_>> {
     match place.trim().split_once(':')? {
         (level, id) if level.trim().eq_ignore_ascii_case("store") => Some(Subject::Store(id)),
         (level, id) if level.trim().eq_ignore_ascii_case("till") => Some(Subject::Till(id)),
@@ -149,7 +152,8 @@ pub fn places(state: &State, request: &Request<'_>) -> Vec<Place> {
 
 /// Like [`places`], for an evaluation. A zone or concept with a closed store is replaced with its
 /// open stores, so that a list that is limited to these places leaves out that store.
-pub(crate) fn places_of(org: &OrgState, ask: Ask<'_>, outcomes: &Outcomes<'_>) -> Vec<Place> {
+#[doc(hidden)]
+pub fn places_of(org: &OrgState, ask: Ask<'_>, outcomes: &Outcomes<'_>) -> Vec<Place> {
     let reach = org.within_extent(outcomes.reach());
     if administers(ask) {
         return reach.places(org);
@@ -199,7 +203,8 @@ pub(crate) fn outcomes<'a>(
 
 /// Like [`outcomes`], given the subject's scopes. Those that the request does not need may be left
 /// out.
-pub(crate) fn outcomes_with<'a>(
+#[doc(hidden)]
+pub fn outcomes_with<'a>(
     state: &'a State,
     org: &'a OrgState,
     principal: Principal<'a>,

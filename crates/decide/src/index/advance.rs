@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, StoreCode};
+use bailiwick_model::object::Store;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::bucket::{Record, Site};
 use super::build::put_org;
 use super::org::OrgRecord;
 use super::people::Touched;
 use super::symbols::SymbolTable;
 use super::{Index, key};
-use crate::model::ids::{GroupId, ObjectId, OrgCode, StoreCode};
-use crate::model::object::Store;
-use crate::model::place::Place;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
 
 impl Index {
     /// Advances the index by changes that led to `state_after`, in their order.
@@ -260,7 +261,7 @@ fn refresh_parts(
 
 /// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place
 /// above it (AG-37).
-pub(crate) fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
+pub fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
     match object {
         Some(Stored::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
         Some(Stored::Concept(concept)) => {

@@ -6,10 +6,10 @@
 
 use std::borrow::Borrow;
 
+use bailiwick_model::limits::TREE_LEVELS_MAX;
 use imbl::OrdMap;
 
 use super::persistent_vec::PersistentVec;
-use crate::limits::TREE_LEVELS_MAX;
 
 /// No zone or concept.
 pub const NOWHERE: u32 = u32::MAX;

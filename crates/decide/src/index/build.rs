@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::object::Org;
+use bailiwick_model::state::{OrgState, State};
+
 use super::bucket::Record;
 use super::org::OrgRecord;
 use super::orgs::Orgs;
 use super::stores::Builder;
 use super::symbols::SymbolTable;
 use super::{Index, key};
-use crate::model::object::Org;
-use crate::model::state::{OrgState, State};
 
 impl Index {
     /// The index of a state.

@@ -4,6 +4,12 @@
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;
 
+use bailiwick_model::ids::EndpointId;
+use bailiwick_model::path::{Part, RequestPath, canonical_segments, is_plain, query_once};
+use bailiwick_model::people::ApplicationType;
+use bailiwick_model::permission::ADMINISTRATION;
+use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Request, Subject};
+
 use super::ancestors::{Ancestors, NO_ANCESTORS};
 use super::bucket::{Entry, Key};
 use super::check_till::{Trace, matched_target};
@@ -18,11 +24,6 @@ use super::stores::{Probe, TillState};
 use super::symbols::{NOBODY, scope_key};
 use super::usage_bits::Use;
 use super::{Index, prefetch, split_till};
-use crate::model::ids::EndpointId;
-use crate::model::path::{Part, RequestPath, canonical_segments, is_plain, query_once};
-use crate::model::people::ApplicationType;
-use crate::model::permission::ADMINISTRATION;
-use crate::model::request::{Ask, Decision, Obligations, Reason, Request, Subject};
 
 /// The key of a store or a till, with the bucket that would hold it.
 #[derive(Clone, Copy)]
@@ -143,7 +144,7 @@ impl Index {
         }
     }
 
-    /// Takes the steps that [`crate::decide`] lists. `Err` ends the decision early.
+    /// Takes the steps that [`crate`] lists. `Err` ends the decision early.
     fn evaluate(
         &self,
         request: &Request<'_>,

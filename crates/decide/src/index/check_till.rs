@@ -5,14 +5,15 @@
 use std::hint::select_unpredictable;
 use std::num::NonZeroU32;
 
+use bailiwick_model::access::Levels;
+use bailiwick_model::request::{Ask, Decision, Reason, Request, Subject};
+
 use super::bucket::{self, Key};
 use super::matcher::{Match, Matcher, Target};
 use super::org::OrgRecord;
 use super::stores::{Probe, TillState};
 use super::usage_bits::{self, Use};
 use super::{Index, split_till};
-use crate::model::access::Levels;
-use crate::model::request::{Ask, Decision, Reason, Request, Subject};
 
 /// A check in progress: the org, and where the store's memory is.
 #[derive(Clone, Copy)]
@@ -78,7 +79,7 @@ impl Index {
         self.subjects.forget_use();
     }
 
-    /// Takes the steps that [`crate::decide`] lists. `Err` ends the decision early, and its reason
+    /// Takes the steps that [`crate`] lists. `Err` ends the decision early, and its reason
     /// may be a permit. With `NOTING`, the grants that a permit is based on are marked as used.
     #[inline(always)]
     fn decision<const NOTING: bool>(&self, check: &Check<'_>) -> Result<(Decision, Use), Reason> {

@@ -4,6 +4,12 @@
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bailiwick_model::access::Levels;
+use bailiwick_model::permission::Action;
+use bailiwick_model::request::{
+    Ask, Context, Decision, EntityAction, Obligations, Reason, Subject,
+};
+
 use super::holdings::{Held, Holdings};
 use super::matcher::Target;
 use super::org::OrgRecord;
@@ -12,10 +18,7 @@ use super::principal::PrincipalRecord;
 use super::routes::Route;
 use super::symbols::{CONTROLLED, NOBODY, domain_key, scope_key};
 use super::usage_bits::Use;
-use crate::decide::evaluate::nearness;
-use crate::model::access::Levels;
-use crate::model::permission::Action;
-use crate::model::request::{Ask, Context, Decision, EntityAction, Obligations, Reason, Subject};
+use crate::evaluate::nearness;
 
 /// The combined result of the grants tried so far: the permits together, and the nearest deny.
 #[derive(Clone, Copy, Debug, Default)]

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use bailiwick_model::ids::UserGroupId;
+use bailiwick_model::place::Place;
+
 use super::people::Interner;
 use super::place_id::{Kind, PlaceId};
 use super::symbols::NOBODY;
 use super::usage_bits::Use;
-use crate::model::ids::UserGroupId;
-use crate::model::place::Place;
 
 /// What a subject holds within its own places, or through its placed memberships at one place.
 #[derive(Debug, Default)]

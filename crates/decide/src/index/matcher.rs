@@ -14,9 +14,9 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use crate::limits::{PATH_BYTES_MAX, PATH_SEGMENTS_MAX};
-use crate::model::access::Levels;
-use crate::model::path::suffixes;
+use bailiwick_model::access::Levels;
+use bailiwick_model::limits::{PATH_BYTES_MAX, PATH_SEGMENTS_MAX};
+use bailiwick_model::path::suffixes;
 
 use scan::{CASE, Segment, Signs, has_dot_at_end, next_segment, signs};
 use trie::Tries;

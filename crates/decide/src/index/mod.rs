@@ -11,8 +11,22 @@
 
 use std::sync::Arc;
 
-use crate::model::access::Levels;
-use crate::model::ids::{StoreCode, Tick};
+use bailiwick_model::access::Levels;
+use bailiwick_model::ids::{StoreCode, Tick};
+
+pub use crate::{decide, decide_batch};
+#[doc(hidden)]
+pub use advance::gate;
+use bucket::Key;
+pub(crate) use check_till::Trace;
+use matcher::Match;
+use org::OrgRecord;
+use orgs::Orgs;
+#[doc(hidden)]
+pub use people::Touched;
+use stores::StoreTable;
+use symbols::SymbolTable;
+pub(crate) use usage_bits::Use;
 
 mod advance;
 mod ancestors;
@@ -22,7 +36,8 @@ mod check_person;
 mod check_till;
 mod evaluator;
 mod holdings;
-pub(crate) mod matcher;
+#[doc(hidden)]
+pub mod matcher;
 mod org;
 mod orgs;
 mod people;
@@ -35,19 +50,6 @@ mod rules;
 mod stores;
 mod symbols;
 mod usage_bits;
-
-use bucket::Key;
-use matcher::Match;
-use org::OrgRecord;
-use orgs::Orgs;
-use stores::StoreTable;
-use symbols::SymbolTable;
-
-pub use crate::decide::{decide, decide_batch};
-pub(crate) use advance::gate;
-pub(crate) use check_till::Trace;
-pub(crate) use people::Touched;
-pub(crate) use usage_bits::Use;
 
 /// The part of a state that decisions read. Cheap to clone; a clone doesn't change when the
 /// original is advanced.

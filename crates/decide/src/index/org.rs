@@ -15,6 +15,13 @@ use std::hint::select_unpredictable;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use bailiwick_model::access::{Class, Levels, Narrow};
+use bailiwick_model::ids::{ConceptCode, EndpointId, GroupId, ResourceId, StoreCode, ZoneCode};
+use bailiwick_model::object::{Endpoint, Group, Store};
+use bailiwick_model::path::{method_and_parts, takes_calls};
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::Platform;
+use bailiwick_model::state::{OrgState, State};
 use imbl::OrdMap;
 
 use super::ancestors::Tree;
@@ -25,13 +32,6 @@ use super::persistent_vec::PersistentVec;
 use super::routes::Route;
 use super::symbols::SymbolTable;
 use super::usage_bits::{Marked, UsageBits};
-use crate::model::access::{Class, Levels, Narrow};
-use crate::model::ids::{ConceptCode, EndpointId, GroupId, ResourceId, StoreCode, ZoneCode};
-use crate::model::object::{Endpoint, Group, Store};
-use crate::model::path::{method_and_parts, takes_calls};
-use crate::model::place::Place;
-use crate::model::platform::Platform;
-use crate::model::state::{OrgState, State};
 
 /// Cells in a word: two bits each.
 const CELLS: u32 = 32;

@@ -8,8 +8,9 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::ids::OrgCode;
+
 use super::org::OrgRecord;
-use crate::model::ids::OrgCode;
 
 /// Orgs by their codes.
 #[derive(Clone, Debug)]

@@ -4,6 +4,12 @@ use std::collections::BTreeSet;
 use std::hash::Hash;
 use std::sync::Arc;
 
+use bailiwick_model::ids::*;
+use bailiwick_model::object::{Audience, CredentialKind, Store};
+use bailiwick_model::place::Place;
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Grants, Stored};
 use foldhash::quality::FixedState;
 use imbl::GenericHashMap;
 use imbl::shared_ptr::DefaultSharedPtr;
@@ -15,12 +21,6 @@ use super::place_id::PlaceId;
 use super::principal::{self, GroupKeys, PrincipalRecord};
 use super::rules::RuleRecords;
 use super::symbols::{self, SymbolTable};
-use crate::model::ids::*;
-use crate::model::object::{Audience, CredentialKind, Store};
-use crate::model::place::Place;
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
 
 pub type Table<K, V> = GenericHashMap<K, V, FixedState, DefaultSharedPtr>;
 

@@ -1,8 +1,9 @@
 //! Places as single numbers, so that a comparison tells whether one covers another. A number can
 //! also stand for a list of places.
 
+use bailiwick_model::limits::TREE_LEVELS_MAX;
+
 use super::ancestors::Ancestors;
-use crate::limits::TREE_LEVELS_MAX;
 
 /// Bits for the number of a zone, a concept, a store or a list. The bits above say which of these
 /// it is.

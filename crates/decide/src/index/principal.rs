@@ -9,17 +9,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::ids::{SetId, UserGroupId};
+use bailiwick_model::object::{
+    Application, ApplicationType, Audience, RoleGrant, User, UserGroup, UserType,
+};
+use bailiwick_model::place::Place;
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
+
 use super::holdings::{Held, Holdings, HoldingsBuilder};
 use super::people::Interner;
 use super::symbols::{CONTROLLED, SymbolTable, domain_key, scope_key};
-use crate::model::bundles::grants_of_set;
-use crate::model::ids::{SetId, UserGroupId};
-use crate::model::object::{
-    Application, ApplicationType, Audience, RoleGrant, User, UserGroup, UserType,
-};
-use crate::model::place::Place;
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
 
 #[derive(Debug)]
 struct Right {
@@ -251,7 +252,7 @@ fn privileges(
     roles: &[RoleGrant],
     names: &SymbolTable,
 ) -> Box<[Right]> {
-    let all: BTreeSet<u32> = crate::model::bundles::rights_of(state, org, roles)
+    let all: BTreeSet<u32> = bailiwick_model::bundles::rights_of(state, org, roles)
         .filter_map(|(_, right)| names.privilege(right))
         .collect();
     all.into_iter().map(|number| Right { number, used: AtomicBool::new(false) }).collect()

@@ -1,14 +1,15 @@
 //! Routes: the ways to get access to an endpoint other than by its resource, as numbers. An
 //! endpoint's target refers to its route.
 
+use bailiwick_model::access::Level;
+use bailiwick_model::ids::EndpointId;
+use bailiwick_model::object::Endpoint;
+use bailiwick_model::path::method_and_parts;
+use bailiwick_model::permission::Action;
+use bailiwick_model::platform::PlatformEndpoint;
+use bailiwick_model::request::Obligations;
+
 use super::symbols::{NOBODY, SymbolTable};
-use crate::model::access::Level;
-use crate::model::ids::EndpointId;
-use crate::model::object::Endpoint;
-use crate::model::path::method_and_parts;
-use crate::model::permission::Action;
-use crate::model::platform::PlatformEndpoint;
-use crate::model::request::Obligations;
 
 /// A permission that an endpoint names.
 #[derive(Clone, Copy, Debug)]
@@ -58,7 +59,7 @@ impl Route {
         let Some(routes) = endpoint.routes.as_deref() else {
             return omits_card_data.then(|| Self { omits_card_data, ..Self::none() });
         };
-        let permission = |permission: &crate::model::permission::Permission| PermissionRoute {
+        let permission = |permission: &bailiwick_model::permission::Permission| PermissionRoute {
             key: names.permission_of(permission),
             is_read: permission.action == Action::View,
         };
@@ -89,7 +90,7 @@ impl Route {
 
     /// The ways into an endpoint of the platform.
     pub fn of_platform(endpoint: &PlatformEndpoint, names: &SymbolTable) -> Self {
-        let number = |id: &crate::model::ids::PrivilegeId| names.privilege(id).unwrap_or(NOBODY);
+        let number = |id: &bailiwick_model::ids::PrivilegeId| names.privilege(id).unwrap_or(NOBODY);
         Self {
             closed: endpoint.endpoint_privilege.is_none() && endpoint.privileges.is_empty(),
             is_read: Level::of_method(method_and_parts(endpoint.id.as_str()).0) == Level::Read,

@@ -5,10 +5,11 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::ids::{RuleId, Tick};
+use bailiwick_model::state::OrgState;
+
 use super::people::{Interner, Table, table};
 use super::place_id::PlaceId;
-use crate::model::ids::{RuleId, Tick};
-use crate::model::state::OrgState;
 
 /// The part of a rule that the index decides. Tests and exceptions are read from the state.
 #[derive(Clone, Debug)]

@@ -8,6 +8,7 @@
 use std::hash::Hasher;
 use std::sync::Arc;
 
+use bailiwick_model::ids::TillCode;
 use foldhash::SharedSeed;
 use foldhash::quality::FoldHasher;
 use imbl::OrdMap;
@@ -16,7 +17,6 @@ use super::bucket::{self, Key, PackedBucket, Record, Tills};
 use super::persistent_vec::{BLOCK, PersistentVec};
 use super::prefetch;
 use super::usage_bits::{MARKS, Marked, UsageBits};
-use crate::model::ids::TillCode;
 
 /// Stores per bucket, on average.
 const LOAD: usize = 16;

@@ -8,16 +8,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_model::ids::{DomainId, EntityId, ModuleId, PrivilegeId, ScopeId};
+use bailiwick_model::object::Audience;
+use bailiwick_model::permission::{Action, Actions, Permission};
+use bailiwick_model::platform::{Platform, PlatformScope, ScopeLevel};
+use bailiwick_model::scopes;
+use bailiwick_model::state::OrgState;
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
 
-use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE};
-use crate::model::ids::{DomainId, EntityId, ModuleId, PrivilegeId, ScopeId};
-use crate::model::object::Audience;
-use crate::model::permission::{Action, Actions, Permission};
-use crate::model::platform::{Platform, PlatformScope, ScopeLevel};
-use crate::model::scopes;
-use crate::model::state::OrgState;
+use crate::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE};
 
 /// The number of something that doesn't exist, and that nobody can hold.
 pub const NOBODY: u32 = u32::MAX;

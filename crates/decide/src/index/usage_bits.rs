@@ -9,7 +9,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::model::request::{Decision, Verdict};
+use bailiwick_model::request::{Decision, Verdict};
 
 /// Number of marks in one word.
 pub const MARKS: usize = 64;

@@ -4,20 +4,21 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
+use bailiwick_model::action_table::Table;
+use bailiwick_model::alternatives::Definition;
+use bailiwick_model::condition::{Facts, MinuteOfWeek, Properties, Property, Test, Value};
+use bailiwick_model::ids::{StoreCode, Tick};
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::OrgState;
+
 use super::Target;
-use crate::decide::evaluate::codes;
-use crate::decide::evaluate::people::store_or_till;
-use crate::decide::names::Owner;
-use crate::model::action_table::Table;
-use crate::model::alternatives::Definition;
-use crate::model::condition::{Facts, MinuteOfWeek, Properties, Property, Test, Value};
-use crate::model::ids::{StoreCode, Tick};
-use crate::model::place::{Place, cover};
-use crate::model::request::Subject;
-use crate::model::state::OrgState;
+use crate::evaluate::codes;
+use crate::evaluate::people::store_or_till;
+use crate::names::Owner;
 
 /// The facts about a store at one time.
-pub(crate) struct StoreFacts<'a> {
+pub struct StoreFacts<'a> {
     org: &'a OrgState,
     code: &'a StoreCode,
     /// With `None`, tests of the time have no answer.

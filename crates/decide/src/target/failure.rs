@@ -2,13 +2,13 @@
 
 use std::fmt;
 
+use bailiwick_model::action_resource::failure_fragment;
+use bailiwick_model::alternatives::Origin;
+use bailiwick_model::condition::{Facts, PropertyType, Test, Value};
+use bailiwick_model::name::abbreviate;
 use itertools::Itertools;
 
 use super::facts::{StoreFacts, SubjectFacts};
-use crate::model::action_resource::failure_fragment;
-use crate::model::alternatives::Origin;
-use crate::model::condition::{Facts, PropertyType, Test, Value};
-use crate::model::name::abbreviate;
 
 const NO_TIME_ZONE: &str = "the request names no store that has a time zone";
 

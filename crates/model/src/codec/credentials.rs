@@ -5,13 +5,13 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
 
-use crate::model::command::Command;
-use crate::model::credential::{PlatformRole, Principal};
-use crate::model::ids::{OrgCode, Tick};
-use crate::model::object::{Credential, CredentialKind, Meta, Object};
-use crate::model::outcome::Change;
-use crate::model::place::Bounds;
-use crate::model::state::State;
+use crate::command::Command;
+use crate::credential::{PlatformRole, Principal};
+use crate::ids::{OrgCode, Tick};
+use crate::object::{Credential, CredentialKind, Meta, Object};
+use crate::outcome::Change;
+use crate::place::Bounds;
+use crate::state::State;
 
 /// The reserved organisation code under which platform roles are stored.
 pub const PLATFORM_ORG: &str = "bailiwick.platform";
@@ -77,7 +77,7 @@ impl State {
 }
 
 /// Reverses [`PlatformRole::kind`]. Returns `None` for any other kind.
-pub(crate) fn platform_role(kind: &CredentialKind) -> Option<PlatformRole> {
+pub fn platform_role(kind: &CredentialKind) -> Option<PlatformRole> {
     let CredentialKind::Application { org, application } = kind else { return None };
     if org.as_str() != PLATFORM_ORG {
         return None;
@@ -86,7 +86,7 @@ pub(crate) fn platform_role(kind: &CredentialKind) -> Option<PlatformRole> {
 }
 
 /// The code that no organisation can have from cluster version 2 on.
-pub(crate) fn reserved_org() -> &'static OrgCode {
+pub fn reserved_org() -> &'static OrgCode {
     static CODE: LazyLock<OrgCode> = LazyLock::new(|| constant(PLATFORM_ORG));
     &CODE
 }
@@ -142,7 +142,7 @@ fn constant<T: FromStr<Err: fmt::Debug>>(id: &'static str) -> T {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::object::Secret;
+    use crate::object::Secret;
 
     #[test]
     fn a_role_is_recognised_only_under_the_reserved_code() {

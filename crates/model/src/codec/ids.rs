@@ -9,14 +9,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::reserved_org;
-use crate::model::access_rule::AccessRule;
-use crate::model::audit_retention::AuditRetention;
-use crate::model::condition::Date;
-use crate::model::hours::Hours;
-use crate::model::ids::{ObjectId, OrgCode, RuleId, UserId};
-use crate::model::object::Retired;
-use crate::model::place::Place;
-use crate::model::stored::{AttachmentKind, ErasureMarker, RecordId};
+use crate::access_rule::AccessRule;
+use crate::audit_retention::AuditRetention;
+use crate::condition::Date;
+use crate::hours::Hours;
+use crate::ids::{ObjectId, OrgCode, RuleId, UserId};
+use crate::object::Retired;
+use crate::place::Place;
+use crate::stored::{AttachmentKind, ErasureMarker, RecordId};
 
 pub(super) const ATTACHMENT: &str = "attachment:";
 pub(super) const RECORD: &str = "record:";
@@ -68,7 +68,7 @@ impl ObjectId {
     }
 
     /// Implements [`Self::kind`]. An attachment from a newer node is still called one.
-    pub(in crate::model) fn encoded_kind(&self) -> &'static str {
+    pub(crate) fn encoded_kind(&self) -> &'static str {
         match (self, self.classify()) {
             (_, IdKind::Rule(_)) => RULE,
             (_, IdKind::Hours(..)) => HOURS,
@@ -80,7 +80,7 @@ impl ObjectId {
     }
 
     /// Implements `Display`.
-    pub(in crate::model) fn fmt_encoded(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(crate) fn fmt_encoded(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self::Retired(_, text) = self else { return Ok(()) };
         match self.classify() {
             IdKind::Record(id) => write!(f, "{id}"),
@@ -156,7 +156,8 @@ impl AuditRetention {
 
 impl Retired {
     /// The ID is all of `what`, except for the value of an object that has one.
-    pub(crate) fn id(&self) -> ObjectId {
+    #[doc(hidden)]
+    pub fn id(&self) -> ObjectId {
         let has_value = |key: &str| {
             key.starts_with(ATTACHMENT) || key.starts_with(RECORD) || key == AUDIT_RETENTION
         };

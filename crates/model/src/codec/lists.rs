@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 const SELECTOR: &str = "selector:";
 
-pub(crate) fn encode_selector(text: &str) -> Arc<str> {
+pub fn encode_selector(text: &str) -> Arc<str> {
     format!("{SELECTOR}{text}").into()
 }
 
 /// Returns `None` for an ordinary kind.
-pub(crate) fn decode_selector(kind: &str) -> Option<&str> {
+pub fn decode_selector(kind: &str) -> Option<&str> {
     kind.strip_prefix(SELECTOR)
 }

@@ -23,10 +23,10 @@ mod unknown_fields;
 
 pub use commands::{Compound, Decoded, decode, without_expiry, without_key};
 pub use credentials::PLATFORM_ORG;
-pub(crate) use credentials::{platform_role, reserved_org};
+pub use credentials::{platform_role, reserved_org};
 pub use ids::IdKind;
 pub(crate) use ids::tombstone_id;
-pub(crate) use lists::{decode_selector, encode_selector};
+pub use lists::{decode_selector, encode_selector};
 pub use objects::{changes, deltas};
 #[doc(hidden)]
 pub use unknown_fields::deserialize_noting_unknown;

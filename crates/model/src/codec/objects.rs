@@ -9,13 +9,13 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::ids::{ATTACHMENT, AUDIT_RETENTION, ERASURE, IdKind, RECORD};
 use super::reserved_org;
-use crate::model::access_rule::AccessRule;
-use crate::model::audit_retention::AuditRetention;
-use crate::model::hours::Hours;
-use crate::model::ids::OrgCode;
-use crate::model::object::{Meta, Object, Retired};
-use crate::model::outcome::Change;
-use crate::model::stored::{Attachment, Delta, ErasureMarker, Record, Stored};
+use crate::access_rule::AccessRule;
+use crate::audit_retention::AuditRetention;
+use crate::hours::Hours;
+use crate::ids::OrgCode;
+use crate::object::{Meta, Object, Retired};
+use crate::outcome::Change;
+use crate::stored::{Attachment, Delta, ErasureMarker, Record, Stored};
 
 macro_rules! conversions {
     ($($kind:ident)*) => {

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use super::commands::unwrap_compound;
 use super::credentials::unwrap_expiry;
 use super::objects::{changes, deltas};
-use crate::model::command::Command;
-use crate::model::object::{Object, Proposal};
-use crate::model::outcome::Change;
-use crate::model::stored::Delta;
+use crate::command::Command;
+use crate::object::{Object, Proposal};
+use crate::outcome::Change;
+use crate::stored::Delta;
 
 impl Proposal {
     /// Returns the proposal for clients: without its patch, and with the hashes of secrets blanked.
@@ -30,12 +30,14 @@ impl Proposal {
     }
 
     /// The changes that the command would have made when it was proposed, if they are stored.
-    pub(crate) fn patch(&self) -> Option<Vec<Delta>> {
+    #[doc(hidden)]
+    pub fn patch(&self) -> Option<Vec<Delta>> {
         self.unwrapped().map(|(_, patch)| deltas(patch))
     }
 
     /// Stores a patch with the command.
-    pub(crate) fn with_patch(self, patch: Vec<Delta>) -> Self {
+    #[doc(hidden)]
+    pub fn with_patch(self, patch: Vec<Delta>) -> Self {
         let mut changes = changes(patch);
         let plain = Object::Proposal(Arc::new(self.clone()));
         changes.insert(0, Change { before: None, after: Some(plain) });

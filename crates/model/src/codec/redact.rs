@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_leniently, wrap};
 use super::objects;
-use crate::model::command::{Command, Field, UserRow};
-use crate::model::erasure::{Redactor, erased_name};
-use crate::model::memberships::PlaceMembers;
-use crate::model::reassignment::Reassignment;
-use crate::model::review::ReviewCommand;
-use crate::model::schedule::ScheduleCommand;
-use crate::model::stored::AttachmentEdit;
-use crate::model::temporary_places::Widening;
+use crate::command::{Command, Field, UserRow};
+use crate::erasure::{Redactor, erased_name};
+use crate::memberships::PlaceMembers;
+use crate::reassignment::Reassignment;
+use crate::review::ReviewCommand;
+use crate::schedule::ScheduleCommand;
+use crate::stored::AttachmentEdit;
+use crate::temporary_places::Widening;
 
 impl Redactor {
     /// Redacts a command about the user's organisation.
-    pub(in crate::model) fn command(&self, command: &mut Command) {
+    pub(crate) fn command(&self, command: &mut Command) {
         if let Some(mut compound) = unwrap_compound(command) {
             let original = compound.clone();
             self.compound(&mut compound);

@@ -8,14 +8,14 @@ use proptest::sample::{Index, select};
 use super::commands::{COMPOUND, EXTENDED, IDEMPOTENT};
 use super::objects::retired;
 use super::*;
-use crate::model::command::{Command, Idempotency};
-use crate::model::ids::{OrgCode, Tick};
-use crate::model::mutation::Mutation;
-use crate::model::object::{Meta, Object};
-use crate::model::outcome::{Change, RejectionCode};
-use crate::model::schedule::{NewSchedule, ScheduleCommand};
-use crate::model::stored::{AttachmentKind, Stored};
-use crate::model::version::ClusterVersion;
+use crate::command::{Command, Idempotency};
+use crate::ids::{OrgCode, Tick};
+use crate::mutation::Mutation;
+use crate::object::{Meta, Object};
+use crate::outcome::{Change, RejectionCode};
+use crate::schedule::{NewSchedule, ScheduleCommand};
+use crate::stored::{AttachmentKind, Stored};
+use crate::version::ClusterVersion;
 
 /// The ID and the value of each kind of attachment and record.
 const OBJECTS: &[(&str, &str)] = &[

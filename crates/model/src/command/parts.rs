@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::{Class, Level};
-use crate::model::ids::*;
-use crate::model::name::Name;
-use crate::model::object::{Audience, Designation, Profile, Secret, User, UserMore, UserType};
-use crate::model::permission::Permission;
-use crate::model::place::{Bounds, Place};
+use crate::access::{Class, Level};
+use crate::ids::*;
+use crate::name::Name;
+use crate::object::{Audience, Designation, Profile, Secret, User, UserMore, UserType};
+use crate::permission::Permission;
+use crate::place::{Bounds, Place};
 
 /// Refers to an access group by id, or by name if no group has that id.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -6,15 +6,15 @@
 //! Facts count as independent. Where they are not, such as the time and whether the store is open,
 //! the comparison also tries impossible requests, and so errs only towards "not covered".
 
-use core::net::IpAddr;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use core::net::IpAddr;
 use ipnet::IpNet;
 
 use super::{Decimal, Facts, MinuteOfWeek, Operand, Property, Test, Value};
-use crate::model::place::Place;
+use crate::place::Place;
 
 /// The work after which a comparison gives up. No table with conditions reaches it within its
 /// limits, unless its rows also have own scopes. The rules of an action can reach it.

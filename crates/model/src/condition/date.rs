@@ -7,8 +7,8 @@ use jiff::tz::TimeZoneDatabase;
 use jiff::{Timestamp, civil};
 
 use super::parse::as_text;
-use crate::model::ids::Tick;
-use crate::model::name::abbreviate;
+use crate::ids::Tick;
+use crate::name::abbreviate;
 
 /// A date without a time zone, written as `2027-12-25`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -29,7 +29,8 @@ impl Date {
         Some((Self(local.date()), minute.unsigned_abs()))
     }
 
-    pub(crate) fn previous(self) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn previous(self) -> Option<Self> {
         self.0.yesterday().ok().map(Self)
     }
 

@@ -1,13 +1,13 @@
 //! Parses tests, properties and values.
 
-use core::net::IpAddr;
 use std::str::FromStr;
 
+use core::net::IpAddr;
 use ipnet::IpNet;
 
 use super::{Comparison, Operand, Property, PropertyType, Source, Test, Value};
 use crate::limits::{NAME_CHARS_MAX, TEST_OPERANDS_MAX};
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 const TEST_FORMS: &str = "expected PROPERTY OPERATOR VALUE with <, <=, >, >=, =, != or in, such as \
     `resource.amount <= 50`; `creator != subject`; or `time in Mon-Sat 08:00-20:00`";

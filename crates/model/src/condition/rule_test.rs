@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use super::parse::{COMPARISONS, as_text, parse_test, split_at_operator, split_tests};
 use super::{Comparison, Decimal, Property, Test, is_misleading};
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 const TEST_FORMS: &str = "expected a test such as `resource.amount in 0..50`, \
     `resource.currency = GBP`, `resource.amount <= resource.paid`, `context.cashier != subject`, \

@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::*;
-use crate::model::ids::Tick;
+use crate::ids::Tick;
 
 /// 2027-03-26 is a Friday. British summer time starts on the 28th, at 01:00 UTC.
 const FRIDAY_MS: u64 = 1_806_019_200_000;

@@ -8,8 +8,8 @@ use jiff::tz::TimeZoneDatabase;
 
 use super::Date;
 use super::parse::as_text;
-use crate::model::ids::Tick;
-use crate::model::name::abbreviate;
+use crate::ids::Tick;
+use crate::name::abbreviate;
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 const DAY_MINUTES: u16 = 24 * 60;

@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use super::parse::{as_text, is_word, parse_with_bare_words, split_tests};
 use super::{Operand, Test, Value};
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 /// The words that can start a test, or that follow `creator`.
 const KEYWORDS: [&str; 6] = ["action", "context", "creator", "resource", "subject", "time"];

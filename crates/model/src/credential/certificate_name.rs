@@ -6,8 +6,8 @@ use std::str::FromStr;
 use sha2::{Digest, Sha256};
 
 use crate::limits::NAME_CHARS_MAX;
-use crate::model::name::{Name, abbreviate};
-use crate::model::object::Secret;
+use crate::name::{Name, abbreviate};
+use crate::object::Secret;
 
 /// A name that a certificate can contain, such as `DNS:gateway.example`. A credential that is bound
 /// to one has the name as its label, and the name's hash as its certificate fingerprint.

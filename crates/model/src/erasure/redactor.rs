@@ -7,23 +7,23 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::terms::{Match, Terms};
+use crate::codec::{IdKind, tombstone_id};
+use crate::command::Actor;
+use crate::ids::{CredentialId, ObjectId, OrgCode, RequestId, UserId};
+use crate::intent::Intent;
+use crate::labels::LabelValue;
 use crate::limits::{LABEL_VALUE_CHARS_MAX, TEXT_CHARS_MAX};
-use crate::model::codec::{IdKind, tombstone_id};
-use crate::model::command::Actor;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, RequestId, UserId};
-use crate::model::intent::Intent;
-use crate::model::labels::LabelValue;
-use crate::model::name::Name;
-use crate::model::object::*;
-use crate::model::outcome::{AuditRow, Outcome, Recorded};
-use crate::model::provider_session::ProviderSessions;
-use crate::model::review::ReviewedUser;
-use crate::model::sign_in::has_node_prefix;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{
+use crate::name::Name;
+use crate::object::*;
+use crate::outcome::{AuditRow, Outcome, Recorded};
+use crate::provider_session::ProviderSessions;
+use crate::review::ReviewedUser;
+use crate::sign_in::has_node_prefix;
+use crate::state::{OrgState, State};
+use crate::stored::{
     Attachment, AttachmentKind, AttachmentValue, Delta, RecordId, RecordValue, Stored,
 };
-use crate::model::version::ClusterVersion;
+use crate::version::ClusterVersion;
 
 /// The name of an erased user, and the label of their credentials.
 const ERASED_NAME: &str = "Erased user";
@@ -214,7 +214,8 @@ impl Redactor {
         }
     }
 
-    pub(crate) fn changes(&self, changes: &mut [Delta]) {
+    #[doc(hidden)]
+    pub fn changes(&self, changes: &mut [Delta]) {
         for Delta { before, after } in changes {
             before.iter_mut().chain(after).for_each(|object| self.object(object));
         }
@@ -336,7 +337,7 @@ impl Redactor {
     }
 
     /// A label can name a person, such as the store's manager.
-    pub(in crate::model) fn store_label(&self, value: &mut LabelValue) {
+    pub(crate) fn store_label(&self, value: &mut LabelValue) {
         let mut text: Arc<str> = value.as_str().into();
         self.description(&mut text);
         let text: String = text.chars().take(LABEL_VALUE_CHARS_MAX).collect();
@@ -345,7 +346,7 @@ impl Redactor {
         }
     }
 
-    pub(in crate::model) fn attachment(&self, target: &ObjectId, value: &mut AttachmentValue) {
+    pub(crate) fn attachment(&self, target: &ObjectId, value: &mut AttachmentValue) {
         match value {
             AttachmentValue::Labels(labels) => {
                 labels.values_mut().for_each(|value| self.store_label(value));
@@ -398,7 +399,7 @@ impl Redactor {
     }
 
     /// Redacts the parts of one of the user's credentials.
-    pub(in crate::model) fn credential(
+    pub(crate) fn credential(
         &self,
         id: &mut CredentialId,
         label: &mut Name,
@@ -417,7 +418,7 @@ impl Redactor {
     }
 
     /// A credential that was only proposed is not in the state, and gets the number 0.
-    pub(in crate::model) fn own_credential_id(&self, id: &mut CredentialId) {
+    pub(crate) fn own_credential_id(&self, id: &mut CredentialId) {
         if let Some(new) = self.credentials.get(id).cloned().or_else(|| self.numbered_credential(0))
         {
             *id = new;
@@ -425,13 +426,13 @@ impl Redactor {
     }
 
     /// Redacts text that is part of the policy. A single word there is rarely a person's name.
-    pub(in crate::model) fn description(&self, text: &mut Arc<str>) {
+    pub(crate) fn description(&self, text: &mut Arc<str>) {
         if let Some(replaced) = self.terms.replace(text, Match::Distinctive) {
             *text = replaced.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
         }
     }
 
-    pub(in crate::model) fn id(&self, id: &mut ObjectId) {
+    pub(crate) fn id(&self, id: &mut ObjectId) {
         if let ObjectId::Credential(id) = id {
             return self.credential_id(id);
         }
@@ -471,17 +472,17 @@ impl Redactor {
         }
     }
 
-    pub(in crate::model) fn user_id(&self, id: &mut UserId) {
+    pub(crate) fn user_id(&self, id: &mut UserId) {
         if *id == self.user {
             *id = self.pseudonym.clone();
         }
     }
 
-    pub(in crate::model) fn is_user(&self, org: &OrgCode, id: &UserId) -> bool {
+    pub(crate) fn is_user(&self, org: &OrgCode, id: &UserId) -> bool {
         *org == self.org && *id == self.user
     }
 
-    pub(in crate::model) fn is_user_id(&self, id: &ObjectId) -> bool {
+    pub(crate) fn is_user_id(&self, id: &ObjectId) -> bool {
         matches!(id, ObjectId::User(org, id) if self.is_user(org, id))
     }
 
@@ -519,6 +520,6 @@ impl Redactor {
     }
 }
 
-pub(in crate::model) fn erased_name() -> Name {
+pub(crate) fn erased_name() -> Name {
     ERASED_NAME.parse().expect("the constant is a valid name")
 }

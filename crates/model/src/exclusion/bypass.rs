@@ -6,24 +6,24 @@ use std::fmt;
 use std::rc::Rc;
 
 use super::{Conflict, Exclusion, Exclusions, Holder, Period};
-use crate::model::access_rule::RuleAction;
-use crate::model::bundles::{grants_of_set, rights_of_role};
-use crate::model::ids::{
+use crate::access_rule::RuleAction;
+use crate::bundles::{grants_of_set, rights_of_role};
+use crate::ids::{
     ControlId, ObjectId, PrivilegeId, RoleId, RuleId, ScopeId, SetId, Tick, UserGroupId,
 };
-use crate::model::object::UserType;
-use crate::model::permission::{Action, Permission};
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-use crate::model::scopes::{closure, of_control, tighter};
-use crate::model::state::{OrgState, State};
+use crate::object::UserType;
+use crate::permission::{Action, Permission};
+use crate::place::{Bounds, Place};
+use crate::reach::Reach;
+use crate::scopes::{closure, of_control, tighter};
+use crate::state::{OrgState, State};
 
 /// Two members of an exclusion whose rights one subject has by other means.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Bypass(Conflict);
+pub struct Bypass(Conflict);
 
 /// Examines subjects in one version of an organisation, and caches the rights of its bundles.
-pub(crate) struct BypassSearch<'a> {
+pub struct BypassSearch<'a> {
     state: &'a State,
     org: &'a OrgState,
     exclusions: &'a Exclusions,
@@ -66,12 +66,7 @@ struct Grant<'a> {
 }
 
 impl<'a> BypassSearch<'a> {
-    pub(crate) fn new(
-        state: &'a State,
-        org: &'a OrgState,
-        exclusions: &'a Exclusions,
-        now: Tick,
-    ) -> Self {
+    pub fn new(state: &'a State, org: &'a OrgState, exclusions: &'a Exclusions, now: Tick) -> Self {
         let mut search =
             Self { state, org, exclusions, now, sides: Vec::new(), rights: BTreeMap::new() };
         for exclusion in exclusions.values() {
@@ -83,7 +78,7 @@ impl<'a> BypassSearch<'a> {
     }
 
     /// The bypasses that a subject has now or will have later. An owner has every right anyway.
-    pub(crate) fn find(&mut self, subject: &ObjectId) -> BTreeSet<Bypass> {
+    pub fn find(&mut self, subject: &ObjectId) -> BTreeSet<Bypass> {
         let Some(holder) = Holder::find(self.org, subject) else { return BTreeSet::new() };
         if holder.user.is_some_and(|user| user.user_type == UserType::Owner) {
             return BTreeSet::new();

@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use super::{Conflict, Exclusions, Holder, Holding, Overlap, Period, TimedPlaces};
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::place::{Bounds, Place, cover};
-use crate::model::place_set::PlaceSet;
-use crate::model::reach::intersection;
-use crate::model::state::OrgState;
+use crate::ids::{ObjectId, Tick};
+use crate::place::{Bounds, Place, cover};
+use crate::place_set::PlaceSet;
+use crate::reach::intersection;
+use crate::state::OrgState;
 
 /// The extents of one subject's conflicts in one version of an organisation.
-pub(crate) struct Extents<'a> {
+pub struct Extents<'a> {
     org: &'a OrgState,
     all: Vec<Extent>,
 }
@@ -44,12 +44,7 @@ enum Kind {
 }
 
 impl<'a> Extents<'a> {
-    pub(crate) fn new(
-        org: &'a OrgState,
-        holder: Holder<'_>,
-        exclusions: &Exclusions,
-        now: Tick,
-    ) -> Self {
+    pub fn new(org: &'a OrgState, holder: Holder<'_>, exclusions: &Exclusions, now: Tick) -> Self {
         let mut extents = Self { org, all: Vec::new() };
         for overlap in holder.overlaps(org, exclusions, now) {
             let [one, other] = &overlap.holdings;
@@ -61,17 +56,17 @@ impl<'a> Extents<'a> {
         extents
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
 
-    pub(crate) fn has(&self, conflict: &Conflict) -> bool {
+    pub fn has(&self, conflict: &Conflict) -> bool {
         self.all.iter().any(|extent| extent.conflict == *conflict)
     }
 
     /// The conflicts that are new, or have more places or a longer period than earlier. `moved` are
     /// the places that have got another parent since.
-    pub(crate) fn grown_since(&self, earlier: &Extents<'_>, moved: &[Place]) -> BTreeSet<Conflict> {
+    pub fn grown_since(&self, earlier: &Extents<'_>, moved: &[Place]) -> BTreeSet<Conflict> {
         let mut inner = self.excepted_places(earlier);
         inner.extend_from_slice(moved);
 

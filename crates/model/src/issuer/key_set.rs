@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Algorithm, KeyNumbers, PublicKey};
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 /// A JSON Web Key Set (RFC 7517), as issuers publish it.
 #[derive(Debug, Deserialize)]

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Issuer, TokenSubject};
-use crate::model::codec::Compound;
-use crate::model::command::{Command, Field};
-use crate::model::ids::{IssuerId, ObjectId, OrgCode};
-use crate::model::name::abbreviate;
-use crate::model::state::OrgState;
-use crate::model::stored::AttachmentEdit;
-use crate::model::version::ClusterVersion;
+use crate::codec::Compound;
+use crate::command::{Command, Field};
+use crate::ids::{IssuerId, ObjectId, OrgCode};
+use crate::name::abbreviate;
+use crate::state::OrgState;
+use crate::stored::AttachmentEdit;
+use crate::version::ClusterVersion;
 
 /// The claim that holds a token's audience, unless the options name another.
 pub const DEFAULT_AUDIENCE_CLAIM: &str = "aud";
@@ -87,7 +87,8 @@ impl IssuerOptions {
 
     /// The options of an issuer that is added to an organisation, or replaced in it, without any.
     /// An issuer that already identifies users keeps its options, so that nobody is locked out.
-    pub(crate) fn after_put(org: &OrgState, issuer: &Issuer, version: ClusterVersion) -> Self {
+    #[doc(hidden)]
+    pub fn after_put(org: &OrgState, issuer: &Issuer, version: ClusterVersion) -> Self {
         let mut options = org.issuer_options(&issuer.id).clone();
         let had_users = org.issuer(&issuer.id).is_some_and(Issuer::identifies_users);
         if version >= ClusterVersion::V2 && !had_users {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{DAY_S, SECOND_MS, civil_from_days, days_from_civil, parse_past, parse_past_until};
-use crate::model::ids::Tick;
+use crate::ids::Tick;
 
 const DAY_MS: u64 = DAY_S.unsigned_abs() * SECOND_MS;
 const WEEKDAYS: [&str; 7] =

@@ -4,12 +4,12 @@
 use super::Edit::{Additive, Exact, Replacing};
 use super::Urgency::{Growth, Ordinary, Urgent};
 use super::{Approval, Edit, EntryKind, Nesting, Operation, Sender, Urgency};
-use crate::model::codec::platform_role;
-use crate::model::command::{Command, PutMode, Verb};
-use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::version::Feature;
+use crate::codec::platform_role;
+use crate::command::{Command, PutMode, Verb};
+use crate::ids::{ObjectId, OrgCode};
+use crate::version::Feature;
 
-pub(in crate::model) fn operation(command: &Command) -> Operation<'_> {
+pub(crate) fn operation(command: &Command) -> Operation<'_> {
     match command {
         Command::InitCluster { .. } => direct("cluster init", None, Ordinary).by(Sender::Cluster),
         Command::RestoreCluster { .. } => {

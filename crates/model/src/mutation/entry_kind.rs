@@ -1,7 +1,7 @@
 //! The kinds of audit log entry that reports treat specially. An entry stores only the name of its
 //! command, so this is the one place that relates those names to their meaning.
 
-use crate::model::outcome::AuditRow;
+use crate::outcome::AuditRow;
 
 /// Declares [`EntryKind`] with the stored name of each variant.
 macro_rules! entry_kinds {

@@ -2,14 +2,14 @@
 //! the rights that it needs.
 
 use super::{EntryKind, Mutation, basic};
-use crate::model::access_rule::RuleCommand;
-use crate::model::command::{Command, Verb};
-use crate::model::hours::HoursCommand;
-use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::provider_session::ProviderSession;
-use crate::model::review::{ReviewCommand, Verdict};
-use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta, Stored};
-use crate::model::version::Feature;
+use crate::access_rule::RuleCommand;
+use crate::command::{Command, Verb};
+use crate::hours::HoursCommand;
+use crate::ids::{ObjectId, OrgCode};
+use crate::provider_session::ProviderSession;
+use crate::review::{ReviewCommand, Verdict};
+use crate::stored::{AttachmentEdit, AttachmentKind, Delta, Stored};
+use crate::version::Feature;
 
 /// The properties of a mutation that do not depend on the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,14 +5,14 @@
 
 use super::Mutation;
 use super::Urgency::{self, Growth, Ordinary, Urgent};
-use crate::model::action_table::Table;
-use crate::model::command::{Command, Verb};
-use crate::model::follower::Follower;
-use crate::model::ids::{ModuleId, ObjectId, RuleId};
-use crate::model::permission::{Actions, ModuleGrant};
-use crate::model::sign_in::SignInCommand;
-use crate::model::state::{OrgState, SET, State};
-use crate::model::stored::{AttachmentEdit, AttachmentValue, Delta, Stored};
+use crate::action_table::Table;
+use crate::command::{Command, Verb};
+use crate::follower::Follower;
+use crate::ids::{ModuleId, ObjectId, RuleId};
+use crate::permission::{Actions, ModuleGrant};
+use crate::sign_in::SignInCommand;
+use crate::state::{OrgState, SET, State};
+use crate::stored::{AttachmentEdit, AttachmentValue, Delta, Stored};
 
 impl State {
     /// The urgency of a mutation on this state. A revocation is urgent even if it needs approval.

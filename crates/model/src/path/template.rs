@@ -214,7 +214,7 @@ pub fn example(canonical: &str, filling: &str) -> String {
 }
 
 /// Replaces each parameter of a canonical template or segment.
-pub(crate) fn fill(canonical: &str, filling: &str) -> String {
+pub fn fill(canonical: &str, filling: &str) -> String {
     canonical.replace(TAIL, filling).replace(PARAMETER, filling)
 }
 
@@ -267,7 +267,7 @@ pub fn unheard_of(canonical: &str) -> String {
 }
 
 const PARAMETER: &str = "{}";
-pub(crate) const TAIL: &str = "{+}";
+pub const TAIL: &str = "{+}";
 
 /// Normalises a template. Returns an error if the text can't be read as a template at all.
 pub fn template(raw: &str) -> Result<Template, &'static str> {

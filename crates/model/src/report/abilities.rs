@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::admin_module::AdminModule;
-use crate::model::place::Place;
+use crate::admin_module::AdminModule;
+use crate::place::Place;
 
 /// Declares [`Ability`] with the name of each variant on the wire.
 macro_rules! abilities {

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access_rule::RuleAction;
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::ids::{EntityId, RuleId};
-use crate::model::place::{Bounds, Place};
-use crate::model::report::limit::Limit;
+use crate::access_rule::RuleAction;
+use crate::action_table::STAND_IN_PREFIX;
+use crate::ids::{EntityId, RuleId};
+use crate::place::{Bounds, Place};
+use crate::report::limit::Limit;
 
 /// A row of an action table, or a rule, that someone has.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

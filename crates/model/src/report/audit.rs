@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::model::command::Actor;
-use crate::model::ids::{OrgCode, UserId};
-use crate::model::object::CredentialKind;
-use crate::model::state::State;
+use crate::command::Actor;
+use crate::ids::{OrgCode, UserId};
+use crate::object::CredentialKind;
+use crate::state::State;
 
 /// The person or program that made a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,7 +33,8 @@ pub fn who(state: &State, actor: &Actor, label: &Arc<str>) -> Who {
     }
 }
 
-pub(crate) fn holder(kind: &CredentialKind) -> Option<(&OrgCode, &UserId)> {
+#[doc(hidden)]
+pub fn holder(kind: &CredentialKind) -> Option<(&OrgCode, &UserId)> {
     match kind {
         CredentialKind::User { org, user } | CredentialKind::Invitation { org, user } => {
             Some((org, user))

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{ApplicationId, CredentialId, Tick};
-use crate::model::name::Name;
-use crate::model::place::Place;
+use crate::ids::{ApplicationId, CredentialId, Tick};
+use crate::name::Name;
+use crate::place::Place;
 
 /// A directory at one revision.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

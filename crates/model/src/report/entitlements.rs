@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{EndpointId, EntityId, ScopeId};
-use crate::model::permission::Permission;
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::request::Obligations;
-use crate::model::state::OrgState;
+use crate::ids::{EndpointId, EntityId, ScopeId};
+use crate::permission::Permission;
+use crate::place::Place;
+use crate::platform::ScopeLevel;
+use crate::request::Obligations;
+use crate::state::OrgState;
 
 /// Something that may be done.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -37,7 +37,8 @@ const ACTION: &str = "action ";
 
 impl What {
     /// Returns whether this is an action of an action table or a rule.
-    pub(crate) fn is_action(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_action(&self) -> bool {
         matches!(self, Self::Node(name) if name.starts_with(ACTION))
     }
 
@@ -103,12 +104,14 @@ impl Entitlement {
     }
 
     /// The entitlement to an action, for display. The text names it and its conditions.
-    pub(crate) fn action(text: &str, is_own: bool, place: Place) -> Self {
+    #[doc(hidden)]
+    pub fn action(text: &str, is_own: bool, place: Place) -> Self {
         let own = if is_own { Obligations::OWN_ONLY } else { Obligations::empty() };
         Self::new(What::Node(format!("{ACTION}{text}").into()), place, own)
     }
 
-    pub(crate) fn new(what: What, place: Place, obligations: Obligations) -> Self {
+    #[doc(hidden)]
+    pub fn new(what: What, place: Place, obligations: Obligations) -> Self {
         Self { what, place, obligations, by_instance: false, open: false }
     }
 
@@ -123,7 +126,8 @@ impl Entitlement {
 }
 
 /// Returns whether what is held at one place also holds at another, with no stricter obligations.
-pub(crate) fn covers(
+#[doc(hidden)]
+pub fn covers(
     org: &OrgState,
     (outer, of_outer): (&Place, Obligations),
     (inner, of_inner): (&Place, Obligations),
@@ -138,6 +142,7 @@ pub(crate) fn covers(
 }
 
 /// Returns the obligations that remain for a request that names its place.
-pub(crate) fn at_named_place(obligations: Obligations) -> Obligations {
+#[doc(hidden)]
+pub fn at_named_place(obligations: Obligations) -> Obligations {
     obligations - Obligations::PLACES
 }

@@ -1,18 +1,19 @@
 //! The explanation of a decision.
 
-pub(crate) mod prose;
+#[doc(hidden)]
+pub mod prose;
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::{Class, Level, Levels, Narrow};
-use crate::model::command::Command;
-use crate::model::ids::{EndpointId, GroupId, OrgCode, ResourceId, StoreCode, TillCode, ZoneCode};
-use crate::model::object::GroupKind;
-use crate::model::place::Place;
-use crate::model::request::{Decision, Obligations, Reason};
-use crate::model::state::Via;
+use crate::access::{Class, Level, Levels, Narrow};
+use crate::command::Command;
+use crate::ids::{EndpointId, GroupId, OrgCode, ResourceId, StoreCode, TillCode, ZoneCode};
+use crate::object::GroupKind;
+use crate::place::Place;
+use crate::request::{Decision, Obligations, Reason};
+use crate::state::Via;
 
 /// A decision with its explanation. Later versions may add kinds of steps and misses; older
 /// consoles read them as `Unknown`.

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::follower::Follower;
+use crate::ids::{CredentialId, Revision, Tick, UserId};
 use crate::limits::FOLLOWER_OFFLINE_MS_MIN;
-use crate::model::follower::Follower;
-use crate::model::ids::{CredentialId, Revision, Tick, UserId};
 
 /// What a follower last told a node. A later contact compares as greater.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]

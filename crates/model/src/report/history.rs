@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::Revision;
+use crate::ids::Revision;
 
 /// A change in the relation of another object to the one whose history is read.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{Revision, Tick};
+use crate::ids::{Revision, Tick};
 
 /// A subject that may do something.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -109,7 +109,8 @@ impl Cause {
 
 impl Tenure {
     /// Compares IDs, because a new name does not interrupt a tenure.
-    pub(crate) fn is_same_grant(&self, other: &Self) -> bool {
+    #[doc(hidden)]
+    pub fn is_same_grant(&self, other: &Self) -> bool {
         let [own, others] =
             [self, other].map(|it| it.through.iter().map(|source| (&source.kind, &source.id)));
         (&self.place.id, &self.obligations, self.is_observed)

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::{Class, Levels};
-use crate::model::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
-use crate::model::report::entitlements::Entitlement;
-use crate::model::report::wording::{among, counted, stores_and_tills};
+use crate::access::{Class, Levels};
+use crate::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
+use crate::report::entitlements::Entitlement;
+use crate::report::wording::{among, counted, stores_and_tills};
 
 /// The impact of a change on the access in one or more orgs.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

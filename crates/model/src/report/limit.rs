@@ -4,7 +4,7 @@ use std::fmt;
 
 use itertools::Itertools;
 
-use crate::model::condition::{
+use crate::condition::{
     Comparison, Decimal, Operand, Property, RuleTest, Source, Test, Value, split_tests,
 };
 

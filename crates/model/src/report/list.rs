@@ -4,22 +4,22 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::Class;
-use crate::model::codec::platform_role;
-use crate::model::ids::{
+use crate::access::Class;
+use crate::codec::platform_role;
+use crate::ids::{
     ConceptCode, GroupId, OrgCode, ResourceId, ScopeId, SetId, StoreCode, UserGroupId, ZoneCode,
 };
-use crate::model::object::{
+use crate::object::{
     Concept, Credential, CredentialKind, Endpoint, Group, Org, Resource, Store, Till, User, Zone,
 };
-use crate::model::people::{
+use crate::people::{
     Application, Control, Entity, Override, PermissionSet, Role, Settings, UserGroup,
 };
-use crate::model::place::{Bounds, Place};
-use crate::model::platform::{Module, Platform, Privilege};
-use crate::model::proposal::Proposal;
-use crate::model::scopes::Tier;
-use crate::model::state::Via;
+use crate::place::{Bounds, Place};
+use crate::platform::{Module, Platform, Privilege};
+use crate::proposal::Proposal;
+use crate::scopes::Tier;
+use crate::state::Via;
 
 /// What to list.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -379,7 +379,8 @@ impl Item {
     }
 
     /// Returns whether a case-folded word is the beginning of one of the row's kinds.
-    pub(crate) fn is_of_kind(&self, word: &str) -> bool {
+    #[doc(hidden)]
+    pub fn is_of_kind(&self, word: &str) -> bool {
         let made = |by_platform: bool| {
             if by_platform { "predefined standard" } else { "custom" }.to_owned()
         };

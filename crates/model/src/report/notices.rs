@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{OrgCode, UserId};
+use crate::ids::{OrgCode, UserId};
 
 /// One matter, for one person.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

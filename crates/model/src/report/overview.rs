@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{CredentialId, GroupId, ObjectId, RequestId, Revision, Tick, UserId};
-use crate::model::object::Meta;
-use crate::model::place::Place;
-use crate::model::report::reviews::ReviewSummary;
-use crate::model::schedule::{Failure, ScheduleId, ScheduleStatus};
+use crate::ids::{CredentialId, GroupId, ObjectId, RequestId, Revision, Tick, UserId};
+use crate::object::Meta;
+use crate::place::Place;
+use crate::report::reviews::ReviewSummary;
+use crate::schedule::{Failure, ScheduleId, ScheduleStatus};
 
 /// The number of items in each list. The totals count the rest.
 pub const LISTED: usize = 20;

@@ -1,6 +1,7 @@
 //! An access review: its summary, its progress and its items.
 
-pub(crate) mod usage;
+#[doc(hidden)]
+pub mod usage;
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,9 +9,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{ApplicationId, BadId, Revision, Tick, UserId};
-use crate::model::name::abbreviate;
-use crate::model::review::{Review, ReviewedRight, RightKey, SeenRight, Verdict};
+use crate::ids::{ApplicationId, BadId, Revision, Tick, UserId};
+use crate::name::abbreviate;
+use crate::review::{Review, ReviewedRight, RightKey, SeenRight, Verdict};
 
 /// A review with its progress.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -112,7 +113,8 @@ impl Progress {
     }
 
     /// The progress of one user's rights.
-    pub(crate) fn from_rights(rights: &[ReviewedRight]) -> Self {
+    #[doc(hidden)]
+    pub fn from_rights(rights: &[ReviewedRight]) -> Self {
         let count = |verdict| rights.iter().filter(|it| it.verdict() == verdict).count() as u64;
         Self {
             users: 1,
@@ -123,11 +125,13 @@ impl Progress {
     }
 
     /// The progress of one user without decisions.
-    pub(crate) fn undecided(rights: usize) -> Self {
+    #[doc(hidden)]
+    pub fn undecided(rights: usize) -> Self {
         Self { users: 1, undecided: rights as u64, ..Self::default() }
     }
 
-    pub(crate) fn add(&mut self, other: Self) {
+    #[doc(hidden)]
+    pub fn add(&mut self, other: Self) {
         self.users += other.users;
         self.confirmed += other.confirmed;
         self.revoked += other.revoked;
@@ -229,7 +233,8 @@ impl FromStr for ItemStatus {
     }
 }
 
-pub(crate) fn is_named(key: &RightKey, item: &ReviewItem) -> bool {
+#[doc(hidden)]
+pub fn is_named(key: &RightKey, item: &ReviewItem) -> bool {
     let right = &item.right;
     key.kind == right.key.kind && (key.id == right.key.id || key.id == right.name)
 }

@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::Levels;
-use crate::model::ids::{ModuleId, ResourceId, Revision, Tick};
-use crate::model::object::UserType;
-use crate::model::permission::Actions;
-use crate::model::place::{Bounds, Place};
-use crate::model::report::list::InheritedSet;
-use crate::model::request::Reason;
-use crate::model::temporary_places::TemporaryPlace;
+use crate::access::Levels;
+use crate::ids::{ModuleId, ResourceId, Revision, Tick};
+use crate::object::UserType;
+use crate::permission::Actions;
+use crate::place::{Bounds, Place};
+use crate::report::list::InheritedSet;
+use crate::request::Reason;
+use crate::temporary_places::TemporaryPlace;
 
 /// The rights of a user, an application, a store or a till.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use crate::model::access::{Class, Level};
-use crate::model::ids::{
+use crate::access::{Class, Level};
+use crate::ids::{
     ApplicationId, ControlId, CredentialId, EndpointId, GroupId, ObjectId, OrgCode, PrivilegeId,
     ResourceId, RoleId, ScopeId, SetId, StoreCode, Tick, UserGroupId, UserId,
 };
-use crate::model::permission::Permission;
-use crate::model::place::Place;
-use crate::model::state::State;
+use crate::permission::Permission;
+use crate::place::Place;
+use crate::state::State;
 
 /// A grant that can be used, and taken away, by itself.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -53,7 +53,8 @@ pub enum Used {
 }
 
 /// The number of kinds of grants.
-pub(crate) const KINDS: u8 = 20;
+#[doc(hidden)]
+pub const KINDS: u8 = 20;
 
 impl Used {
     /// Returns the number of the grant's kind. It is written to disk, so it never changes and is

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{EndpointId, ModuleId, PrivilegeId, RoleId, SetId};
-use crate::model::permission::Actions;
-use crate::model::place::{Bounds, Place};
-use crate::model::request::{Decision, Reason};
-use crate::model::scopes::HeldScope;
+use crate::ids::{EndpointId, ModuleId, PrivilegeId, RoleId, SetId};
+use crate::permission::Actions;
+use crate::place::{Bounds, Place};
+use crate::request::{Decision, Reason};
+use crate::scopes::HeldScope;
 
 /// All that a subject may do.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::Grant;
-use crate::model::ids::{
+use crate::access::Grant;
+use crate::ids::{
     ApplicationId, CredentialId, GroupId, OrgCode, PrivilegeId, Revision, RoleId, SetId, UserId,
 };
-use crate::model::name::Name;
-use crate::model::object::{ApplicationType, Audience, Membership, UserType};
-use crate::model::permission::ModuleGrant;
-use crate::model::place::{Bounds, Place};
-use crate::model::platform::PrivilegeKind;
-use crate::model::scopes::HeldScope;
+use crate::name::Name;
+use crate::object::{ApplicationType, Audience, Membership, UserType};
+use crate::permission::ModuleGrant;
+use crate::place::{Bounds, Place};
+use crate::platform::PrivilegeKind;
+use crate::scopes::HeldScope;
 
 /// The user or the application.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

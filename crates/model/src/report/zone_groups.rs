@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{GroupId, ZoneCode};
+use crate::ids::{GroupId, ZoneCode};
 
 /// The stores that a viewer sees, by zone and by the access group in force.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{LastUse, RightKey, Verdict};
-use crate::model::ids::{ReviewId, Tick, UserId};
-use crate::model::mutation::EntryKind;
-use crate::model::name::Name;
-use crate::model::place::Place;
+use crate::ids::{ReviewId, Tick, UserId};
+use crate::mutation::EntryKind;
+use crate::name::Name;
+use crate::place::Place;
 
 /// A command about an access review.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -70,7 +70,8 @@ impl ReviewCommand {
         self.describe_with(UserId::to_string)
     }
 
-    pub(crate) fn describe_with(&self, name: impl Fn(&UserId) -> String) -> String {
+    #[doc(hidden)]
+    pub fn describe_with(&self, name: impl Fn(&UserId) -> String) -> String {
         match self {
             Self::Create { id, place, .. } => format!("open review {id} of {place}"),
             Self::Decide { id, verdict, rights, .. } => {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::NAME_CHARS_MAX;
-use crate::model::name::abbreviate;
+use crate::name::abbreviate;
 
 /// A right of a user, written `KIND:ID`. All assignments of one permission set are one right.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

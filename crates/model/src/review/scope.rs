@@ -10,22 +10,22 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::{LastUse, Note, Review, ReviewedRight, ReviewedUser, RightKey, RightKind, Verdict};
+use crate::access_rule::AccessRule;
+use crate::bundles::{grants_of_set, rights_of_role};
+use crate::condition::Test;
+use crate::ids::{ScopeId, UserGroupId, UserId};
 use crate::limits::{REVIEW_DETAILS_CHARS_MAX, REVIEW_PLACES_MAX};
-use crate::model::access_rule::AccessRule;
-use crate::model::bundles::{grants_of_set, rights_of_role};
-use crate::model::condition::Test;
-use crate::model::ids::{ScopeId, UserGroupId, UserId};
-use crate::model::memberships::PlacedMembership;
-use crate::model::moment::moment;
-use crate::model::name::Name;
-use crate::model::object::{User, UserGroup, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::scopes::{closure, of_control, wider};
-use crate::model::state::{OrgState, State};
-use crate::model::temporary_places::has_time_left;
+use crate::memberships::PlacedMembership;
+use crate::moment::moment;
+use crate::name::Name;
+use crate::object::{User, UserGroup, UserType};
+use crate::place::{Bounds, Place};
+use crate::scopes::{closure, of_control, wider};
+use crate::state::{OrgState, State};
+use crate::temporary_places::has_time_left;
 
 /// An open review in one state.
-pub(crate) struct ReviewScope<'a> {
+pub struct ReviewScope<'a> {
     state: &'a State,
     org: &'a OrgState,
     review: &'a Review,

@@ -1,16 +1,17 @@
 //! Parses the text of a selector. Spaces separate terms and commas separate alternatives, except
 //! between double quotes.
 
+use crate::ids::GroupId;
+use crate::labels::{LABEL_PREFIX, LabelKey};
 use crate::limits::SELECTOR_CHARS_MAX;
-use crate::model::ids::GroupId;
-use crate::model::labels::{LABEL_PREFIX, LabelKey};
-use crate::model::name::{abbreviate, fold};
-use crate::model::report::list::GroupFilter;
-use crate::model::selector::pattern::Pattern;
-use crate::model::selector::{Condition, Field, SelectorError, Term};
+use crate::name::{abbreviate, fold};
+use crate::report::list::GroupFilter;
+use crate::selector::pattern::Pattern;
+use crate::selector::{Condition, Field, SelectorError, Term};
 
 /// The conditions of a selector for one kind of object.
-pub(crate) trait Grammar: Sized {
+#[doc(hidden)]
+pub trait Grammar: Sized {
     /// What to write instead of an empty selector.
     const ALL: &'static str;
 
@@ -20,7 +21,8 @@ pub(crate) trait Grammar: Sized {
     fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String>;
 }
 
-pub(crate) fn terms<C: Grammar>(text: &str) -> Result<Vec<Term<C>>, SelectorError> {
+#[doc(hidden)]
+pub fn terms<C: Grammar>(text: &str) -> Result<Vec<Term<C>>, SelectorError> {
     let error = |message: &str| Err(SelectorError(message.to_owned()));
     if text.chars().count() > SELECTOR_CHARS_MAX {
         return error(&format!(
@@ -163,7 +165,8 @@ fn is_grouped_bound((first, second): &(&&str, &&str)) -> bool {
     }
 }
 
-pub(crate) fn pattern(value: &str) -> Result<Pattern, String> {
+#[doc(hidden)]
+pub fn pattern(value: &str) -> Result<Pattern, String> {
     let invalid = |remedy: &str| Err(format!("invalid value `{}`: {remedy}", abbreviate(value)));
     let (stem, is_prefix) = value.strip_suffix('*').map_or((value, false), |stem| (stem, true));
     let range = split_once(stem, "..");
@@ -184,7 +187,8 @@ pub(crate) fn pattern(value: &str) -> Result<Pattern, String> {
 }
 
 /// A prefix is enough, so that a list narrows while the word is typed.
-pub(crate) fn status(value: &str) -> Result<bool, String> {
+#[doc(hidden)]
+pub fn status(value: &str) -> Result<bool, String> {
     let word = fold(&unquote(value));
     let words = [("active", true), ("inactive", false), ("suspended", false)];
     let found = words.into_iter().find(|(name, _)| name.starts_with(&word));

@@ -1,9 +1,10 @@
 //! Compares one value with one alternative of a selector, ignoring case and accents.
 
-use crate::model::name::search_form;
+use crate::name::search_form;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Pattern {
+#[doc(hidden)]
+pub enum Pattern {
     Equal {
         literal: String,
         folded: String,

@@ -6,18 +6,18 @@ use imbl::{OrdMap, OrdSet};
 
 use super::memberships::MembershipLookups;
 use super::put::{join, leave};
-use crate::model::action_table::Table;
-use crate::model::directory::{Directory, Link};
-use crate::model::follower::{Follower, FollowerKey};
-use crate::model::ids::*;
-use crate::model::intent::Intent;
-use crate::model::issuer::OptionsByIssuer;
-use crate::model::labels::Labels;
-use crate::model::name::fold;
-use crate::model::object::SetGrant;
-use crate::model::place::Place;
-use crate::model::provider_session::ProviderSessions;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
+use crate::action_table::Table;
+use crate::directory::{Directory, Link};
+use crate::follower::{Follower, FollowerKey};
+use crate::ids::*;
+use crate::intent::Intent;
+use crate::issuer::OptionsByIssuer;
+use crate::labels::Labels;
+use crate::name::fold;
+use crate::object::SetGrant;
+use crate::place::Place;
+use crate::provider_session::ProviderSessions;
+use crate::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
 
 /// The attachments of an organisation.
 #[derive(Clone, Debug, Default)]
@@ -107,10 +107,8 @@ impl Attachments {
 
     /// The users and applications with an external ID, their own or a link's. Planning allows one
     /// of each.
-    pub(crate) fn with_external_id(
-        &self,
-        external_id: &str,
-    ) -> impl Iterator<Item = &ObjectId> + use<'_> {
+    #[doc(hidden)]
+    pub fn with_external_id(&self, external_id: &str) -> impl Iterator<Item = &ObjectId> + use<'_> {
         let wanted: Arc<str> = external_id.into();
         let from = self
             .by_external_id
@@ -120,7 +118,8 @@ impl Attachments {
 
     /// The external IDs that equal a name, ignoring the case of the letters A to Z. Only finds
     /// those that have the form of an email address or of `user:NAME`.
-    pub(crate) fn qualified_ids_like(&self, name: &str) -> Vec<&ExternalId> {
+    #[doc(hidden)]
+    pub fn qualified_ids_like(&self, name: &str) -> Vec<&ExternalId> {
         let Some(key) = qualified_key(name) else { return Vec::new() };
         let first = (key.clone(), ObjectId::Cluster, AttachmentKind::ExternalId);
         let found = self.by_qualified_key.range(first..).take_while(|(other, ..)| *other == key);
@@ -179,7 +178,8 @@ impl Attachments {
     }
 
     /// The keys that a follower has got since its first, valid or not.
-    pub(crate) fn added_keys(&self, follower: &CredentialId) -> Vec<&CredentialId> {
+    #[doc(hidden)]
+    pub fn added_keys(&self, follower: &CredentialId) -> Vec<&CredentialId> {
         let all = self.keys_by_follower.get(follower).into_iter().flatten();
         all.filter(|key| *key != follower).collect()
     }
@@ -249,7 +249,8 @@ impl Attachments {
     }
 
     /// Like [`Self::by_target`], as stored objects.
-    pub(crate) fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Stored> {
+    #[doc(hidden)]
+    pub fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Stored> {
         let from = self.by_target.range((target.clone(), AttachmentKind::ExternalId)..);
         let own = from.take_while(move |((of, _), _)| *of == target);
         own.map(|(_, attachment)| Stored::Attachment(attachment.clone()))
@@ -358,7 +359,7 @@ impl Attachments {
 }
 
 /// The external ID by which an attachment lets requests name its target.
-pub(crate) fn external_id_of(attachment: &Attachment) -> Option<&ExternalId> {
+pub fn external_id_of(attachment: &Attachment) -> Option<&ExternalId> {
     if let Grants::Identity(id) = attachment.grants() { Some(id) } else { None }
 }
 

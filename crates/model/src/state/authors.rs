@@ -2,8 +2,8 @@
 //! only for objects from before cluster version 3, which have no other record.
 
 use super::{OrgState, State};
-use crate::model::ids::ObjectId;
-use crate::model::object::{Credential, CredentialKind, Meta};
+use crate::ids::ObjectId;
+use crate::object::{Credential, CredentialKind, Meta};
 
 impl State {
     /// The credential that issued another one, if that is recorded.

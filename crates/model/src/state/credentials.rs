@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use super::{OrgState, State};
-use crate::model::credential::CertificateName;
-use crate::model::ids::ObjectId;
-use crate::model::object::{Application, Credential, CredentialKind, Secret, User};
-use crate::model::version::ClusterVersion;
+use crate::credential::CertificateName;
+use crate::ids::ObjectId;
+use crate::object::{Application, Credential, CredentialKind, Secret, User};
+use crate::version::ClusterVersion;
 
 impl State {
     /// Adds a credential to the indexes, or removes it.

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::State;
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::place::Bounds;
-use crate::model::stored::{AttachmentValue, Stored};
+use crate::ids::{ObjectId, Tick};
+use crate::place::Bounds;
+use crate::stored::{AttachmentValue, Stored};
 
 #[doc(hidden)]
 impl State {

@@ -7,10 +7,10 @@ use imbl::{OrdMap, OrdSet};
 
 use super::put::{join, leave};
 use super::{Attachments, OrgState};
-use crate::model::ids::{ObjectId, UserGroupId, UserId};
-use crate::model::memberships::PlacedMemberships;
-use crate::model::place::Place;
-use crate::model::stored::{Attachment, AttachmentValue};
+use crate::ids::{ObjectId, UserGroupId, UserId};
+use crate::memberships::PlacedMemberships;
+use crate::place::Place;
+use crate::stored::{Attachment, AttachmentValue};
 
 /// Placed memberships are listed whatever their periods are.
 #[derive(Clone, Debug, Default)]
@@ -57,7 +57,8 @@ impl Attachments {
 
 impl OrgState {
     /// The number of a group's ordinary members and placed memberships.
-    pub(crate) fn membership_count(&self, group: &UserGroupId) -> usize {
+    #[doc(hidden)]
+    pub fn membership_count(&self, group: &UserGroupId) -> usize {
         let ordinary = self.group_users.get(group).map_or(0, OrdSet::len);
         ordinary + self.attachments.memberships.counts.get(group).copied().unwrap_or(0)
     }

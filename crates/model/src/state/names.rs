@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::OrgState;
-use crate::model::name::{Name, confusable, fold, lookup_keys};
-use crate::model::stored::Stored;
+use crate::name::{Name, confusable, fold, lookup_keys};
+use crate::stored::Stored;
 
 /// The kinds of names. A name is unique in an org among names of its kind. This is the kind of
 /// access controls' names.

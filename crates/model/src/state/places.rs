@@ -11,9 +11,9 @@ use std::sync::Arc;
 use imbl::OrdSet;
 
 use super::OrgState;
-use crate::model::ids::{StoreCode, UserId};
-use crate::model::object::{User, UserType};
-use crate::model::place::Place;
+use crate::ids::{StoreCode, UserId};
+use crate::object::{User, UserType};
+use crate::place::Place;
 
 impl OrgState {
     /// The users who may act at a place or in a part of it, ordered by ID: those with an own place
@@ -31,7 +31,8 @@ impl OrgState {
 
     /// The users whose present places cover a store, ordered by ID from `start`. It reads only as
     /// many as the caller takes, so a later page costs no more than the first.
-    pub(crate) fn users_at_store<'a>(
+    #[doc(hidden)]
+    pub fn users_at_store<'a>(
         &'a self,
         code: &StoreCode,
         start: Bound<&str>,
@@ -64,7 +65,8 @@ impl OrgState {
     }
 
     /// The owners, suspended ones too, ordered by ID.
-    pub(crate) fn owners(&self) -> impl Iterator<Item = &Arc<User>> {
+    #[doc(hidden)]
+    pub fn owners(&self) -> impl Iterator<Item = &Arc<User>> {
         let ids = self.place_users.get(&Place::Org).into_iter().flatten();
         ids.filter_map(|id| self.users.get(id)).filter(|user| user.user_type == UserType::Owner)
     }

@@ -8,11 +8,11 @@ use imbl::{OrdMap, OrdSet};
 
 use super::places::own_places;
 use super::{ClassKey, Members, OrgState, State};
-use crate::model::codec::IdKind;
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::place::{Bounds, Place};
-use crate::model::stored::{Delta, Stored};
+use crate::codec::IdKind;
+use crate::ids::*;
+use crate::object::*;
+use crate::place::{Bounds, Place};
+use crate::stored::{Delta, Stored};
 
 /// Returns whether objects of this kind are indexed by name, or can have time limits.
 fn is_noted(object: &Stored) -> bool {
@@ -29,7 +29,7 @@ fn is_noted(object: &Stored) -> bool {
 }
 
 /// Returns the time limits in an object.
-pub(crate) fn bounds_of(object: &Stored) -> Vec<Bounds> {
+pub fn bounds_of(object: &Stored) -> Vec<Bounds> {
     match object {
         Stored::User(o) => {
             let more = o.more();

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::State;
-use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
-use crate::model::review::{Review, ReviewedUser};
-use crate::model::schedule::{Schedule, ScheduleId, ScheduleStatus};
-use crate::model::stored::{Record, RecordId, RecordValue, Stored};
+use crate::ids::{OrgCode, ReviewId, Tick, UserId};
+use crate::review::{Review, ReviewedUser};
+use crate::schedule::{Schedule, ScheduleId, ScheduleStatus};
+use crate::stored::{Record, RecordId, RecordValue, Stored};
 
 /// No code sorts before this one, because codes start with a letter or a digit.
 const FIRST_CODE: &str = "0";

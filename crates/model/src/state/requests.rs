@@ -14,14 +14,14 @@ use imbl::OrdSet;
 
 use super::State;
 use super::put::{join, leave};
+use crate::command::{Actor, Idempotency};
+use crate::ids::{CredentialId, ObjectId, OrgCode, RequestId};
 use crate::limits::{
     REQUEST_AHEAD_MS, REQUESTS_OF_ORG_MAX, REQUESTS_OF_PLATFORM_MAX, REQUESTS_OF_USER_MAX,
 };
-use crate::model::command::{Actor, Idempotency};
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, RequestId};
-use crate::model::object::CredentialKind;
-use crate::model::outcome::{NewerCode, Outcome, Recorded, Rejection};
-use crate::model::version::ClusterVersion;
+use crate::object::CredentialKind;
+use crate::outcome::{NewerCode, Outcome, Recorded, Rejection};
+use crate::version::ClusterVersion;
 
 /// Returns the number of outcomes that are kept for an org or for the platform.
 fn share(org: Option<&OrgCode>) -> usize {
@@ -120,7 +120,8 @@ impl State {
     }
 
     /// Whether a request was made in a time that was wrong, and is ahead of the present one.
-    pub(crate) fn is_of_the_future(&self, id: RequestId) -> bool {
+    #[doc(hidden)]
+    pub fn is_of_the_future(&self, id: RequestId) -> bool {
         id.made_at().0 > self.tick.0.saturating_add(REQUEST_AHEAD_MS)
     }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use crate::model::access_rule::{AccessRule, RuleAction};
-use crate::model::ids::{RuleId, UserGroupId};
+use crate::access_rule::{AccessRule, RuleAction};
+use crate::ids::{RuleId, UserGroupId};
 
 type ById = OrdMap<RuleId, Arc<AccessRule>>;
 

@@ -7,29 +7,29 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::action_table::Table;
-use crate::model::codec::{Compound, IdKind};
-use crate::model::command::Command;
-use crate::model::directory::{Directory, Link};
-use crate::model::exclusion::{Exclusion, Exclusions};
-use crate::model::follower::{Follower, FollowerKey};
-use crate::model::ids::{
+use crate::action_table::Table;
+use crate::codec::{Compound, IdKind};
+use crate::command::Command;
+use crate::directory::{Directory, Link};
+use crate::exclusion::{Exclusion, Exclusions};
+use crate::follower::{Follower, FollowerKey};
+use crate::ids::{
     CredentialId, ExclusionId, ExternalId, IssuerId, ModuleId, ObjectId, OrgCode, UserGroupId,
     UserId,
 };
-use crate::model::intent::Intent;
-use crate::model::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
-use crate::model::labels::{LabelEdits, Labels};
-use crate::model::memberships::PlacedMemberships;
-use crate::model::modules::CustomModules;
-use crate::model::object::{Meta, SetGrant};
-use crate::model::permission::Actions;
-use crate::model::place::Bounds;
-use crate::model::provider_session::ProviderSessions;
-use crate::model::sign_in::SignInRecord;
-use crate::model::stored::RecordId;
-use crate::model::temporary_places::TemporaryPlace;
-use crate::model::version::Feature;
+use crate::intent::Intent;
+use crate::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
+use crate::labels::{LabelEdits, Labels};
+use crate::memberships::PlacedMemberships;
+use crate::modules::CustomModules;
+use crate::object::{Meta, SetGrant};
+use crate::permission::Actions;
+use crate::place::Bounds;
+use crate::provider_session::ProviderSessions;
+use crate::sign_in::SignInRecord;
+use crate::stored::RecordId;
+use crate::temporary_places::TemporaryPlace;
+use crate::version::Feature;
 
 /// One kind of additional data about one object.
 #[derive(Clone, PartialEq, Eq, Debug)]

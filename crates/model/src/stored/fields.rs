@@ -5,7 +5,7 @@
 //! something here must therefore make [`Stored::feature`](super::Stored::feature) return the new
 //! version for the objects that use it, and list the types that it contains.
 
-use crate::model::{
+use crate::{
     access, access_rule, action_table, audit_retention, command, condition, directory, effects,
     erasure, exclusion, follower, hours, intent, issuer, memberships, object, outcome, people,
     permission, place, platform, proposal, provider_session, review, schedule, sign_in, stored,

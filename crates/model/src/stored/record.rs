@@ -7,11 +7,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{OrgCode, ReviewId, UserId};
-use crate::model::object::Meta;
-use crate::model::review::{Review, ReviewedUser};
-use crate::model::schedule::{Schedule, ScheduleId};
-use crate::model::version::Feature;
+use crate::ids::{OrgCode, ReviewId, UserId};
+use crate::object::Meta;
+use crate::review::{Review, ReviewedUser};
+use crate::schedule::{Schedule, ScheduleId};
+use crate::version::Feature;
 
 /// One item of workflow data.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -12,22 +12,22 @@ mod voiding;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-pub use targets::targets;
-pub(super) use voiding::{fail_distrusted, may_void, warn_of_voided};
+use bailiwick_model::codec;
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RequestId, Tick};
+use bailiwick_model::intent::Intent;
+use bailiwick_model::limits::REPLANNED_OBJECTS_MAX;
+use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::object::{Credential, Proposal};
+use bailiwick_model::outcome::Rejection;
+use bailiwick_model::place::Bounds;
+use bailiwick_model::schedule::{Schedule, ScheduleStatus};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, RecordId, Stored};
 
 use super::{Origin, Plan, plan_with_origin, proposals, schedules};
-use crate::limits::REPLANNED_OBJECTS_MAX;
-use crate::model::codec;
-use crate::model::command::{Actor, Command};
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, RequestId, Tick};
-use crate::model::intent::Intent;
-use crate::model::mutation::{Mutation, Submission};
-use crate::model::object::{Credential, Proposal};
-use crate::model::outcome::Rejection;
-use crate::model::place::Bounds;
-use crate::model::schedule::{Schedule, ScheduleStatus};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, AttachmentValue, Delta, RecordId, Stored};
+pub use targets::targets;
+pub(super) use voiding::{fail_distrusted, may_void, warn_of_voided};
 
 /// What any command counts as against [`REPLANNED_OBJECTS_MAX`].
 const BASE_COST: usize = 50;

@@ -4,16 +4,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::access_rule::RuleCommand;
+use bailiwick_model::command::{Assign, Command, GroupRef, Reference};
+use bailiwick_model::intent::{BundleKind, Intent, ResolvedReference};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::name::abbreviate;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::reassignment::{Reassignment, Transferable};
+use bailiwick_model::state::{OrgState, State};
+
 use super::Pending;
-use crate::model::access_rule::RuleCommand;
-use crate::model::command::{Assign, Command, GroupRef, Reference};
-use crate::model::intent::{BundleKind, Intent, ResolvedReference};
-use crate::model::mutation::Mutation;
-use crate::model::name::abbreviate;
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::reassignment::{Reassignment, Transferable};
-use crate::model::state::{OrgState, State};
-use crate::plan::{controls, roles, sets, user_groups};
+use crate::{controls, roles, sets, user_groups};
 
 type References = BTreeSet<(BundleKind, Arc<str>)>;
 

@@ -4,17 +4,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::command::Command;
+use bailiwick_model::hours::{Hours, HoursCommand};
+use bailiwick_model::ids::{ObjectId, StoreCode, UserId};
+use bailiwick_model::intent::BundleKind;
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::reassignment::Reassignment;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Delta;
+
 use super::references;
-use crate::model::access_rule::AccessRule;
-use crate::model::command::Command;
-use crate::model::hours::{Hours, HoursCommand};
-use crate::model::ids::{ObjectId, StoreCode, UserId};
-use crate::model::intent::BundleKind;
-use crate::model::mutation::Mutation;
-use crate::model::reassignment::Reassignment;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Delta;
-use crate::plan::endpoint_id;
+use crate::endpoint_id;
 
 /// The objects that a mutation creates, changes or removes by name. An object whose ID is derived
 /// from its name is left out until it exists.

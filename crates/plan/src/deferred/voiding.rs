@@ -3,28 +3,28 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
+use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::outcome::RejectionCode;
+use bailiwick_model::schedule::Failure;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::version::ClusterVersion;
+
 use super::{Pending, limit_replanning, references};
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::command::{Actor, Command};
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
-use crate::model::mutation::{Mutation, Submission};
-use crate::model::outcome::RejectionCode;
-use crate::model::schedule::Failure;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::model::version::ClusterVersion;
-use crate::plan::credentials::is_open_invitation;
-use crate::plan::draft::Draft;
-use crate::plan::objects::list_items;
-use crate::plan::requests;
-use crate::plan::{Plan, schedules};
+use crate::credentials::is_open_invitation;
+use crate::draft::Draft;
+use crate::objects::list_items;
+use crate::{Plan, requests, schedules};
 
 /// Fails the work that a revoked credential, or a suspended or removed user, has submitted or
 /// approved. This cannot wait for the due time: the user may have been resumed by then, and a
 /// revoked sign-in looks like one that has logged out.
 ///
 /// An operator's work can be in any organisation, so it stays pending, and fails when it is due.
-pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>) {
+pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>) {
     let state = draft.state;
     if state.cluster_version < ClusterVersion::V2 {
         return;
@@ -68,7 +68,7 @@ pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submis
 }
 
 /// Whether there is any pending work that a mutation could void.
-pub(in crate::plan) fn may_void(state: &State, mutation: &Mutation) -> bool {
+pub(crate) fn may_void(state: &State, mutation: &Mutation) -> bool {
     if state.cluster_version < ClusterVersion::V2 {
         return false;
     }
@@ -80,7 +80,7 @@ pub(in crate::plan) fn may_void(state: &State, mutation: &Mutation) -> bool {
 
 /// Names the pending work that could take effect before a plan, but not after it. The plan takes
 /// effect at `from`, so schedules that are due earlier are safe.
-pub(in crate::plan) fn warn_of_voided(
+pub(crate) fn warn_of_voided(
     state: &State,
     actor: &Actor,
     plan: &Plan,

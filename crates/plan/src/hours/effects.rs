@@ -3,24 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::access_rule::{AccessRule, RuleTerms};
+use bailiwick_model::command::Actor;
+use bailiwick_model::condition::{Date, is_time_zone};
+use bailiwick_model::hours::Opening;
+use bailiwick_model::ids::{StoreCode, Tick};
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::temporary_places::has_time_left;
 use itertools::Itertools;
 
 use super::{entry_name, is_past};
-use crate::authority::visibility::{Viewer, visible};
-use crate::limits::EXAMPLES_MAX;
-use crate::model::access_rule::{AccessRule, RuleTerms};
-use crate::model::command::Actor;
-use crate::model::condition::{Date, is_time_zone};
-use crate::model::hours::Opening;
-use crate::model::ids::{StoreCode, Tick};
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
-use crate::model::temporary_places::has_time_left;
-use crate::plan::exclusions::moved_places;
-use crate::plan::invariants::Transition;
-use crate::plan::objects::list_items;
+use crate::exclusions::moved_places;
+use crate::invariants::Transition;
+use crate::objects::list_items;
 
 /// Something that a store must have, or certain tests never hold there.
 struct Prerequisite {
@@ -43,11 +43,7 @@ const PREREQUISITES: [Prerequisite; 2] = [
     },
 ];
 
-pub(in crate::plan) fn warnings(
-    org: Transition<'_>,
-    changes: &[Delta],
-    actor: &Actor,
-) -> Vec<Arc<str>> {
+pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let places: BTreeSet<Place> = changes.iter().flat_map(concerned_places).collect();
     if places.is_empty() || unexpired(org.new, org.after.clock, RuleTerms::reads_time).is_empty() {
         return Vec::new();

@@ -6,16 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::group_sets::stored_sets;
+use bailiwick_model::ids::{ControlId, ObjectId, RoleId, SetId, Tick, UserGroupId};
+use bailiwick_model::object::{RoleGrant, SetGrant};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentKind, Stored};
+use bailiwick_model::temporary_places::{has_time_left, lasts_for, permanent, stored_places};
+
 use super::Patch;
 use super::memberships::periods_by_key;
-use crate::model::group_sets::stored_sets;
-use crate::model::ids::{ControlId, ObjectId, RoleId, SetId, Tick, UserGroupId};
-use crate::model::object::{RoleGrant, SetGrant};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, Stored};
-use crate::model::temporary_places::{has_time_left, lasts_for, permanent, stored_places};
 
 /// The changes of one deferred command, from each source.
 pub(super) struct Run<'a> {

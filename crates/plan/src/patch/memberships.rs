@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::ids::UserGroupId;
+use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::stored::{AttachmentValue, Stored};
+
 use super::merge::{self, Conflict, Versions};
-use crate::model::ids::UserGroupId;
-use crate::model::memberships::{PlacedMembership, PlacedMemberships};
-use crate::model::place::{Bounds, Place};
-use crate::model::stored::{AttachmentValue, Stored};
 
 /// Merges the periods of each group at each place as a whole. `None` if no membership remains.
 pub(super) fn placed(

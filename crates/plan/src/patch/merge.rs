@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::access::{Grant, Levels, Narrow};
+use bailiwick_model::ids::{GroupId, SetId};
+use bailiwick_model::object::*;
+use bailiwick_model::permission::{Actions, ModuleGrant};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::stored::Stored;
 use bitflags::Flags;
 
-use crate::model::access::{Grant, Levels, Narrow};
-use crate::model::ids::{GroupId, SetId};
-use crate::model::object::*;
-use crate::model::permission::{Actions, ModuleGrant};
-use crate::model::place::{Bounds, Place};
-use crate::model::stored::Stored;
-use crate::plan::routes::is_instance;
+use crate::routes::is_instance;
 
 /// The proposal and a later change modify the same value in ways that cannot be combined.
 pub(super) struct Conflict;

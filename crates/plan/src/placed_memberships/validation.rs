@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::ids::{ObjectId, UserId};
+use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
+use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
+use bailiwick_model::not_found;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
+use bailiwick_model::temporary_places::{has_time_left, lasts_for};
+
 use super::{is_linked, ordinary_period, unexpired};
-use crate::limits::PLACED_MEMBERSHIPS_MAX;
-use crate::model::ids::{ObjectId, UserId};
-use crate::model::memberships::{PlacedMembership, PlacedMemberships};
-use crate::model::not_found;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::stored::{AttachmentKind, Delta, Stored};
-use crate::model::temporary_places::{has_time_left, lasts_for};
-use crate::plan::invariants::Transition;
-use crate::plan::{administrative_groups, users};
+use crate::invariants::Transition;
+use crate::{administrative_groups, users};
 
 /// Validates a user's new or changed placed memberships.
-pub(in crate::plan) fn validate(
+pub(crate) fn validate(
     org: Transition<'_>,
     target: &ObjectId,
     all: &PlacedMemberships,
@@ -39,7 +40,7 @@ pub(in crate::plan) fn validate(
 }
 
 /// Checks the placed memberships of changed users and of newly linked groups.
-pub(in crate::plan) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
+pub(crate) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     for change in changes {
         if let Some(Stored::User(user)) = &change.after {
             check_linked_groups(org, &user.id)?;

@@ -3,19 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::command::{Field, PutMode, UserRow};
+use bailiwick_model::ids::{ObjectId, UserId};
+use bailiwick_model::not_found;
+use bailiwick_model::object::{Membership, SetGrant, User, UserMore, UserType};
+use bailiwick_model::outcome::Rejection;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Stored;
+use bailiwick_model::temporary_places::has_time_left;
+
 use super::PlacedSets;
-use crate::model::command::{Field, PutMode, UserRow};
-use crate::model::ids::{ObjectId, UserId};
-use crate::model::not_found;
-use crate::model::object::{Membership, SetGrant, User, UserMore, UserType};
-use crate::model::outcome::Rejection;
-use crate::model::place::Place;
-use crate::model::state::OrgState;
-use crate::model::stored::Stored;
-use crate::model::temporary_places::has_time_left;
-use crate::plan::draft::Draft;
-use crate::plan::temporary_places::warn;
-use crate::plan::{placed_memberships, users};
+use crate::draft::Draft;
+use crate::temporary_places::warn;
+use crate::{placed_memberships, users};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

@@ -8,16 +8,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Arc;
 
+use bailiwick_model::ids::{OrgCode, SetId, Tick, UserId};
+use bailiwick_model::not_found;
+use bailiwick_model::object::{SetGrant, User};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::reassignment::Reassignment;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::temporary_places::{has_time_left, lasts_for};
+
 use super::draft::Draft;
 use super::{org as org_of, rows};
-use crate::model::ids::{OrgCode, SetId, Tick, UserId};
-use crate::model::not_found;
-use crate::model::object::{SetGrant, User};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::{Bounds, Place};
-use crate::model::reassignment::Reassignment;
-use crate::model::state::OrgState;
-use crate::model::temporary_places::{has_time_left, lasts_for};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

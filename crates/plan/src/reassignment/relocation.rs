@@ -3,15 +3,16 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::memberships::PlacedMembership;
+use bailiwick_model::object::{User, UserMore, UserType};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Stored;
+
 use super::PlacedSets;
-use crate::model::memberships::PlacedMembership;
-use crate::model::object::{User, UserMore, UserType};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::{Place, cover};
-use crate::model::state::OrgState;
-use crate::model::stored::Stored;
-use crate::plan::draft::Draft;
-use crate::plan::{placed_memberships, temporary_places, users};
+use crate::draft::Draft;
+use crate::{placed_memberships, temporary_places, users};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,

@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Arc;
 
+use bailiwick_model::command::Reference;
+use bailiwick_model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
+use bailiwick_model::memberships::PlacedMembership;
+use bailiwick_model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Bounds;
+use bailiwick_model::reassignment::Transferable;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::Stored;
+use bailiwick_model::temporary_places::{PlaceSource, has_time_left};
 use imbl::OrdSet;
 
 use super::{PlacedSets, merged_period};
-use crate::model::command::Reference;
-use crate::model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
-use crate::model::memberships::PlacedMembership;
-use crate::model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Bounds;
-use crate::model::reassignment::Transferable;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
-use crate::model::temporary_places::{PlaceSource, has_time_left};
-use crate::plan::draft::Draft;
-use crate::plan::{
+use crate::draft::Draft;
+use crate::{
     group_sets, may_assign, placed_memberships, roles, rows, sets, temporary_places, user_groups,
 };
 

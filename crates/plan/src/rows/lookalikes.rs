@@ -8,14 +8,14 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
+use bailiwick_model::command::{Command, EndpointRow, PutMode, TillRow};
+use bailiwick_model::ids::{StoreCode, TillCode};
+use bailiwick_model::name::{abbreviate, fold};
+use bailiwick_model::outcome::RejectionCode;
+use bailiwick_model::state::OrgState;
 use imbl::OrdMap;
 
 use super::RowFault;
-use crate::model::command::{Command, EndpointRow, PutMode, TillRow};
-use crate::model::ids::{StoreCode, TillCode};
-use crate::model::name::{abbreviate, fold};
-use crate::model::outcome::RejectionCode;
-use crate::model::state::OrgState;
 
 /// Number of leading zeros that are tried.
 const ZEROS_MAX: usize = 12;

@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use super::RowKind;
-use crate::model::command::{ConceptRow, Field, ZoneRow};
-use crate::model::ids::{ConceptCode, ObjectId, ZoneCode};
-use crate::model::name::Name;
-use crate::model::object::{Concept, Meta, Zone};
-use crate::model::outcome::RejectionCode;
-use crate::model::state::OrgState;
-use crate::model::stored::Stored;
+use bailiwick_model::command::{ConceptRow, Field, ZoneRow};
+use bailiwick_model::ids::{ConceptCode, ObjectId, ZoneCode};
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{Concept, Meta, Zone};
+use bailiwick_model::outcome::RejectionCode;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Stored;
 
-pub(in crate::plan) trait TreeRow: Clone + PartialEq {
+use super::RowKind;
+
+pub(crate) trait TreeRow: Clone + PartialEq {
     type Code: Clone + Ord + Display;
     const KIND: RowKind;
 

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_model::command::{PutMode, UserRow};
+use bailiwick_model::ids::{ObjectId, UserId};
+use bailiwick_model::name::{abbreviate, fold, is_bidirectional_control};
+use bailiwick_model::object::{Audience, Profile, User, UserType};
+use bailiwick_model::outcome::RejectionCode;
+use bailiwick_model::state::{EMAIL, OrgState, State};
+
 use super::{Faults, RowFault, RowKind, short_text};
-use crate::model::command::{PutMode, UserRow};
-use crate::model::ids::{ObjectId, UserId};
-use crate::model::name::{abbreviate, fold, is_bidirectional_control};
-use crate::model::object::{Audience, Profile, User, UserType};
-use crate::model::outcome::RejectionCode;
-use crate::model::state::{EMAIL, OrgState, State};
-use crate::plan::{names, users};
+use crate::{names, users};
 
 /// Maximum length of an email address.
 ///
@@ -112,8 +113,7 @@ fn check_user(
         faults.add(index, "designation", rejection.code, rejection.message.to_string());
     }
     for grant in &more.sets {
-        if let Err(rejection) = crate::plan::sets::check_may_hold(state, org, user_type, &grant.set)
-        {
+        if let Err(rejection) = crate::sets::check_may_hold(state, org, user_type, &grant.set) {
             let cause = format!("{}: remove the assignment first", rejection.message);
             faults.add(index, "user_type", rejection.code, cause);
         }
@@ -197,7 +197,7 @@ fn validate_profile(profile: &Profile) -> Result<(), String> {
 }
 
 /// Checks the texts of a user.
-pub(in crate::plan) fn validate_texts(user: &User) -> Result<(), (RejectionCode, String)> {
+pub(crate) fn validate_texts(user: &User) -> Result<(), (RejectionCode, String)> {
     let more = user.more();
     if let Some(email) = &more.email {
         validate_email(email).map_err(|why| (RejectionCode::EmailInvalid, why))?;

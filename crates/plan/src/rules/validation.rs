@@ -3,28 +3,29 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use super::written;
-use crate::limits::{
+use bailiwick_model::access_rule::{AccessRule, RuleAction, RuleTerms};
+use bailiwick_model::action_table::STAND_IN_PREFIX;
+use bailiwick_model::ids::{EntityId, ObjectId};
+use bailiwick_model::limits::{
     ACTION_RULES_MAX, MEMBER_RULES_MAX, RULE_PLACES_MAX, RULE_TESTS_MAX, RULES_MAX,
 };
-use crate::model::access_rule::{AccessRule, RuleAction, RuleTerms};
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::ids::{EntityId, ObjectId};
-use crate::model::name::{abbreviate, is_bidirectional_control, is_visible};
-use crate::model::not_found;
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Place;
-use crate::model::state::OrgState;
-use crate::model::stored::Delta;
-use crate::plan::invariants::Transition;
-use crate::plan::names::KnownNames;
-use crate::plan::{action_tables, users};
+use bailiwick_model::name::{abbreviate, is_bidirectional_control, is_visible};
+use bailiwick_model::not_found;
+use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Delta;
+
+use super::written;
+use crate::invariants::Transition;
+use crate::names::KnownNames;
+use crate::{action_tables, users};
 
 /// The types of resource that have their own meaning in AuthZEN requests.
 const RESERVED_TYPES: [&str; 5] = ["endpoint", "route", "module", "scope", "store"];
 
 /// Validates a new or changed rule by itself.
-pub(in crate::plan) fn validate(org: Transition<'_>, rule: &AccessRule) -> Result<(), Rejection> {
+pub(crate) fn validate(org: Transition<'_>, rule: &AccessRule) -> Result<(), Rejection> {
     let terms = &rule.terms;
     check_sizes(org.new, rule)?;
     check_names(&terms.allow)
@@ -40,7 +41,7 @@ pub(in crate::plan) fn validate(org: Transition<'_>, rule: &AccessRule) -> Resul
 }
 
 /// Checks that changed rules and tables agree with the other rules and rows.
-pub(in crate::plan) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
+pub(crate) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     if org.new.rules.is_empty() {
         return Ok(());
     }
@@ -58,7 +59,7 @@ pub(in crate::plan) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(
 }
 
 /// Checks the types of the properties in each action that has a changed rule.
-pub(in crate::plan) fn check_types(org: &OrgState, changes: &[Delta]) -> Result<(), Rejection> {
+pub(crate) fn check_types(org: &OrgState, changes: &[Delta]) -> Result<(), Rejection> {
     let by_action = BTreeMap::from_iter(written(changes).map(|rule| (&rule.terms.allow, rule)));
     for (action, rule) in by_action {
         org.check_property_types(action).map_err(|fault| invalid(rule, fault))?;
@@ -67,7 +68,7 @@ pub(in crate::plan) fn check_types(org: &OrgState, changes: &[Delta]) -> Result<
 }
 
 /// Limits the rules that all members hold together, unless they held as many already.
-pub(in crate::plan) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
+pub(crate) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
     let held = count_held(org.new);
     if held <= MEMBER_RULES_MAX || held <= count_held(org.old) {
         return Ok(());

@@ -1,10 +1,10 @@
 //! The places at which limits are set, as far as a viewer sees them.
 
-use crate::authority::visibility::Viewer;
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-pub use crate::model::report::actions::LimitPlace;
-use crate::model::state::{OrgState, State};
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
+pub use bailiwick_model::report::actions::LimitPlace;
+use bailiwick_model::state::{OrgState, State};
 
 pub(super) struct VisiblePlaces<'a> {
     pub state: &'a State,

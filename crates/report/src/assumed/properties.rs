@@ -1,9 +1,9 @@
 //! Finds the properties of a request that a decision ignores, or cannot use.
 
-use crate::model::action_resource::ActionResource;
-use crate::model::condition::{Properties, Property, PropertyType, Source, Value};
-use crate::model::request::Context;
-use crate::model::state::OrgState;
+use bailiwick_model::action_resource::ActionResource;
+use bailiwick_model::condition::{Properties, Property, PropertyType, Source, Value};
+use bailiwick_model::request::Context;
+use bailiwick_model::state::OrgState;
 
 /// Returns each property that no decision reads or that has the wrong type, with a sentence that
 /// says so.

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::decide::evaluate::codes;
-use crate::model::access_rule::AccessRule;
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::object::Store;
-use crate::model::place::Bounds;
-use crate::model::request::Subject;
-use crate::model::state::{OrgState, State, bounds_of};
-use crate::model::stored::{AttachmentKind, Stored};
-use crate::model::temporary_places::attachment_id;
+use bailiwick_decide::evaluate::codes;
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::object::Store;
+use bailiwick_model::place::Bounds;
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::{OrgState, State, bounds_of};
+use bailiwick_model::stored::{AttachmentKind, Stored};
+use bailiwick_model::temporary_places::attachment_id;
 
 /// The state at `time`, if nobody changes the policy. It is right only for decisions about
 /// `subject`, so that the cost does not grow with the organisation.

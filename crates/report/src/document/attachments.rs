@@ -3,21 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_model::action_table::{Condition, Row, Table};
+use bailiwick_model::condition::{Property, PropertyType, WrittenTest};
+use bailiwick_model::exclusion::Exclusion;
+use bailiwick_model::group_sets::normalise;
+use bailiwick_model::ids::{ObjectId, ScopeId};
+use bailiwick_model::object::Meta;
+use bailiwick_model::permission::Actions;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue};
 use serde::{Deserialize, Serialize};
 
 use super::convert::{Difference, assigned_sets};
 use super::memberships::placed_memberships;
 use super::parts::{Document, Part};
 use super::{BadDocument, bad};
-use crate::model::action_table::{Condition, Row, Table};
-use crate::model::condition::{Property, PropertyType, WrittenTest};
-use crate::model::exclusion::Exclusion;
-use crate::model::group_sets::normalise;
-use crate::model::ids::{ObjectId, ScopeId};
-use crate::model::object::Meta;
-use crate::model::permission::Actions;
-use crate::model::state::OrgState;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue};
 
 /// The action table of an entity. A file always replaces it as a whole, because its rows are
 /// ordered.

@@ -3,20 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_model::access::{Class, Grant, Level, Levels, Narrow};
+use bailiwick_model::action_table::Table;
+use bailiwick_model::ids::*;
+use bailiwick_model::issuer::Issuer;
+use bailiwick_model::object::*;
+use bailiwick_model::permission::{ModuleGrant, Permission};
+use bailiwick_model::place::Place;
+use bailiwick_model::scopes::canonical;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_plan::{endpoint_id, is_instance};
+
 use super::memberships::placed_parts;
 use super::parts::*;
 use super::{ActionTablePart, BadDocument, bad};
-use crate::model::access::{Class, Grant, Level, Levels, Narrow};
-use crate::model::action_table::Table;
-use crate::model::ids::*;
-use crate::model::issuer::Issuer;
-use crate::model::object::*;
-use crate::model::permission::{ModuleGrant, Permission};
-use crate::model::place::Place;
-use crate::model::scopes::canonical;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::plan::{endpoint_id, is_instance};
 
 pub(super) const AT_IS_EMPTY: &str =
     "`at` is empty: list places, or use `org` for the whole organisation";

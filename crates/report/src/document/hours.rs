@@ -4,16 +4,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use bailiwick_model::condition::Date;
+use bailiwick_model::hours::{Hours, Opening};
+use bailiwick_model::object::Meta;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
 use serde::{Deserialize, Serialize};
 
 use super::convert::Difference;
 use super::parts::{Document, Part, PolicyFile};
 use super::{BadDocument, bad};
-use crate::model::condition::Date;
-use crate::model::hours::{Hours, Opening};
-use crate::model::object::Meta;
-use crate::model::place::Place;
-use crate::model::state::OrgState;
 
 /// The key of the weekly hours. Every other key is a date.
 const WEEKLY: &str = "weekly";

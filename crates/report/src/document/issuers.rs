@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_model::ids::{IssuerId, ObjectId};
+use bailiwick_model::issuer::{Issuer, IssuerOptions};
+use bailiwick_model::object::Meta;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Attachment, AttachmentKind};
+
 use super::convert::Difference;
 use super::parts::{Document, IssuerOptionsPart, OrgPart, PolicyFile};
 use super::{BadDocument, bad};
-use crate::model::ids::{IssuerId, ObjectId};
-use crate::model::issuer::{Issuer, IssuerOptions};
-use crate::model::object::Meta;
-use crate::model::state::OrgState;
-use crate::model::stored::{Attachment, AttachmentKind};
 
 impl PolicyFile {
     /// Whether the file lists issuers, so that its changes depend on the cluster version.

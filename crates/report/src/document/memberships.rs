@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_model::ids::{UserGroupId, UserId};
+use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
+use bailiwick_model::place::{Bounds, Place};
+
 use super::parts::AssignedPart;
 use super::{BadDocument, bad};
-use crate::model::ids::{UserGroupId, UserId};
-use crate::model::memberships::{PlacedMembership, PlacedMemberships};
-use crate::model::place::{Bounds, Place};
 
 /// One entry for each group and period, with all its places.
 pub(super) fn placed_parts(memberships: &PlacedMemberships) -> Vec<AssignedPart> {

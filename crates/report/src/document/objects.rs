@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_model::object::*;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Stored;
+
 use super::convert::*;
 use super::parts::{Document, UserPart};
 use super::{BadDocument, issuers, temporary_places};
-use crate::model::object::*;
-use crate::model::state::OrgState;
-use crate::model::stored::Stored;
 
 impl Document {
     /// Adds all objects. An object comes before those that refer to it.

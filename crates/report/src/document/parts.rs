@@ -8,20 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use bailiwick_model::access::{Class, Level};
+use bailiwick_model::exclusion::Exclusion;
+use bailiwick_model::ids::*;
+use bailiwick_model::issuer::{EmailVerification, Issuer, SignIn};
+use bailiwick_model::labels::Labels;
+use bailiwick_model::moment::{Moment, moment, parse_ahead, parse_until};
+use bailiwick_model::name::Name;
+use bailiwick_model::object::*;
+use bailiwick_model::permission::Actions;
+use bailiwick_model::place::{Bounds, Place};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{ActionTablePart, BadDocument, HoursPart, RulePart, bad};
-use crate::model::access::{Class, Level};
-use crate::model::exclusion::Exclusion;
-use crate::model::ids::*;
-use crate::model::issuer::{EmailVerification, Issuer, SignIn};
-use crate::model::labels::Labels;
-use crate::model::moment::{Moment, moment, parse_ahead, parse_until};
-use crate::model::name::Name;
-use crate::model::object::*;
-use crate::model::permission::Actions;
-use crate::model::place::{Bounds, Place};
 
 /// A part of a document.
 pub trait Part: Clone {

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_model::access_rule::{AccessRule, RuleAction, RuleTerms};
+use bailiwick_model::condition::RuleTest;
+use bailiwick_model::ids::{RuleId, Tick, UserGroupId};
+use bailiwick_model::object::Meta;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::state::OrgState;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::convert::{AT_IS_EMPTY, Difference, sorted};
 use super::parts::{Document, Part, beginning, end, value_or_empty};
 use super::{BadDocument, bad};
-use crate::model::access_rule::{AccessRule, RuleAction, RuleTerms};
-use crate::model::condition::RuleTest;
-use crate::model::ids::{RuleId, Tick, UserGroupId};
-use crate::model::object::Meta;
-use crate::model::place::{Bounds, Place};
-use crate::model::state::OrgState;
 
 /// A rule. A file always replaces it as a whole, so that the entry says all that it permits.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -1,12 +1,13 @@
 //! Temporary places in a document. Like break-glass, they are not described: a document lists a
 //! user's permanent places, and applying it leaves the temporary ones alone (UM-31).
 
+use bailiwick_model::object::{Meta, User};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Stored;
+use bailiwick_model::temporary_places::{attachment_id, to_stored};
+
 use super::BadDocument;
 use super::convert::Difference;
-use crate::model::object::{Meta, User};
-use crate::model::state::OrgState;
-use crate::model::stored::Stored;
-use crate::model::temporary_places::{attachment_id, to_stored};
 
 /// Adds a user whose places are those that the document lists.
 pub(super) fn put_user(

@@ -5,11 +5,11 @@
 
 use std::slice;
 
-use crate::model::place::Place;
-use crate::model::reach::intersection;
-pub(super) use crate::model::report::entitlements::at_named_place;
-use crate::model::request::Obligations;
-use crate::model::state::OrgState;
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::intersection;
+pub(super) use bailiwick_model::report::entitlements::at_named_place;
+use bailiwick_model::request::Obligations;
+use bailiwick_model::state::OrgState;
 
 /// A place where something is held, and the obligations of a permit there.
 pub(super) type Extent = (Place, Obligations);

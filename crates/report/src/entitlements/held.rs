@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::ids::{PrivilegeId, ScopeId};
+use bailiwick_model::object::Group;
+use bailiwick_model::permission::{ADMINISTRATION, Action};
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::report::entitlements::{Entitlement, What, covers};
+use bailiwick_model::request::Obligations;
+use bailiwick_model::state::{OrgState, State};
+
 use super::extent::{Extent, best_per_place, with_list_limit};
-use crate::model::ids::{PrivilegeId, ScopeId};
-use crate::model::object::Group;
-use crate::model::permission::{ADMINISTRATION, Action};
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::report::entitlements::{Entitlement, What, covers};
-use crate::model::request::Obligations;
-use crate::model::state::{OrgState, State};
 
 mod calls;
 mod collect;
@@ -36,7 +37,7 @@ impl Held<'_> {
     }
 
     /// Returns where a scope is held, whichever entity and level it has.
-    pub(in crate::report) fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
+    pub(crate) fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
         let first = self.extents.range(What::Scope(scope.clone(), None, None)..).next();
         first
             .filter(|(what, _)| matches!(what, What::Scope(of, ..) if of == scope))

@@ -1,15 +1,15 @@
 //! Explains the decision on an action that rules or an action table define.
 
+use bailiwick_decide::evaluate;
+use bailiwick_decide::reason::DecisionReason;
+use bailiwick_decide::target::{Asked, Selected};
+use bailiwick_model::alternatives::Origin;
+use bailiwick_model::report::explain::Explanation;
+use bailiwick_model::request::{Ask, Request, Verdict};
+use bailiwick_model::state::State;
 use itertools::Itertools;
 
 use super::{explain, explain_without_remedies, remedy, rule};
-use crate::decide::evaluate;
-use crate::decide::reason::DecisionReason;
-use crate::decide::target::{Asked, Selected};
-use crate::model::alternatives::Origin;
-use crate::model::report::explain::Explanation;
-use crate::model::request::{Ask, Request, Verdict};
-use crate::model::state::State;
 
 /// Explains any request. For an action, the steps are those of the nearest alternative.
 pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_>) -> Explanation {

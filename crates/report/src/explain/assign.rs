@@ -4,21 +4,22 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::evaluate::people::{Principal, scopes_of_entity};
+use bailiwick_decide::evaluate::{MatchedEndpoint, Trace, check_cell};
+use bailiwick_model::bundles::set_grants;
+use bailiwick_model::cell::Cell;
+use bailiwick_model::command::{Assign, Command, Field, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::object::*;
+use bailiwick_model::permission::Permission;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::platform::PrivilegeKind;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::request::{Ask, Reason, Request};
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State, Via};
+
 use super::remedy::{Fix, covers, instead_of};
-use crate::decide::evaluate::people::{Principal, scopes_of_entity};
-use crate::decide::evaluate::{MatchedEndpoint, Trace, check_cell};
-use crate::model::bundles::set_grants;
-use crate::model::cell::Cell;
-use crate::model::command::{Assign, Command, Field, Verb};
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::permission::Permission;
-use crate::model::place::{Bounds, Place};
-use crate::model::platform::PrivilegeKind;
-use crate::model::reach::Reach;
-use crate::model::request::{Ask, Reason, Request};
-use crate::model::scopes;
-use crate::model::state::{OrgState, State, Via};
 
 /// Number of remedies of one kind that are offered at most. The smallest come first.
 // limits.md: omitted
@@ -219,7 +220,7 @@ fn set(
         .filter(|(_, id, _)| !is_limited(id) && set_grants(state, org, &grant(id), permission))
         .collect();
     sets.sort_by(|a, b| (a.0, a.1).cmp(&(b.0, b.1)));
-    let fix = |(_, id, name): (usize, &SetId, &crate::model::name::Name)| Fix {
+    let fix = |(_, id, name): (usize, &SetId, &bailiwick_model::name::Name)| Fix {
         text: format!("assign permission set `{name}` to `user:{}` at {at}", user.id),
         command: Command::AssignSets {
             org: user.org.clone(),
@@ -325,7 +326,7 @@ fn control(
         text: format!(
             "assign access control `{id}` at {at} to user group `{}` ({})",
             group.name,
-            crate::report::impact::counted(members, "member")
+            crate::impact::counted(members, "member")
         ),
         command: Command::AssignControls {
             org: group.org.clone(),
@@ -391,7 +392,7 @@ fn application_scope(application: &Arc<Application>, scope: &ScopeId) -> Fix {
 
 fn edit(
     application: &Application,
-    group: Field<crate::model::command::GroupRef>,
+    group: Field<bailiwick_model::command::GroupRef>,
     scopes: Option<Vec<ScopeId>>,
 ) -> Command {
     Command::EditApplication {

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::decide::evaluate::{endpoints, matched, nearness};
-use crate::limits::EXAMPLES_MAX;
-use crate::model::ids::{EndpointId, GroupId, ResourceId};
-use crate::model::path::{RequestPath, canonical_segments};
-use crate::model::platform::Platform;
-use crate::model::report::explain::{Explanation, Miss, Step};
-use crate::model::request::{Reason, Request, Verdict};
-use crate::model::state::{OrgState, State};
+use bailiwick_decide::evaluate::{endpoints, matched, nearness};
+use bailiwick_model::ids::{EndpointId, GroupId, ResourceId};
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::path::{RequestPath, canonical_segments};
+use bailiwick_model::platform::Platform;
+use bailiwick_model::report::explain::{Explanation, Miss, Step};
+use bailiwick_model::request::{Reason, Request, Verdict};
+use bailiwick_model::state::{OrgState, State};
 
 /// Returns what was missing for a deny; `None` for a permit.
 pub fn nearest(state: &State, request: &Request<'_>, explanation: &Explanation) -> Option<Miss> {

@@ -5,28 +5,29 @@
 
 use std::sync::Arc;
 
-use crate::authority::visibility::{Viewer, sees_bundles, visible};
-use crate::decide::evaluate::people::named_place;
-use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
-use crate::model::access::{Class, Grant, Levels, Narrow};
-use crate::model::admin_module::AdminModule;
-use crate::model::codec::Compound;
-use crate::model::command::{Actor, Command, Envelope, GroupRef};
-use crate::model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
-use crate::model::mutation::Mutation;
-use crate::model::name::Name;
-use crate::model::object::{
+use bailiwick_decide::authority::visibility::{Viewer, sees_bundles, visible};
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_decide::evaluate::{self, MatchedEndpoint, Trace, codes};
+use bailiwick_model::access::{Class, Grant, Levels, Narrow};
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::codec::Compound;
+use bailiwick_model::command::{Actor, Command, Envelope, GroupRef};
+use bailiwick_model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{
     Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Secret, Store,
 };
-use crate::model::place::{Bounds, Place};
-use crate::model::platform::Platform;
-use crate::model::report::explain::Remedy;
-use crate::model::report::impact::Impact;
-use crate::model::request::{Reason, Request, Subject, Verdict};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
-use crate::plan::{Plan, plan};
-use crate::report::impact;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::platform::Platform;
+use bailiwick_model::report::explain::Remedy;
+use bailiwick_model::report::impact::Impact;
+use bailiwick_model::request::{Reason, Request, Subject, Verdict};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_plan::{Plan, plan};
+
+use crate::impact;
 
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
 const STEPS_MAX: usize = 5;

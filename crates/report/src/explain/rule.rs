@@ -1,18 +1,18 @@
 //! Says why a subject does not hold a rule, and which membership would grant it.
 
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_model::ids::UserGroupId;
+use bailiwick_model::memberships::{PlaceMembers, Placement};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::{User, UserGroup};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::reach::Reach;
+use bailiwick_model::request::{Ask, Reason, Request, Subject};
+use bailiwick_model::state::{OrgState, State};
 use itertools::Itertools;
 
 use super::assign::{OFFERED_MAX, membership};
 use super::remedy::Fix;
-use crate::decide::evaluate::people::named_place;
-use crate::model::ids::UserGroupId;
-use crate::model::memberships::{PlaceMembers, Placement};
-use crate::model::mutation::Mutation;
-use crate::model::object::{User, UserGroup};
-use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
-use crate::model::request::{Ask, Reason, Request, Subject};
-use crate::model::state::{OrgState, State};
 
 /// The sentence for a denied rule, where the grants that were tried do not show the cause. It does
 /// not name the rule's user group, which the reader may not see.

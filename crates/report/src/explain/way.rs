@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::decide::evaluate::{Attempt, Basis};
-use crate::model::ids::{PrivilegeId, ScopeId};
-use crate::model::reach::Reach;
-pub use crate::model::report::explain::Way;
-use crate::model::scopes::HeldScope;
-use crate::model::state::OrgState;
+use bailiwick_decide::evaluate::{Attempt, Basis};
+use bailiwick_model::ids::{PrivilegeId, ScopeId};
+use bailiwick_model::reach::Reach;
+pub use bailiwick_model::report::explain::Way;
+use bailiwick_model::scopes::HeldScope;
+use bailiwick_model::state::OrgState;
 
 pub(super) fn describe(org: &OrgState, attempt: &Attempt<'_>) -> Way {
     let (what, mut through, places) = match &attempt.basis {

@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::follower::Follower;
-use crate::model::ids::{ObjectId, OrgCode, Tick};
-use crate::model::object::User;
-use crate::model::outcome::AuditRow;
-use crate::model::report::fleet::FollowerRow;
-pub use crate::model::report::fleet::{CopyUser, Standing};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, Delta, Stored};
-use crate::report::projection::{Part, Projector, assemble};
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::follower::Follower;
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::object::User;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::report::fleet::FollowerRow;
+pub use bailiwick_model::report::fleet::{CopyUser, Standing};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
+
+use crate::projection::{Part, Projector, assemble};
 
 /// A follower's copy of an earlier state, and how it differs from a copy of the present one.
 #[doc(hidden)]

@@ -3,20 +3,21 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_decide::evaluate::people::{CUSTOMER_PII, named_place, store_or_till};
+use bailiwick_decide::index::{Touched, gate};
+use bailiwick_decide::target::Asked;
+use bailiwick_model::ids::{ApplicationId, GroupId, StoreCode, TillCode, UserId};
+use bailiwick_model::object::{Store, Till, UserType};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::request::{Ask, Subject};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Grants, Stored};
+
 use super::relevance::Relevance;
 use super::{Sought, candidate_users};
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::evaluate::people::{CUSTOMER_PII, named_place, store_or_till};
-use crate::decide::index::{Touched, gate};
-use crate::decide::target::Asked;
-use crate::model::ids::{ApplicationId, GroupId, StoreCode, TillCode, UserId};
-use crate::model::object::{Store, Till, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::request::{Ask, Subject};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
-use crate::report::who_can::SubjectKind;
+use crate::who_can::SubjectKind;
 
 /// A subject's kind and ID.
 pub(super) type SubjectKey = (SubjectKind, String);

@@ -8,21 +8,21 @@ mod describe;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
+use bailiwick_decide::target::{StoreFacts, Target};
+use bailiwick_decide::{PolicyView, decide};
+use bailiwick_model::ids::{StoreCode, Tick};
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::request::{Context, Obligations, Request, Subject, Verdict};
+use bailiwick_model::state::OrgState;
 use serde::Serialize;
 
 pub use self::describe::FilterTest;
 use self::describe::Residual;
 use super::users::UserSearch;
-use crate::decide::target::{StoreFacts, Target};
-use crate::decide::{PolicyView, decide};
-use crate::model::ids::{StoreCode, Tick};
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::reach::Reach;
-use crate::model::request::{Context, Obligations, Request, Subject, Verdict};
-use crate::model::state::OrgState;
-use crate::report::cancel;
-use crate::report::who_can::SubjectlessRequest;
+use crate::cancel;
+use crate::who_can::SubjectlessRequest;
 
 /// The instances that meet all of these conditions.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]

@@ -6,20 +6,21 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_decide::PolicyView;
+use bailiwick_decide::index::Index;
+use bailiwick_decide::target::Asked;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::report::holders::Holder;
+pub use bailiwick_model::report::holders::{Cause, Tenure};
+use bailiwick_model::request::Ask;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Delta;
+
 use super::affected::{Affected, SubjectKey, is_relevant};
 use super::sought::{Sought, TargetSearch};
-use crate::decide::PolicyView;
-use crate::decide::index::Index;
-use crate::decide::target::Asked;
-use crate::model::outcome::AuditRow;
-use crate::model::report::holders::Holder;
-pub use crate::model::report::holders::{Cause, Tenure};
-use crate::model::request::Ask;
-use crate::model::state::State;
-use crate::model::stored::Delta;
-use crate::report::cancel;
-use crate::report::history::advances_clock;
-use crate::report::who_can::{PageOf, SubjectKind};
+use crate::cancel;
+use crate::history::advances_clock;
+use crate::who_can::{PageOf, SubjectKind};
 
 /// A search for one page of subjects, for a viewer who sees the whole organisation.
 pub struct PeriodSearch<'a> {

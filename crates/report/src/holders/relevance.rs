@@ -3,17 +3,17 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::evaluate::people::scopes_of_entity;
-use crate::model::access_rule::AccessRule;
-use crate::model::ids::{ControlId, ScopeId, UserGroupId};
-use crate::model::object::{ControlGrant, User};
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::request::{Ask, EntityAction};
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_decide::evaluate::people::scopes_of_entity;
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::ids::{ControlId, ScopeId, UserGroupId};
+use bailiwick_model::object::{ControlGrant, User};
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::request::{Ask, EntityAction};
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
 
 /// Which assignments matter to some requests, in one state. It may accept more than those that
 /// permit, but never fewer.

@@ -3,14 +3,15 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use crate::decide::evaluate::people::named_place;
-use crate::model::access_rule::AccessRule;
-use crate::model::ids::Tick;
-use crate::model::object::User;
-use crate::model::reach::Reach;
-use crate::model::state::OrgState;
-use crate::report::rule_members::{RuleMember, rule_members};
-use crate::report::split::places_of_rule;
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::ids::Tick;
+use bailiwick_model::object::User;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::state::OrgState;
+
+use crate::rule_members::{RuleMember, rule_members};
+use crate::split::places_of_rule;
 
 pub(super) struct RuleSearch<'a> {
     pub org: &'a OrgState,

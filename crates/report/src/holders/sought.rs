@@ -3,6 +3,22 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_decide::evaluate::codes;
+use bailiwick_decide::evaluate::people::{named_place, store_or_till};
+use bailiwick_decide::index::Index;
+use bailiwick_decide::reason::DecisionReason;
+use bailiwick_decide::target::{Asked, Target};
+use bailiwick_decide::{PolicyView, decide};
+use bailiwick_model::action_resource::ActionResource;
+use bailiwick_model::condition::{Clause, Properties, Source};
+use bailiwick_model::ids::Tick;
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::object::User;
+use bailiwick_model::place::Place;
+use bailiwick_model::report::holders::Holder;
+use bailiwick_model::request::{Context, Decision, Subject, Verdict};
+use bailiwick_model::state::{OrgState, State};
 use itertools::Itertools;
 
 use super::affected::SubjectKey;
@@ -11,25 +27,9 @@ use super::rules::RuleSearch;
 use super::sources::Describer;
 use super::users::{UserSearch, candidates_after};
 use super::{Holders, PAGE_PLACES, holders};
-use crate::authority::visibility::Viewer;
-use crate::decide::evaluate::codes;
-use crate::decide::evaluate::people::{named_place, store_or_till};
-use crate::decide::index::Index;
-use crate::decide::reason::DecisionReason;
-use crate::decide::target::{Asked, Target};
-use crate::decide::{PolicyView, decide};
-use crate::limits::PAGE_ROWS_MAX;
-use crate::model::action_resource::ActionResource;
-use crate::model::condition::{Clause, Properties, Source};
-use crate::model::ids::Tick;
-use crate::model::object::User;
-use crate::model::place::Place;
-use crate::model::report::holders::Holder;
-use crate::model::request::{Context, Decision, Subject, Verdict};
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
-use crate::report::split::outside;
-use crate::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+use crate::cancel;
+use crate::split::outside;
+use crate::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 
 /// The obligation of a holder who is permitted only under the conditions that its grants list.
 const CONDITIONS: &str = "conditions";

@@ -2,21 +2,22 @@
 
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_decide::evaluate::people::{Principal, outcomes_with};
+use bailiwick_decide::evaluate::{Attempt, Basis, MatchedEndpoint, codes};
+use bailiwick_model::held_rules::HeldRule;
+use bailiwick_model::ids::{ObjectId, ScopeId, Tick, UserGroupId};
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{Group, Store, User};
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::report::holders::{HeldGrant, Holder, NamedPlace, Source};
+use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Subject};
+use bailiwick_model::scopes::{self, HeldScope};
+use bailiwick_model::state::{OrgState, State, Via};
+
 use super::relevance::Relevance;
-use crate::authority::visibility::{Viewer, visible};
-use crate::decide::evaluate::people::{Principal, outcomes_with};
-use crate::decide::evaluate::{Attempt, Basis, MatchedEndpoint, codes};
-use crate::model::held_rules::HeldRule;
-use crate::model::ids::{ObjectId, ScopeId, Tick, UserGroupId};
-use crate::model::name::Name;
-use crate::model::object::{Group, Store, User};
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-use crate::model::report::holders::{HeldGrant, Holder, NamedPlace, Source};
-use crate::model::request::{Ask, Decision, Obligations, Reason, Subject};
-use crate::model::scopes::{self, HeldScope};
-use crate::model::state::{OrgState, State, Via};
-use crate::report::who_can::{Able, SubjectlessRequest};
+use crate::who_can::{Able, SubjectlessRequest};
 
 pub(super) struct Describer<'a> {
     state: &'a State,

@@ -10,22 +10,22 @@ use std::collections::BTreeSet;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
+use bailiwick_decide::evaluate::people::named_place;
+use bailiwick_decide::index::Index;
+use bailiwick_decide::target::Target;
+use bailiwick_decide::{decide, evaluate};
+use bailiwick_model::object::User;
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::reach::{Reach, intersection};
+use bailiwick_model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_model::state::{OrgState, State};
 use itertools::Itertools;
 
 use super::relevance::Relevance;
-use crate::decide::evaluate::people::named_place;
-use crate::decide::index::Index;
-use crate::decide::target::Target;
-use crate::decide::{decide, evaluate};
-use crate::model::object::User;
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::reach::{Reach, intersection};
-use crate::model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
-use crate::report::impact::places_covering;
-use crate::report::who_can::SubjectlessRequest;
+use crate::cancel;
+use crate::impact::places_covering;
+use crate::who_can::SubjectlessRequest;
 
 /// Returns the users whom a target may permit, ordered by ID from `start`. At a store, these are
 /// only the users whose own places or placed memberships cover it (UM-2).

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::ids::{ControlId, ScopeId, UserGroupId, UserId};
+use bailiwick_model::object::{Audience, User, UserType};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::scopes;
+
 use super::Side;
 use super::actions::{Action, PlaceChanges};
 use super::ways::Alternative;
-use crate::model::ids::{ControlId, ScopeId, UserGroupId, UserId};
-use crate::model::object::{Audience, User, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::scopes;
 
 /// The grants that a user group has for one period, and the place of a placed membership.
 type GrantId<'a> = (&'a UserGroupId, Bounds, Option<&'a Place>);

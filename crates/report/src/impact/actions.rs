@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::place::Place;
+use bailiwick_model::report::entitlements::Entitlement;
+
 use super::Side;
 use super::excess::Excess;
 use super::hours::ChangedHours;
 use super::moves::Moves;
 use super::ways::{Alternative, Holder, Ways};
-use crate::model::access_rule::AccessRule;
-use crate::model::place::Place;
-use crate::model::report::entitlements::Entitlement;
 
 /// One action, before and after a change.
 pub struct Action<'a> {

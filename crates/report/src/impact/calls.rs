@@ -9,11 +9,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::decide::evaluate::{MatchedEndpoint, endpoints};
-use crate::decide::index::matcher::{Match, Matcher, Source, Target};
-use crate::model::access::Levels;
-use crate::model::ids::EndpointId;
-use crate::model::path::{Part, canonical_segments, example};
+use bailiwick_decide::evaluate::{MatchedEndpoint, endpoints};
+use bailiwick_decide::index::matcher::{Match, Matcher, Source, Target};
+use bailiwick_model::access::Levels;
+use bailiwick_model::ids::EndpointId;
+use bailiwick_model::path::{Part, canonical_segments, example};
 
 use super::Side;
 

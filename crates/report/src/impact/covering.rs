@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::place::Place;
-use crate::model::report::entitlements::Entitlement;
-use crate::model::state::OrgState;
+use bailiwick_model::place::Place;
+use bailiwick_model::report::entitlements::Entitlement;
+use bailiwick_model::state::OrgState;
 
 /// Returns every place that [covers](Place::covers) a place, including itself and the org.
 pub fn places_covering(org: &OrgState, place: &Place) -> BTreeSet<Place> {

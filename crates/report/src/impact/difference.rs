@@ -3,21 +3,22 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_model::ids::{EndpointId, ObjectId, Tick};
+use bailiwick_model::object::User;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::report::entitlements::Entitlement;
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::{OrgState, State};
+
 use super::Side;
 use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::covering::ByPlace;
 use super::own_lists::{self, Lists};
 use super::ways::Holder;
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::model::ids::{EndpointId, ObjectId, Tick};
-use crate::model::object::User;
-use crate::model::place::{Bounds, Place};
-use crate::model::report::entitlements::Entitlement;
-use crate::model::request::Subject;
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
-use crate::report::entitlements::Held;
+use crate::cancel;
+use crate::entitlements::Held;
 
 /// What a subject loses and gains. The order of the fields decides the order in which rows are
 /// hashed, and so the digest.

@@ -6,13 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::report::entitlements::Entitlement;
+
 use super::covering::{ByPlace, places_covering};
 use super::moves::Moves;
 use super::ways::{Way, Ways};
-use crate::model::place::{Place, cover};
-use crate::model::report::entitlements::Entitlement;
-use crate::report::cancel;
-use crate::report::split::Splitter;
+use crate::cancel;
+use crate::split::Splitter;
 
 /// The ways to an action on one side, and those that the subject holds at each place.
 type HeldWays<'a, 'w> = (&'a Ways<'w>, &'a BTreeMap<Place, BTreeSet<Way>>);

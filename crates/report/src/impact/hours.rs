@@ -4,15 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::hours::opens_beyond;
+use bailiwick_model::ids::StoreCode;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::Side;
 use super::covering::places_covering;
 use super::moves::Moves;
-use crate::model::hours::opens_beyond;
-use crate::model::ids::StoreCode;
-use crate::model::place::Place;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
-use crate::report::cancel;
+use crate::cancel;
 
 /// The stores whose opening hours change, with the places that cover them. It is empty unless rules
 /// read the hours both before and after the change.

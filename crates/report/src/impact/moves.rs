@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::ids::{StoreCode, UserGroupId, UserId};
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::covering::places_covering;
-use crate::model::ids::{StoreCode, UserGroupId, UserId};
-use crate::model::object::{User, UserType};
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-use crate::model::request::Subject;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
 
 /// The places that lie in other zones or concepts after a change.
 pub struct Moves {

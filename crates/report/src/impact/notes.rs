@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::report::wording::among;
+
 use super::RelevantExamples;
-use crate::model::report::wording::among;
 
 /// The start of a warning about a loss that the impact omits.
 const UNCOUNTED: &str = "not counted in the impact";
@@ -17,7 +18,7 @@ pub fn is_uncounted_loss(warning: &str) -> bool {
 }
 
 #[derive(Default)]
-pub(in crate::report) struct Notes {
+pub(crate) struct Notes {
     /// The actions that could not be compared exactly.
     pub overstated: Vec<String>,
     /// Examples of calls that new endpoints make ambiguous.

@@ -10,12 +10,13 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_decide::evaluate::people::{Principal, outcomes_with};
+use bailiwick_model::report::entitlements::{Entitlement, What};
+use bailiwick_model::request::{Ask, Context, Obligations, Request, Subject};
+use bailiwick_model::scopes::GrantedScope;
+
 use super::Side;
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::evaluate::people::{Principal, outcomes_with};
-use crate::model::report::entitlements::{Entitlement, What};
-use crate::model::request::{Ask, Context, Obligations, Request, Subject};
-use crate::model::scopes::GrantedScope;
 
 /// The lists of one subject on one side of a change.
 pub(super) struct Lists<'a> {

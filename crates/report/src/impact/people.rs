@@ -4,6 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::ids::{ApplicationId, OrgCode, UserId};
+use bailiwick_model::object::User;
+use bailiwick_model::report::entitlements::Entitlement;
+pub use bailiwick_model::report::impact::PeopleRow;
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Delta;
+
 use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::difference::{Compared, Comparer, Difference};
@@ -11,13 +19,6 @@ use super::hours::ChangedHours;
 use super::moves::{Moves, users_at_reopened_places};
 use super::touched::Touched;
 use super::{Notes, Omitted, Side, action_holders};
-use crate::model::ids::{ApplicationId, OrgCode, UserId};
-use crate::model::object::User;
-use crate::model::report::entitlements::Entitlement;
-pub use crate::model::report::impact::PeopleRow;
-use crate::model::request::Subject;
-use crate::model::state::OrgState;
-use crate::model::stored::Delta;
 
 /// The subjects of each difference. The flag says whether the difference arises only later.
 type Differences<'a> = BTreeMap<(bool, Difference), Subjects<'a>>;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::ids::{ObjectId, StoreCode};
+use bailiwick_model::place::Place;
+use bailiwick_model::report::impact::PlacesRow;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
 use super::{Omitted, Side};
-use crate::model::ids::{ObjectId, StoreCode};
-use crate::model::place::Place;
-use crate::model::report::impact::PlacesRow;
-use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Stored};
 
 /// Returns a row for the places that open, and one for those that close. `stores` is the result of
 /// [`named_stores`].

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::object::Audience;
+use bailiwick_model::platform::Platform;
+use bailiwick_model::report::entitlements::{Entitlement, What};
+use bailiwick_model::report::impact::PeopleRow;
+
 use super::difference::Difference;
-use crate::limits::EXAMPLES_MAX;
-use crate::model::object::Audience;
-use crate::model::platform::Platform;
-use crate::model::report::entitlements::{Entitlement, What};
-use crate::model::report::impact::PeopleRow;
 
 /// The rows that get examples by relevance. This is about as many full rows as fit into a reply.
 const ROWS_RANKED: usize = 1_000;

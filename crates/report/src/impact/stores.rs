@@ -7,16 +7,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_model::access::{Class, Levels};
+use bailiwick_model::ids::*;
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::object::Group;
+use bailiwick_model::report::impact::ImpactRow;
+use bailiwick_model::state::{ClassKey, Members, OrgState};
+
 use super::calls::Call;
 use super::{Omitted, Side};
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::limits::EXAMPLES_MAX;
-use crate::model::access::{Class, Levels};
-use crate::model::ids::*;
-use crate::model::object::Group;
-use crate::model::report::impact::ImpactRow;
-use crate::model::state::{ClassKey, Members, OrgState};
-use crate::report::entitlements::group_grants;
+use crate::entitlements::group_grants;
 
 /// The state of a store or a till: the group in force and whether it only observes. `None` if the
 /// store is closed or has no group.

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_model::ids::{ApplicationId, UserGroupId, UserId};
+use bailiwick_model::object::CredentialKind;
+use bailiwick_model::stored::{Delta, Grants, Stored};
 use imbl::{OrdMap, OrdSet};
 
 use super::Side;
 use super::calls::Call;
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::model::ids::{ApplicationId, UserGroupId, UserId};
-use crate::model::object::CredentialKind;
-use crate::model::stored::{Delta, Grants, Stored};
 
 /// Subjects that need to be compared. It may have more than that, but never fewer. Those whom only
 /// a move, a rule, opening hours or an action table affects are found by `moves` and

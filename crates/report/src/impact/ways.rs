@@ -9,20 +9,21 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::action_table::STAND_IN_PREFIX;
+use bailiwick_model::alternatives::Origin;
+use bailiwick_model::condition::{Clause, Properties, Test};
+use bailiwick_model::ids::{ScopeId, Tick, UserGroupId};
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::report::entitlements::Entitlement;
+use bailiwick_model::request::{EntityAction, Subject};
+use bailiwick_model::state::OrgState;
+
 use super::Side;
-use crate::model::access_rule::AccessRule;
-use crate::model::action_table::STAND_IN_PREFIX;
-use crate::model::alternatives::Origin;
-use crate::model::condition::{Clause, Properties, Test};
-use crate::model::ids::{ScopeId, Tick, UserGroupId};
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-use crate::model::report::entitlements::Entitlement;
-use crate::model::request::{EntityAction, Subject};
-use crate::model::state::OrgState;
-use crate::report::actions::{extents, written_tests};
-use crate::report::entitlements::Held;
-use crate::report::rule_members::{RuleMember, rule_members};
+use crate::actions::{extents, written_tests};
+use crate::entitlements::Held;
+use crate::rule_members::{RuleMember, rule_members};
 
 /// The alternatives of one action, on one side of a change.
 pub struct Ways<'a> {

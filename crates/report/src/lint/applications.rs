@@ -1,12 +1,13 @@
 //! The lint of roles and applications: unused roles, grants without effect, roles that narrow
 //! nothing, and applications without valid keys.
 
+use bailiwick_model::ids::RoleId;
+use bailiwick_model::object::Application;
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::state::{OrgState, State};
+
 use super::{LintCode, finding, listed};
-use crate::model::ids::RoleId;
-use crate::model::object::Application;
-use crate::model::report::lint::Finding;
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
+use crate::cancel;
 
 /// Everything odd about the roles and applications of an org.
 pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {

@@ -3,17 +3,18 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::access_rule::{AccessRule, RuleTerms};
+use bailiwick_model::action_table_lint::RowFlaw;
+use bailiwick_model::condition::is_time_zone;
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::rule_lint::{self, RuleFlaw};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::temporary_places::has_time_left;
+
 use super::NewerLintCode;
-use crate::model::access_rule::{AccessRule, RuleTerms};
-use crate::model::action_table_lint::RowFlaw;
-use crate::model::condition::is_time_zone;
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::report::lint::Finding;
-use crate::model::rule_lint::{self, RuleFlaw};
-use crate::model::state::{OrgState, State};
-use crate::model::temporary_places::has_time_left;
-use crate::report::cancel;
+use crate::cancel;
 
 pub(super) fn violations(state: &State, org: &OrgState) -> impl Iterator<Item = Finding> {
     org.violations(org.exclusions(), state.tick).into_iter().map(|(subject, conflict)| {

@@ -1,11 +1,12 @@
 //! The lint of directories, and of what users leave behind when they lose access.
 
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::ids::{ObjectId, UserId};
+use bailiwick_model::object::{Application, UserType};
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::state::{OrgState, State};
+
 use super::{LintCode, NewerLintCode, finding, listed};
-use crate::authority::visibility::Viewer;
-use crate::model::ids::{ObjectId, UserId};
-use crate::model::object::{Application, UserType};
-use crate::model::report::lint::Finding;
-use crate::model::state::{OrgState, State};
 
 /// Returns the findings about an organisation's directories and leavers.
 pub fn directories(state: &State, org: &OrgState) -> Vec<Finding> {

@@ -1,11 +1,12 @@
 //! The lint of token issuers: those whose tokens aren't accepted any more, and those that others
 //! could impersonate.
 
+use bailiwick_model::issuer::{EmailVerification, KeySource, host_of};
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::version::ClusterVersion;
+
 use super::{LintCode, finding};
-use crate::model::issuer::{EmailVerification, KeySource, host_of};
-use crate::model::report::lint::Finding;
-use crate::model::state::{OrgState, State};
-use crate::model::version::ClusterVersion;
 
 /// Returns findings about the issuers that an org trusts.
 pub fn issuers(state: &State, org: &OrgState) -> Vec<Finding> {

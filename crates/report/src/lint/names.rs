@@ -1,10 +1,11 @@
 //! Finds names that couldn't be given any more. They are older than the rules, and still work
 //! (AG-9).
 
+use bailiwick_model::name::{confusable, is_visible};
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::state::{EMAIL, NameEntry, OrgState, shown_name};
+
 use super::{LintCode, finding};
-use crate::model::name::{confusable, is_visible};
-use crate::model::report::lint::Finding;
-use crate::model::state::{EMAIL, NameEntry, OrgState, shown_name};
 
 /// Returns findings about names without visible characters, and about names that can't be told
 /// apart.

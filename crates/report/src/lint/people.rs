@@ -4,20 +4,21 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::authority::delegation::exceeds_now;
+use bailiwick_decide::authority::out_of_reach::inactive_sets;
+use bailiwick_decide::authority::rights::{AdminRights, reserved};
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::exclusion::BypassSearch;
+use bailiwick_model::ids::{ObjectId, UserGroupId};
+use bailiwick_model::name::fold;
+use bailiwick_model::object::{Audience, PermissionSet, Platform, SetGrant, UserType};
+use bailiwick_model::permission::{Action, Actions, ModuleGrant};
+use bailiwick_model::platform::StandardSet;
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::state::{OrgState, State};
+
 use super::{LintCode, NewerLintCode, dropped, finding, first_of};
-use crate::authority::delegation::exceeds_now;
-use crate::authority::out_of_reach::inactive_sets;
-use crate::authority::rights::{AdminRights, reserved};
-use crate::model::bundles::grants_of_set;
-use crate::model::exclusion::BypassSearch;
-use crate::model::ids::{ObjectId, UserGroupId};
-use crate::model::name::fold;
-use crate::model::object::{Audience, PermissionSet, Platform, SetGrant, UserType};
-use crate::model::permission::{Action, Actions, ModuleGrant};
-use crate::model::platform::StandardSet;
-use crate::model::report::lint::Finding;
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
+use crate::cancel;
 
 /// Words in a name that suggest that the set only lets its users view data.
 const LOOKING: &[&str] = &["view", "viewer", "explore", "explorer", "read", "reader"];
@@ -124,7 +125,7 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
         found.push(finding(LintCode::NameLies, place(), text));
     }
     let offered =
-        |module: &crate::model::ids::ModuleId| org.offered(&state.platform, module.as_str());
+        |module: &bailiwick_model::ids::ModuleId| org.offered(&state.platform, module.as_str());
     let blind = set
         .grants
         .iter()

@@ -4,14 +4,15 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::access::Level;
+use bailiwick_model::ids::{EntityId, ScopeId};
+use bailiwick_model::object::{Endpoint, Routes, UserGroup};
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::report::lint::Finding;
+use bailiwick_model::scopes::{find, generated};
+use bailiwick_model::state::{OrgState, State};
+
 use super::{LintCode, dropped, finding};
-use crate::model::access::Level;
-use crate::model::ids::{EntityId, ScopeId};
-use crate::model::object::{Endpoint, Routes, UserGroup};
-use crate::model::platform::ScopeLevel;
-use crate::model::report::lint::Finding;
-use crate::model::scopes::{find, generated};
-use crate::model::state::{OrgState, State};
 
 /// Suffixes of an org's scopes that suggest reading. Decisions never depend on a name (AC-12), but
 /// people do.

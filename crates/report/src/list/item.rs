@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::authority::visibility::Sight;
-use crate::model::access::Class;
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::place::Place;
-pub use crate::model::report::list::Item;
-use crate::model::state::OrgState;
+use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_model::access::Class;
+use bailiwick_model::ids::*;
+use bailiwick_model::object::*;
+use bailiwick_model::place::Place;
+pub use bailiwick_model::report::list::Item;
+use bailiwick_model::state::OrgState;
 
 pub(super) fn org_item(sight: &Sight<'_>, o: &OrgState) -> Item {
     let (stores, tills) = match sight.store_sets() {

@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_model::ids::*;
+use bailiwick_model::object::*;
+use bailiwick_model::report::list::{Item, List, ListQuery, Window};
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
+
 use super::{Bound, Rows, Walk, hit, walk};
-use crate::authority::visibility::Sight;
-use crate::model::ids::*;
-use crate::model::object::*;
-use crate::model::report::list::{Item, List, ListQuery, Window};
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
 
 /// A window of one of these lists; none of any other.
 pub(super) fn list(
@@ -145,7 +146,7 @@ pub fn scope(state: &State, org: &OrgState, id: &ScopeId) -> Option<Item> {
 }
 
 fn entity_item(entity: &Arc<Entity>) -> Item {
-    let scopes = crate::model::platform::ScopeLevel::ALL
+    let scopes = bailiwick_model::platform::ScopeLevel::ALL
         .into_iter()
         .filter_map(|level| scopes::generated(&entity.id, level))
         .collect();

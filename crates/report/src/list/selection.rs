@@ -1,12 +1,13 @@
 //! Lists of stores, tills and users that a selector narrows.
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::report::list::{Item, List, ListQuery, Window};
+use bailiwick_model::selector::{Selector, SelectorError};
+use bailiwick_model::state::State;
+
 use super::{list, list_users, only};
-use crate::authority::visibility::{Sight, Viewer};
-use crate::limits::PAGE_ROWS_MAX;
-use crate::model::report::list::{Item, List, ListQuery, Window};
-use crate::model::selector::{Selector, SelectorError};
-use crate::model::state::State;
-use crate::report::selector::{Matcher, UserMatcher, UserSelector};
+use crate::selector::{Matcher, UserMatcher, UserSelector};
 
 /// Like [`list`], but reports an invalid selector instead of listing nothing.
 pub fn try_list(

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use crate::model::ids::*;
-use crate::model::object::Till;
-use crate::model::report::list::{Anchor, Item, ListQuery, Window};
-use crate::model::state::OrgState;
+use bailiwick_model::ids::*;
+use bailiwick_model::object::Till;
+use bailiwick_model::report::list::{Anchor, Item, ListQuery, Window};
+use bailiwick_model::state::OrgState;
 
 /// Where a walk begins.
 pub(super) enum Bound {

@@ -1,9 +1,10 @@
 //! The rows and columns of a matrix, merged across the two revisions of a comparison.
 
+use bailiwick_model::name::fold;
+use bailiwick_model::report::matrix::window::{Heading, HeadingChange};
+
 use super::grants::Grants;
 use super::sheet::{Entry, Map, Sheet};
-use crate::model::name::fold;
-use crate::model::report::matrix::window::{Heading, HeadingChange};
 
 /// A matrix at the current revision and, in a comparison, at an earlier one.
 pub(super) struct Grid<'a> {

@@ -1,15 +1,16 @@
 //! Computes the headings and cells of a window, within the size limits.
 
+use bailiwick_model::limits::{MATRIX_WINDOW_BYTES_MAX, MATRIX_WINDOW_CELLS_MAX, PAGE_ROWS_MAX};
+use bailiwick_model::report::matrix::query::MatrixQuery;
+use bailiwick_model::report::matrix::window::{
+    Access, CellValue, Editability, Fraction, Heading, HeadingKind, MatrixCell, MatrixRow,
+    MatrixWindow,
+};
+
 use super::axis::{ColumnGrants, Grid};
 use super::grants::Grants;
 use super::layout::Branch;
 use super::sheet::Sheet;
-use crate::limits::{MATRIX_WINDOW_BYTES_MAX, MATRIX_WINDOW_CELLS_MAX, PAGE_ROWS_MAX};
-use crate::model::report::matrix::query::MatrixQuery;
-use crate::model::report::matrix::window::{
-    Access, CellValue, Editability, Fraction, Heading, HeadingKind, MatrixCell, MatrixRow,
-    MatrixWindow,
-};
 
 /// Upper estimates of encoded sizes, without the text that each item contains.
 const HEADING_BYTES: usize = 250;

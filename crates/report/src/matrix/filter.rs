@@ -1,7 +1,8 @@
 //! The text filter of an axis.
 
+use bailiwick_model::name::{has_words, search_form};
+
 use super::sheet::Entry;
-use crate::model::name::{has_words, search_form};
 
 /// Terms of which an entry must match one. A filter without terms matches every entry.
 pub(super) struct Filter(Vec<Term>);

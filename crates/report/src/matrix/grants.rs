@@ -3,15 +3,16 @@
 use std::borrow::Cow;
 use std::hash::{BuildHasher, Hash};
 
-use super::scene::{EVERYWHERE, Scene};
-use crate::limits::MATRIX_CELL_ITEMS_MAX;
-use crate::model::ids::Tick;
-use crate::model::permission::Actions;
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::report::matrix::window::{
+use bailiwick_model::ids::Tick;
+use bailiwick_model::limits::MATRIX_CELL_ITEMS_MAX;
+use bailiwick_model::permission::Actions;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::report::matrix::window::{
     Access, CellValue, Fraction, HeadingKind, InactiveReason, Source,
 };
+
+use super::scene::{EVERYWHERE, Scene};
 
 /// What a column is granted in the rows that the caller asked for.
 pub(super) struct Grants<'a, 'w> {

@@ -2,12 +2,13 @@
 
 use std::cmp::Ordering;
 
+use bailiwick_model::report::matrix::query::MatrixQuery;
+use bailiwick_model::report::matrix::window::HeadingKind;
+
 use super::axis::{Axis, ColumnGrants, Grid};
 use super::filter::{Filter, terms};
-use crate::model::report::matrix::query::MatrixQuery;
-use crate::model::report::matrix::window::HeadingKind;
-use crate::report::built_ins::UnusedBuiltIns;
-use crate::report::cancel;
+use crate::built_ins::UnusedBuiltIns;
+use crate::cancel;
 
 /// The rows and columns that pass the filters and switches, as indices into the grid.
 pub(super) struct Layout {

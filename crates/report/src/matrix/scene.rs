@@ -6,18 +6,19 @@ use std::collections::BTreeMap;
 use std::slice;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Sight, visible};
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::ids::{ObjectId, OrgCode, StoreCode, UserId};
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::place::{Place, cover};
+use bailiwick_model::platform::{Module, Platform};
+use bailiwick_model::reach::intersection;
+use bailiwick_model::report::matrix::query::MatrixQuery;
+use bailiwick_model::report::matrix::window::NamedPlace;
+use bailiwick_model::state::{OrgState, State};
+
 use super::Viewpoint;
-use crate::authority::visibility::{Sight, visible};
-use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::{ObjectId, OrgCode, StoreCode, UserId};
-use crate::model::object::{User, UserType};
-use crate::model::place::{Place, cover};
-use crate::model::platform::{Module, Platform};
-use crate::model::reach::intersection;
-use crate::model::report::matrix::query::MatrixQuery;
-use crate::model::report::matrix::window::NamedPlace;
-use crate::model::state::{OrgState, State};
-use crate::report::cancel;
+use crate::cancel;
 
 /// The whole organisation, as a list of places. In this module an empty list means nowhere.
 pub(super) static EVERYWHERE: [Place; 1] = [Place::Org];

@@ -2,15 +2,15 @@
 
 use std::borrow::Cow;
 
+use bailiwick_model::access::Levels;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::object::UserType;
+use bailiwick_model::permission::Actions;
+use bailiwick_model::report::matrix::window::{Editability, Heading, HeadingKind};
 use hashbrown::HashMap;
 
 use super::grants::Grants;
 use super::scene::Scene;
-use crate::model::access::Levels;
-use crate::model::ids::Revision;
-use crate::model::object::UserType;
-use crate::model::permission::Actions;
-use crate::model::report::matrix::window::{Editability, Heading, HeadingKind};
 
 /// A hash map with a fixed seed, since this crate uses no randomness.
 pub(super) type Map<K, V> = HashMap<K, V, foldhash::fast::FixedState>;

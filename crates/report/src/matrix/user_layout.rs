@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::ids::OrgCode;
+use bailiwick_model::report::matrix::query::{MatrixKind, MatrixQuery};
+use bailiwick_model::report::matrix::window::MatrixWindow;
+
 use super::layout::{Branch, Layout};
 use super::{MatrixError, Viewpoint, fill, users_in_place, with_grid};
-use crate::model::ids::OrgCode;
-use crate::model::report::matrix::query::{MatrixKind, MatrixQuery};
-use crate::model::report::matrix::window::MatrixWindow;
-use crate::report::built_ins::UnusedBuiltIns;
+use crate::built_ins::UnusedBuiltIns;
 
 /// The rows and columns that a query shows. Computing them reads every user, whereas a window then
 /// reads only its own.

@@ -6,12 +6,13 @@ mod roles;
 mod sets;
 mod users;
 
+use bailiwick_model::access::Class;
+use bailiwick_model::place::Bounds;
+use bailiwick_model::report::matrix::query::MatrixKind;
+use bailiwick_model::report::matrix::window::{Access, InactiveReason};
+
 use super::scene::Scene;
 use super::sheet::Sheet;
-use crate::model::access::Class;
-use crate::model::place::Bounds;
-use crate::model::report::matrix::query::MatrixKind;
-use crate::model::report::matrix::window::{Access, InactiveReason};
 
 /// Builds the sheet of a matrix, which is empty without a scene.
 pub(super) fn sheet<'a>(scene: Option<&'a Scene<'a>>, kind: MatrixKind) -> Sheet<'a> {

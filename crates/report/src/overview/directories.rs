@@ -1,14 +1,15 @@
 //! Describes the audit log entries that are about directories, or that directories made.
 
-use super::names::Names;
-use crate::model::directory::Link;
-use crate::model::ids::ObjectId;
-use crate::model::mutation::EntryKind::{
+use bailiwick_model::directory::Link;
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::mutation::EntryKind::{
     ProvisionGroupCreate, ProvisionGroupEdit, ProvisionGroupRemove,
 };
-use crate::model::outcome::AuditRow;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
-use crate::report::directories::describe_targets;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
+use super::names::Names;
+use crate::directories::describe_targets;
 
 /// What an entry did, unless the general description already says it well.
 pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {

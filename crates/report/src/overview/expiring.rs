@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::object::{Credential, CredentialKind, User};
+use bailiwick_model::place::Bounds;
+pub use bailiwick_model::report::overview::Expiry;
+use bailiwick_model::report::overview::Listed;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Grants, Stored};
+use bailiwick_model::temporary_places::TemporaryPlace;
+
 use super::names::Names;
 use super::{DAY_MS, EXPIRY_DAYS};
-use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::object::{Credential, CredentialKind, User};
-use crate::model::place::Bounds;
-pub use crate::model::report::overview::Expiry;
-use crate::model::report::overview::Listed;
-use crate::model::state::State;
-use crate::model::stored::{Grants, Stored};
-use crate::model::temporary_places::TemporaryPlace;
 
 /// An object's holder, the holder's name, and the things that it holds with their time limits.
 pub(super) type Held = (ObjectId, String, Vec<(Bounds, String)>);

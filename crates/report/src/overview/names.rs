@@ -1,14 +1,15 @@
 //! Display names of objects. An object that the viewer does not see is called by its ID.
 
-use crate::authority::rights::AdminRights;
-use crate::authority::visibility::{Sight, sees};
-use crate::model::command::Command;
-use crate::model::ids::*;
-use crate::model::memberships::PlacedMembership;
-use crate::model::name::Name;
-use crate::model::place::Place;
-use crate::model::state::{OrgState, shown_name};
-use crate::report::sentence::{self, Vocabulary};
+use bailiwick_decide::authority::rights::AdminRights;
+use bailiwick_decide::authority::visibility::{Sight, sees};
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::*;
+use bailiwick_model::memberships::PlacedMembership;
+use bailiwick_model::name::Name;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::{OrgState, shown_name};
+
+use crate::sentence::{self, Vocabulary};
 
 pub(super) struct Names<'a> {
     sight: &'a Sight<'a>,

@@ -5,24 +5,25 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::authority::rights::{AdminRights, can_administer};
+use bailiwick_decide::authority::visibility::{Sight, Viewer, sees};
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::moment::moment;
+use bailiwick_model::object::{Credential, CredentialKind, User, UserType};
+pub use bailiwick_model::report::notices::{Notice, NoticeKind, Recipient};
+use bailiwick_model::report::wording::counted;
+use bailiwick_model::review::ReviewStatus;
+use bailiwick_model::schedule::ScheduleStatus;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{RecordId, Stored};
+use bailiwick_plan::could_decide;
+
 use super::expiring::held;
 use super::names::Names;
 use super::suspensions;
-use crate::authority::rights::{AdminRights, can_administer};
-use crate::authority::visibility::{Sight, Viewer, sees};
-use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, Tick};
-use crate::model::moment::moment;
-use crate::model::object::{Credential, CredentialKind, User, UserType};
-pub use crate::model::report::notices::{Notice, NoticeKind, Recipient};
-use crate::model::report::wording::counted;
-use crate::model::review::ReviewStatus;
-use crate::model::schedule::ScheduleStatus;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{RecordId, Stored};
-use crate::plan::could_decide;
-use crate::report::managers::Managers;
-use crate::report::reviews::reviewers;
+use crate::managers::Managers;
+use crate::reviews::reviewers;
 
 /// The notices of one organisation, or of all organisations and the platform, sorted by key. They
 /// include what is due or expires up to `horizon`. The caller must be allowed to see all of that.

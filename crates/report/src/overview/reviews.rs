@@ -1,11 +1,12 @@
 //! Describes the audit log entries of access reviews.
 
+use bailiwick_model::mutation::EntryKind;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::report::wording::counted;
+use bailiwick_model::review::{ReviewStatus, ReviewedUser};
+use bailiwick_model::stored::{RecordValue, Stored};
+
 use super::names::Names;
-use crate::model::mutation::EntryKind;
-use crate::model::outcome::AuditRow;
-use crate::model::report::wording::counted;
-use crate::model::review::{ReviewStatus, ReviewedUser};
-use crate::model::stored::{RecordValue, Stored};
 
 /// Returns `None` unless a review's command made the entry.
 pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {

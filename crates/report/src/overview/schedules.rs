@@ -2,17 +2,18 @@
 
 use std::cmp::Reverse;
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_model::ids::{OrgCode, Tick};
+use bailiwick_model::moment::moment;
+use bailiwick_model::mutation::EntryKind;
+use bailiwick_model::outcome::AuditRow;
+pub use bailiwick_model::report::overview::ScheduleSummary;
+use bailiwick_model::report::overview::{LISTED, Listed};
+use bailiwick_model::schedule::{Schedule, ScheduleId, ScheduleStatus};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Record, RecordId};
+
 use super::names::Names;
-use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::ids::{OrgCode, Tick};
-use crate::model::moment::moment;
-use crate::model::mutation::EntryKind;
-use crate::model::outcome::AuditRow;
-pub use crate::model::report::overview::ScheduleSummary;
-use crate::model::report::overview::{LISTED, Listed};
-use crate::model::schedule::{Schedule, ScheduleId, ScheduleStatus};
-use crate::model::state::State;
-use crate::model::stored::{Record, RecordId};
 
 /// The schedules that a viewer sees, or only the one with an ID. Failed ones come first, then
 /// pending ones by due time, then finished ones, the latest first. Returns `None` if the

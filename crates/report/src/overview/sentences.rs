@@ -2,26 +2,27 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_model::codec::IdKind;
+use bailiwick_model::credential::Principal;
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::memberships::PlacedMemberships;
+use bailiwick_model::mutation::EntryKind;
+use bailiwick_model::object::{Credential, Org, Store, User};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::place::Bounds;
+use bailiwick_model::report::audit::who;
+pub use bailiwick_model::report::overview::ChangeSummary;
+use bailiwick_model::report::wording::counted;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{AttachmentKind, Delta, Grants, Stored};
+
 use super::names::Names;
 use super::{DAY_MS, directories, schedules};
-use crate::authority::visibility::{Sight, Viewer};
-use crate::model::codec::IdKind;
-use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, Tick};
-use crate::model::memberships::PlacedMemberships;
-use crate::model::mutation::EntryKind;
-use crate::model::object::{Credential, Org, Store, User};
-use crate::model::outcome::AuditRow;
-use crate::model::place::Bounds;
-use crate::model::report::audit::who;
-pub use crate::model::report::overview::ChangeSummary;
-use crate::model::report::wording::counted;
-use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
-use crate::report::attachments::{changed_object, describe_change};
-use crate::report::audit::undoes;
-use crate::report::history::audit_part;
-use crate::report::sentence::describe_object;
+use crate::attachments::{changed_object, describe_change};
+use crate::audit::undoes;
+use crate::history::audit_part;
+use crate::sentence::describe_object;
 
 /// Summarizes the part of an entry that the viewer sees. Returns `None` if that is nothing.
 pub fn summarize_change(

@@ -1,12 +1,13 @@
 //! Finds the suspensions that the owners should hear of. An admin can suspend a user, but only an
 //! owner can resume them (UM-3).
 
+use bailiwick_model::command::CLUSTER_LABEL;
+use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::object::{Meta, User, UserType};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::AttachmentKind;
+
 use super::{DAY_MS, EXPIRY_DAYS};
-use crate::model::command::CLUSTER_LABEL;
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::object::{Meta, User, UserType};
-use crate::model::state::OrgState;
-use crate::model::stored::AttachmentKind;
 
 /// The suspended users whose last change is recent and was not an owner's, each with that change.
 ///

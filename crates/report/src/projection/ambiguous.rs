@@ -3,12 +3,12 @@
 //! The search starts from the subject's own names, so that its cost does not depend on the size of
 //! the organisation.
 
-use crate::decide::names;
-use crate::model::ids::ObjectId;
-use crate::model::object::{Application, User};
-use crate::model::request::Subject;
-use crate::model::state::{OrgState, external_id_of};
-use crate::model::stored::AttachmentKind;
+use bailiwick_decide::names;
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::object::{Application, User};
+use bailiwick_model::request::Subject;
+use bailiwick_model::state::{OrgState, external_id_of};
+use bailiwick_model::stored::AttachmentKind;
 
 pub(super) fn of_user<'a>(org: &'a OrgState, user: &'a User) -> Vec<&'a str> {
     let mut own = external_ids(org, &ObjectId::User(user.org.clone(), user.id.clone()));

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::directory::Link;
+use bailiwick_model::name::Name;
+use bailiwick_model::object::{Meta, Profile, SetGrant, StoreDetails};
+use bailiwick_model::place::Place;
+use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Stored};
+
 use super::{Part, Selection};
-use crate::model::directory::Link;
-use crate::model::name::Name;
-use crate::model::object::{Meta, Profile, SetGrant, StoreDetails};
-use crate::model::place::Place;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Stored};
 
 impl Selection {
     /// The part that is sent.

@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::ids::{ObjectId, Revision, Tick};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::place::Bounds;
+use bailiwick_model::relations::{Relation, changes_group_sets, relations_of, sides};
+pub use bailiwick_model::report::history::HistoryEvent;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
+
 use super::wording::{Action, Difference, Holder, describe};
-use crate::authority::visibility::{Viewer, visible};
-use crate::model::ids::{ObjectId, Revision, Tick};
-use crate::model::outcome::AuditRow;
-use crate::model::place::Bounds;
-use crate::model::relations::{Relation, changes_group_sets, relations_of, sides};
-pub use crate::model::report::history::HistoryEvent;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, Delta, Stored};
-use crate::report::history::{advances_clock, audit_part};
+use crate::history::{advances_clock, audit_part};
 
 /// The history of one object, as one viewer sees it.
 pub struct ObjectHistory<'a> {

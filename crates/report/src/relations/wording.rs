@@ -1,11 +1,11 @@
 //! The sentences of an object's history.
 
-use crate::model::ids::{ObjectId, Tick};
-use crate::model::moment::moment;
-use crate::model::place::{Bounds, Place};
-use crate::model::relations::Terms;
-use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
+use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::moment::moment;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::relations::Terms;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Action {

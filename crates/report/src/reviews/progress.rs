@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::authority::reviews::sees_review;
-use crate::limits::PAGE_ROWS_MAX;
-use crate::model::ids::{ReviewId, UserId};
-use crate::model::place::Place;
-pub use crate::model::report::reviews::{Progress, Share};
-use crate::model::state::{OrgState, State};
-use crate::report::managers::Managers;
+use bailiwick_decide::authority::reviews::sees_review;
+use bailiwick_model::ids::{ReviewId, UserId};
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::place::Place;
+pub use bailiwick_model::report::reviews::{Progress, Share};
+use bailiwick_model::state::{OrgState, State};
+
+use crate::managers::Managers;
 
 /// The share of the rights that no admin can review.
 const OWNERS: &str = "owners";

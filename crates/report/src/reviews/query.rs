@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use bailiwick_model::ids::UserId;
+use bailiwick_model::name::fold;
+pub use bailiwick_model::report::reviews::{ItemFilter, ItemStatus, Target};
+use bailiwick_model::report::reviews::{ReviewItem, is_named};
 use serde::{Deserialize, Serialize};
-
-use crate::model::ids::UserId;
-use crate::model::name::fold;
-pub use crate::model::report::reviews::{ItemFilter, ItemStatus, Target};
-use crate::model::report::reviews::{ReviewItem, is_named};
 
 /// A filter that is prepared for many items.
 pub(super) struct Matcher<'a> {

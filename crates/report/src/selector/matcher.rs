@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::authority::visibility::{Sight, Viewer};
-use crate::limits::EXAMPLES_MAX;
-use crate::model::ids::{ConceptCode, GroupId, OrgCode, StoreCode, ZoneCode};
-use crate::model::labels::{LABEL_PREFIX, LabelKey};
-use crate::model::name::{abbreviate, fold, search_form};
-use crate::model::object::{Store, Till};
-use crate::model::report::list::GroupFilter;
-use crate::model::selector::pattern::Pattern;
-use crate::model::selector::{Condition, FIELD_KEYS, Field, Selector, SelectorError};
-use crate::model::state::{OrgState, State};
-use crate::model::version::ClusterVersion;
+use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_model::ids::{ConceptCode, GroupId, OrgCode, StoreCode, ZoneCode};
+use bailiwick_model::labels::{LABEL_PREFIX, LabelKey};
+use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::name::{abbreviate, fold, search_form};
+use bailiwick_model::object::{Store, Till};
+use bailiwick_model::report::list::GroupFilter;
+use bailiwick_model::selector::pattern::Pattern;
+use bailiwick_model::selector::{Condition, FIELD_KEYS, Field, Selector, SelectorError};
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::version::ClusterVersion;
 
 /// The stores that the viewer sees and the selector matches, in order. The result is empty if the
 /// organisation does not exist or is hidden.

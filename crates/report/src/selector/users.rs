@@ -4,16 +4,16 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use crate::authority::out_of_reach::inactive_sets;
-use crate::model::codec::encode_selector;
-use crate::model::name::{abbreviate, fold, has_words, search_form};
-use crate::model::object::{User, UserType};
-use crate::model::place::{Place, PlaceLevel};
-use crate::model::report::list::List;
-use crate::model::selector::parse::Grammar;
-use crate::model::selector::pattern::Pattern;
-use crate::model::selector::{SelectorError, Term, parse};
-use crate::model::state::{OrgState, State};
+use bailiwick_decide::authority::out_of_reach::inactive_sets;
+use bailiwick_model::codec::encode_selector;
+use bailiwick_model::name::{abbreviate, fold, has_words, search_form};
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::place::{Place, PlaceLevel};
+use bailiwick_model::report::list::List;
+use bailiwick_model::selector::parse::Grammar;
+use bailiwick_model::selector::pattern::Pattern;
+use bailiwick_model::selector::{SelectorError, Term, parse};
+use bailiwick_model::state::{OrgState, State};
 
 /// Conditions that a user must all meet. There is at least one.
 #[derive(Clone, Debug)]

@@ -1,10 +1,11 @@
 //! Words the edits of attachments as instructions.
 
-use crate::model::command::Command;
-use crate::model::ids::ObjectId;
-use crate::model::mutation::Mutation;
-use crate::model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use crate::report::directories::describe_targets;
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+
+use crate::directories::describe_targets;
 
 /// Describes an edit as an instruction, given a name for its target.
 pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {

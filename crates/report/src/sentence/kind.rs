@@ -1,6 +1,6 @@
 //! The kinds of objects that commands refer to by text.
 
-use crate::model::ids::{ObjectId, OrgCode};
+use bailiwick_model::ids::{ObjectId, OrgCode};
 
 #[derive(Clone, Copy)]
 pub(super) enum Kind {

@@ -1,16 +1,16 @@
 //! Words the changes of rules, opening hours, placed memberships and `may-assign` as instructions.
 
+use bailiwick_model::access_rule::{RuleCommand, RuleEdit, RuleTerms, TimeLimit};
+use bailiwick_model::command::{Reference, Verb};
+use bailiwick_model::condition::{Date, RuleTest};
+use bailiwick_model::hours::{HoursCommand, Opening};
+use bailiwick_model::ids::RuleId;
+use bailiwick_model::memberships::{EditMayAssign, PlaceMembers, Placement};
+use bailiwick_model::place::{Bounds, Place};
 use itertools::Itertools;
 
 use super::kind::Kind;
 use super::{Writer, listed};
-use crate::model::access_rule::{RuleCommand, RuleEdit, RuleTerms, TimeLimit};
-use crate::model::command::{Reference, Verb};
-use crate::model::condition::{Date, RuleTest};
-use crate::model::hours::{HoursCommand, Opening};
-use crate::model::ids::RuleId;
-use crate::model::memberships::{EditMayAssign, PlaceMembers, Placement};
-use crate::model::place::{Bounds, Place};
 
 impl Writer<'_> {
     pub(super) fn rule(&self, id: &RuleId, command: &RuleCommand) -> String {

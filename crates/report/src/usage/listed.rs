@@ -4,15 +4,15 @@
 //! application has, permissions of a set that is not assigned, scopes of a control that no user
 //! group has, and rights of a role that nobody has.
 
-use crate::model::access::{Level, Levels};
-use crate::model::ids::*;
-use crate::model::name::abbreviate;
-use crate::model::object::{Group, UserType};
-use crate::model::permission::Permission;
-use crate::model::place::Place;
-use crate::model::report::usage::{KINDS, Used};
-use crate::model::scopes;
-use crate::model::state::{OrgState, State};
+use bailiwick_model::access::{Level, Levels};
+use bailiwick_model::ids::*;
+use bailiwick_model::name::abbreviate;
+use bailiwick_model::object::{Group, UserType};
+use bailiwick_model::permission::Permission;
+use bailiwick_model::place::Place;
+use bailiwick_model::report::usage::{KINDS, Used};
+use bailiwick_model::scopes;
+use bailiwick_model::state::{OrgState, State};
 
 /// Kinds of objects by which a list can be narrowed.
 const OBJECTS: [&str; 16] = [

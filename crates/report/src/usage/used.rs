@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal, administers};
-use crate::decide::evaluate::{Attempt, Basis, MatchedEndpoint, Trace, evaluate};
-use crate::model::access::{Level, Levels};
-use crate::model::admin_module::AdminModule;
-use crate::model::bundles::grants_of_set;
-use crate::model::cell::Cell;
-use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::*;
-use crate::model::object::{CredentialKind, Group, User, UserType};
-use crate::model::permission::{Action, Permission};
-use crate::model::place::Place;
-use crate::model::reach::Reach;
-use crate::model::report::usage::Used;
-use crate::model::request::{Ask, Obligations, Reason, Request, Verdict};
-use crate::model::scopes::{self, HeldScope};
-use crate::model::state::{OrgState, State, Via};
+use bailiwick_decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal, administers};
+use bailiwick_decide::evaluate::{Attempt, Basis, MatchedEndpoint, Trace, evaluate};
+use bailiwick_model::access::{Level, Levels};
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::cell::Cell;
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::ids::*;
+use bailiwick_model::object::{CredentialKind, Group, User, UserType};
+use bailiwick_model::permission::{Action, Permission};
+use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::report::usage::Used;
+use bailiwick_model::request::{Ask, Obligations, Reason, Request, Verdict};
+use bailiwick_model::scopes::{self, HeldScope};
+use bailiwick_model::state::{OrgState, State, Via};
 
 /// Returns the grants that permit a request; empty if the request is denied.
 pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {

@@ -1,6 +1,6 @@
 //! The messages of `Reports::abilities`.
 
-use bailiwick_policy::report::abilities::Abilities;
+use bailiwick_model::report::abilities::Abilities;
 use serde::{Deserialize, Serialize};
 
 /// A request for the abilities of the caller, in the state of the node that answers.

@@ -1,6 +1,6 @@
 //! The messages of `Reports::check_assuming`, and of the read `test_checks`.
 
-use bailiwick_policy::ids::Tick;
+use bailiwick_model::ids::Tick;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 

@@ -1,10 +1,10 @@
 //! The messages of `Reports::attachments`.
 
-use bailiwick_policy::attachment::{Attachment, AttachmentKind};
-use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::object::Object;
-use bailiwick_policy::stored::{self, Stored};
+use bailiwick_model::attachment::{Attachment, AttachmentKind};
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_model::limits::PAGE_ROWS_MAX;
+use bailiwick_model::object::Object;
+use bailiwick_model::stored::{self, Stored};
 use serde::{Deserialize, Serialize};
 
 use super::{At, bounded};

@@ -1,6 +1,6 @@
 //! The messages of `Reports::audit_feed`.
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 
 use super::{AuditEntry, AuditQuery, HistoryEvent, Receipt};

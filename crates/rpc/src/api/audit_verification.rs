@@ -1,6 +1,6 @@
 //! The messages of `Reports::verify_audit`.
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 
 /// How long the members have to verify their audit logs, in milliseconds.

@@ -1,6 +1,6 @@
 //! A backup of the whole cluster: taken by one node, and sent in pieces.
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use bailiwick_policy::codec::deserialize_noting_unknown;
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
-use bailiwick_policy::impact::Impact;
-use bailiwick_policy::outcome::Change;
+use bailiwick_model::codec::deserialize_noting_unknown;
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::{ObjectId, RequestId, Revision};
+use bailiwick_model::outcome::Change;
+use bailiwick_model::report::impact::Impact;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
@@ -194,11 +194,11 @@ pub fn decode_command(bytes: &[u8]) -> Result<Command, ApiError> {
 mod tests {
     use std::sync::Arc;
 
-    use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::object::{
+    use bailiwick_model::ids::Tick;
+    use bailiwick_model::object::{
         Audience, ControlGrant, Membership, Meta, Object, User, UserGroup, UserMore, UserType,
     };
-    use bailiwick_policy::place::{Bounds, Place};
+    use bailiwick_model::place::{Bounds, Place};
 
     use super::*;
 

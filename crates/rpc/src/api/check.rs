@@ -1,8 +1,8 @@
 //! Questions and answers of the check service.
 
-use bailiwick_policy::decide::request::Context;
-use bailiwick_policy::explain::Explanation;
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::report::explain::Explanation;
+use bailiwick_model::request::Context;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 

@@ -3,7 +3,7 @@
 //! Nodes also exchange them. Each has all fields of its counterpart in `Browse::denies`, under the
 //! same names, so a node that knows only those messages can take part.
 
-use bailiwick_policy::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
 use super::{DeniesReply, DeniesRequest, DenyRow};

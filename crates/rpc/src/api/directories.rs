@@ -1,7 +1,7 @@
 //! The messages of `Reports::directories`.
 
-use bailiwick_policy::ids::{OrgCode, Revision, Tick};
-use bailiwick_policy::report::directories::DirectorySummary;
+use bailiwick_model::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::report::directories::DirectorySummary;
 use serde::{Deserialize, Serialize};
 
 use super::At;

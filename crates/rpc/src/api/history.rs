@@ -1,6 +1,6 @@
 //! The messages of `Reports::revision_at` and `Reports::decision_history`.
 
-use bailiwick_policy::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
 use super::{At, AuditEntry, CheckContext, CheckReply};

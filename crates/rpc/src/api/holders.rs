@@ -1,7 +1,7 @@
 //! The messages of `Reports::holders`.
 
-use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::report::holders::Holder;
+use bailiwick_model::ids::{OrgCode, Revision};
+use bailiwick_model::report::holders::Holder;
 use serde::{Deserialize, Serialize};
 
 use super::{AbleRow, At, CheckContext, WhoCanReply, WhoCanRequest};

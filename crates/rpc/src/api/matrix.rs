@@ -1,7 +1,8 @@
 //! The messages of `Reports::matrix`.
 
-use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::report::matrix::{MatrixQuery, MatrixWindow};
+use bailiwick_model::ids::{OrgCode, Revision};
+use bailiwick_model::report::matrix::query::MatrixQuery;
+use bailiwick_model::report::matrix::window::MatrixWindow;
 use serde::{Deserialize, Serialize};
 
 use super::At;

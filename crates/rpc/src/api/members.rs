@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 
 /// A member of the cluster.

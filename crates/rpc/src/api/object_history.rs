@@ -1,7 +1,7 @@
 //! The reply of `Reports::object_history`.
 
-use bailiwick_policy::ids::{ObjectId, Revision};
-pub use bailiwick_policy::report::relations::HistoryEvent;
+use bailiwick_model::ids::{ObjectId, Revision};
+pub use bailiwick_model::report::history::HistoryEvent;
 use serde::{Deserialize, Serialize};
 
 use super::{AuditEntry, AuditReply};

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::report::overview::{ChangeSummary, LISTED, Overview};
+use bailiwick_model::ids::{OrgCode, Revision};
+use bailiwick_model::report::overview::{ChangeSummary, LISTED, Overview};
 use serde::{Deserialize, Serialize};
 
 use super::{At, Denial};

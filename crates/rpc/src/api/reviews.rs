@@ -1,7 +1,7 @@
 //! The messages of `Reports::reviews` and `Reports::review`.
 
-use bailiwick_policy::ids::{OrgCode, ReviewId, Revision, Tick};
-use bailiwick_policy::report::reviews::{ItemFilter, ReviewPage, ReviewSummary};
+use bailiwick_model::ids::{OrgCode, ReviewId, Revision, Tick};
+use bailiwick_model::report::reviews::{ItemFilter, ReviewPage, ReviewSummary};
 use serde::{Deserialize, Serialize};
 
 use super::At;

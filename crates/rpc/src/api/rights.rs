@@ -1,7 +1,7 @@
 //! The messages of `Reports::rights`.
 
-use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::report::rights::Rights;
+use bailiwick_model::ids::OrgCode;
+use bailiwick_model::report::rights::Rights;
 use serde::{Deserialize, Serialize};
 
 use super::At;

@@ -1,9 +1,9 @@
 //! The messages that list rules, opening hours, placed memberships and assignable groups.
 
-use bailiwick_policy::ids::{OrgCode, Revision, RuleId, UserGroupId, UserId};
-use bailiwick_policy::name::Name;
-use bailiwick_policy::object::Object;
-use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_model::ids::{OrgCode, Revision, RuleId, UserGroupId, UserId};
+use bailiwick_model::name::Name;
+use bailiwick_model::object::Object;
+use bailiwick_model::place::{Bounds, Place};
 use serde::{Deserialize, Serialize};
 
 use super::At;

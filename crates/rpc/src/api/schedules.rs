@@ -1,9 +1,9 @@
 //! The messages of `Reports::schedules`.
 
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::report::overview::ScheduleSummary;
-use bailiwick_policy::schedule::ScheduleId;
+use bailiwick_model::command::Command;
+use bailiwick_model::ids::{OrgCode, Revision};
+use bailiwick_model::report::overview::ScheduleSummary;
+use bailiwick_model::schedule::ScheduleId;
 use serde::{Deserialize, Serialize};
 
 use super::At;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use bailiwick_policy::ids::{CredentialId, OrgCode, Tick, UserId};
+use bailiwick_model::ids::{CredentialId, OrgCode, Tick, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::token::Token;

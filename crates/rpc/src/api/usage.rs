@@ -1,6 +1,6 @@
 //! Messages about when grants were last used. Lenient like all of the wire.
 
-use bailiwick_policy::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of rows in one page of `usage`.

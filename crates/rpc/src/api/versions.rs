@@ -1,7 +1,7 @@
 //! The builds of the members, and the cluster version.
 
-use bailiwick_policy::ids::Revision;
-pub use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_model::ids::Revision;
+pub use bailiwick_model::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
 /// The identity of a binary.

@@ -5,7 +5,7 @@
 
 use std::ops::Not;
 
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_model::ids::OrgCode;
 use serde::{Deserialize, Serialize};
 
 use crate::api::At;

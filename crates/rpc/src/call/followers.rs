@@ -1,7 +1,7 @@
 //! The list of followers.
 
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::report::fleet::FollowerRow;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::report::fleet::FollowerRow;
 use serde::{Deserialize, Serialize};
 
 /// The followers by ID, and the nodes that did not reply.

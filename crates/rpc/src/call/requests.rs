@@ -1,14 +1,15 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
-use bailiwick_policy::ids::{
+use bailiwick_model::ids::{
     ApplicationId, CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick,
 };
-use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
-use bailiwick_policy::report::fleet::{CopyUser, FollowerRow};
-use bailiwick_policy::report::holders::period::Tenure;
-use bailiwick_policy::report::list::ListQuery;
-use bailiwick_policy::report::overview::{ChangeSummary, Notice};
-use bailiwick_policy::report::zone_groups::ZoneGroups;
+use bailiwick_model::report::actions::{ActionMatrix, ActionRight};
+use bailiwick_model::report::fleet::{CopyUser, FollowerRow};
+use bailiwick_model::report::holders::Tenure;
+use bailiwick_model::report::list::ListQuery;
+use bailiwick_model::report::notices::Notice;
+use bailiwick_model::report::overview::ChangeSummary;
+use bailiwick_model::report::zone_groups::ZoneGroups;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 

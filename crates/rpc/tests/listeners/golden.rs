@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_model::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::codec::{decode, encode};
 use bailiwick_rpc::compatibility::PeerVersions;
 use bailiwick_rpc::peer::PEER_SERVICE;

@@ -5,12 +5,12 @@
 use std::io::{Read, Write as _};
 use std::sync::Arc;
 
-use bailiwick_policy::effects::{AuditHeader, Effects, Position, Step, Write};
-use bailiwick_policy::erasure::Erasure;
-use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::outcome::Recorded;
-use bailiwick_policy::stored::Stored;
-use bailiwick_policy::version::VersionRange;
+use bailiwick_model::effects::{AuditHeader, Effects, Position, Step, Write};
+use bailiwick_model::erasure::Erasure;
+use bailiwick_model::ids::{RequestId, Tick};
+use bailiwick_model::outcome::Recorded;
+use bailiwick_model::stored::Stored;
+use bailiwick_model::version::VersionRange;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
@@ -190,9 +190,9 @@ fn inflate(deflated: &[u8]) -> Result<Vec<u8>, Fault> {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::object::Meta;
-    use bailiwick_policy::stored::Tombstone;
-    use bailiwick_policy::version::ClusterVersion;
+    use bailiwick_model::object::Meta;
+    use bailiwick_model::stored::Tombstone;
+    use bailiwick_model::version::ClusterVersion;
     use proptest::prelude::*;
 
     use super::*;

@@ -1,7 +1,7 @@
 //! The payload of a log entry at cluster version 1: `[version u16][named MessagePack]` of a command
 //! with its envelope.
 
-use bailiwick_policy::command::Envelope;
+use bailiwick_model::command::Envelope;
 use bytes::{BufMut, Bytes};
 
 use super::strict;

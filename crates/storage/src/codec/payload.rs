@@ -1,7 +1,7 @@
 //! The payload of a log entry: a command at cluster version 1, and effects from version 2 on.
 
-use bailiwick_policy::command::Envelope;
-use bailiwick_policy::effects::Effects;
+use bailiwick_model::command::Envelope;
+use bailiwick_model::effects::Effects;
 
 use super::{decode_envelope, effects};
 use crate::fault::Fault;

@@ -2,7 +2,7 @@
 //! On the wire the same types are lenient; on disk and in the log a field that is skipped would be
 //! a change that is not made.
 
-use bailiwick_policy::codec::deserialize_noting_unknown;
+use bailiwick_model::codec::deserialize_noting_unknown;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

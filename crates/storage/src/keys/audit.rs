@@ -8,8 +8,8 @@
 //! [revision of the erasure u64][head after the erasure, 32 bytes][row by position]`. The seal is
 //! `sha256(head of row n-1 ‖ version ‖ head ‖ everything after the seal)`.
 
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::outcome::AuditRow;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::outcome::AuditRow;
 use sha2::{Digest, Sha256};
 
 use crate::codec::{frame, strict};

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::command::Actor;
-use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::report::relations::{changes_group_sets, related_objects};
-use bailiwick_policy::stored::Delta;
+use bailiwick_model::command::Actor;
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::relations::{changes_group_sets, related_objects};
+use bailiwick_model::stored::Delta;
 
 use super::object;
 use crate::fault::Fault;

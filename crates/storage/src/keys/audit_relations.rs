@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::report::relations::{changes_group_sets, related_objects};
+use bailiwick_model::ids::Revision;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::relations::{changes_group_sets, related_objects};
 
 use super::audit_index::AuditSubject;
 use crate::engine::{Batch, Engine, Space};

@@ -3,11 +3,12 @@
 //! loads: an org before what is in it, a store before its tills. Nothing in an org needs anything
 //! else of it to be there first. Value: the object by position.
 
-use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::object::Object;
-use bailiwick_policy::stored::Stored;
-use serde::de::DeserializeOwned;
 use std::sync::Arc;
+
+use bailiwick_model::ids::ObjectId;
+use bailiwick_model::object::Object;
+use bailiwick_model::stored::Stored;
+use serde::de::DeserializeOwned;
 
 use crate::codec::{frame, strict};
 use crate::fault::Fault;
@@ -169,8 +170,8 @@ fn read<T: DeserializeOwned>(payload: &[u8]) -> Result<Arc<T>, Fault> {
 mod tests {
     use super::*;
     use crate::sample;
-    use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::state::State;
+    use bailiwick_model::ids::Tick;
+    use bailiwick_model::state::State;
     use proptest::prelude::*;
 
     #[test]

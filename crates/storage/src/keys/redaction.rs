@@ -1,8 +1,8 @@
 //! Space `watermark`, keys `redaction` ‖ revision: the erasures whose audit rows are not all
 //! rewritten yet. The value has named fields. It holds the user's data, and is never in a snapshot.
 
-use bailiwick_policy::erasure::Redactor;
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::erasure::Redactor;
+use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 
 use super::audit::{ErasureRef, Head};

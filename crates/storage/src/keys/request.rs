@@ -1,8 +1,8 @@
 //! Space `requests`: what became of a request. Key: its id, sixteen bytes, big-endian, so in order
 //! of making. Value: by position.
 
-use bailiwick_policy::ids::RequestId;
-use bailiwick_policy::outcome::Recorded;
+use bailiwick_model::ids::RequestId;
+use bailiwick_model::outcome::Recorded;
 
 use crate::codec::{frame, strict};
 use crate::fault::Fault;

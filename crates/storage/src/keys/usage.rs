@@ -3,7 +3,7 @@
 //! key of one zero alone stands the window: since when is counted, in milliseconds since 1970, and
 //! how many uses found no room, eight bytes each.
 
-use bailiwick_policy::ids::Tick;
+use bailiwick_model::ids::Tick;
 
 use crate::codec::frame;
 use crate::fault::Fault;

@@ -1,9 +1,9 @@
 //! Space `watermark`: how far the state on disk has come, in one row, written with every batch and
 //! when the database is made, so that its absence is damage. Key `state`; named fields.
 
-use bailiwick_policy::effects::EntryId;
-use bailiwick_policy::ids::{RequestId, Revision, Tick};
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_model::effects::EntryId;
+use bailiwick_model::ids::{RequestId, Revision, Tick};
+use bailiwick_model::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
 use super::audit::Head;

@@ -9,13 +9,9 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
-use bailiwick_policy::plan::RULES;
+use bailiwick_model::version::RULES;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use tokio::sync::oneshot;
-
-use shared::Found;
-pub(crate) use shared::LogShared;
-use writer::{Done, Request, Writer};
 
 use crate::engine::{Database, Engine, Order, Space, Visit};
 use crate::fault::{Fault, FaultKind};
@@ -24,6 +20,9 @@ use crate::keys;
 use crate::progress::Marks;
 use crate::types::{Entry, EntryPayload, LogId, Types, Vote};
 use crate::worker::{Driver, Worker};
+use shared::Found;
+pub(crate) use shared::LogShared;
+use writer::{Done, Request, Writer};
 
 /// The log, and the vote, which is a part of it. Given to Raft, which owns it.
 pub struct LogStore {

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::command::Command;
-use bailiwick_policy::issuer::*;
-use bailiwick_policy::object::{Platform, Settings};
-use bailiwick_policy::stored::Stored;
+use bailiwick_model::command::Command;
+use bailiwick_model::issuer::*;
+use bailiwick_model::object::{Platform, Settings};
+use bailiwick_model::stored::Stored;
 
 use super::{id, meta};
 

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::access::{Class, Grant, Levels};
-use bailiwick_policy::command::{Assign, Command, Field, NewKey, PutMode, UserRow, Verb};
-use bailiwick_policy::ids::*;
-use bailiwick_policy::object::*;
-use bailiwick_policy::permission::{Action, Actions, ModuleGrant, Permission};
-use bailiwick_policy::place::{Bounds, Place, PlaceLevel};
-use bailiwick_policy::platform::*;
-use bailiwick_policy::stored::Stored;
+use bailiwick_model::access::{Class, Grant, Levels};
+use bailiwick_model::command::{Assign, Command, Field, NewKey, PutMode, UserRow, Verb};
+use bailiwick_model::ids::*;
+use bailiwick_model::object::*;
+use bailiwick_model::permission::{Action, Actions, ModuleGrant, Permission};
+use bailiwick_model::place::{Bounds, Place, PlaceLevel};
+use bailiwick_model::platform::*;
+use bailiwick_model::stored::Stored;
 
 use super::{id, meta};
 

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::command::{Command, Field};
-use bailiwick_policy::ids::{OrgCode, RequestId, Revision, Tick};
-use bailiwick_policy::object::{Proposal, Settings};
-use bailiwick_policy::stored::Stored;
+use bailiwick_model::command::{Command, Field};
+use bailiwick_model::ids::{OrgCode, RequestId, Revision, Tick};
+use bailiwick_model::object::{Proposal, Settings};
+use bailiwick_model::stored::Stored;
 
 use super::{id, meta};
 

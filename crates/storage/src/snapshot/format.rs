@@ -18,8 +18,8 @@
 use std::io::{BufReader, Read, Write};
 use std::sync::Arc;
 
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::state::State;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::state::State;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use sha2::{Digest, Sha256};
@@ -496,7 +496,7 @@ fn record(bytes: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
 mod tests {
     use super::*;
     use crate::sample;
-    use bailiwick_policy::outcome::AuditRow;
+    use bailiwick_model::outcome::AuditRow;
     use proptest::prelude::*;
 
     fn written() -> (Vec<u8>, State) {
@@ -507,7 +507,7 @@ mod tests {
         for (n, recorded) in sample::recorded(2).into_iter().enumerate() {
             state
                 .requests
-                .insert(bailiwick_policy::ids::RequestId(n as u128 + 1), Arc::new(recorded));
+                .insert(bailiwick_model::ids::RequestId(n as u128 + 1), Arc::new(recorded));
         }
         let rows: Vec<_> = (1..=3)
             .map(|n| {

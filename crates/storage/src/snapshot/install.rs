@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::state::State;
+use bailiwick_model::state::State;
 use tokio::sync::oneshot;
 
 use super::{SnapshotFile, format};

@@ -15,19 +15,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
-use bailiwick_policy::ids::Revision;
-use bailiwick_policy::state::State;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::state::State;
 use bytes::Bytes;
 use parking_lot::Mutex;
-
-pub(crate) use build::{backup, build, is_outdated};
-pub(crate) use install::{Installed, install};
-pub use receive::Receiving;
 
 use crate::chain::ChainVerdict;
 use crate::fault::{Fault, FaultKind};
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::{disk, failpoint};
+pub(crate) use build::{backup, build, is_outdated};
+pub(crate) use install::{Installed, install};
+pub use receive::Receiving;
 
 /// A finished file: read-only, verified when it was written or received. The handle keeps it
 /// readable even when a newer snapshot has taken its place.

@@ -3,16 +3,16 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::command::Envelope;
-use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::effects::{AppliedStep, Effects};
-use bailiwick_policy::erasure::{Erased, Redactor};
-use bailiwick_policy::execute::execute;
-use bailiwick_policy::ids::RequestId;
-use bailiwick_policy::index::Index;
-use bailiwick_policy::outcome::{AuditRow, Recorded};
-use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_decide::PolicyView;
+use bailiwick_decide::index::Index;
+use bailiwick_model::command::Envelope;
+use bailiwick_model::effects::{AppliedStep, Effects};
+use bailiwick_model::erasure::{Erased, Redactor};
+use bailiwick_model::ids::RequestId;
+use bailiwick_model::outcome::{AuditRow, Recorded};
+use bailiwick_model::state::State;
+use bailiwick_model::version::ClusterVersion;
+use bailiwick_plan::execute::execute;
 use tokio::sync::oneshot;
 
 use super::persist::Written;

@@ -1,6 +1,6 @@
 //! Adds the keys of relations to the audit index, for rows that an older release wrote.
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 
 use crate::engine::{Batch, Engine, Order, Space, Visit};
 use crate::fault::Fault;

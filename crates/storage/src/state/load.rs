@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::state::State;
+use bailiwick_model::state::State;
 
 use crate::content::content_hash;
 use crate::engine::{Engine, Order, Space, Visit};

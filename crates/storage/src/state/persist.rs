@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bailiwick_policy::ids::{RequestId, Revision};
-use bailiwick_policy::outcome::Recorded;
-use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_model::ids::{RequestId, Revision};
+use bailiwick_model::outcome::Recorded;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
 use tokio::sync::oneshot;
 
 use super::{backfill, pruning};
@@ -468,10 +468,10 @@ impl Step for Persister {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::command::Actor;
-    use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::outcome::{AuditRow, Outcome};
-    use bailiwick_policy::stored::Delta;
+    use bailiwick_model::command::Actor;
+    use bailiwick_model::ids::Tick;
+    use bailiwick_model::outcome::{AuditRow, Outcome};
+    use bailiwick_model::stored::Delta;
 
     use super::*;
     use crate::engine::Op;
@@ -481,7 +481,7 @@ mod tests {
     fn a_request_id_that_is_used_again_in_the_same_batch_is_kept() {
         let id = RequestId(7);
         let outcome = Outcome::Committed {
-            revision: bailiwick_policy::ids::Revision(3),
+            revision: bailiwick_model::ids::Revision(3),
             changed: true,
             warnings: Vec::new(),
         };

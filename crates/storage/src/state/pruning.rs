@@ -1,6 +1,6 @@
 //! Deletes the audit rows that lie below the floor, which readers already ignore.
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 
 use crate::engine::{Batch, Engine, Order, Space, Visit};
 use crate::fault::Fault;

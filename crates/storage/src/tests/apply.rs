@@ -1,7 +1,7 @@
 //! Applying: one view for each batch, not ahead of the log, strict about what it is given.
 
-use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::ids::Revision;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
 
@@ -140,7 +140,7 @@ async fn rejections_and_memberships_raise_no_revision() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
     let refused = Command::Suspend {
-        target: bailiwick_policy::ids::ObjectId::Store(id("acme"), id("nowhere")),
+        target: bailiwick_model::ids::ObjectId::Store(id("acme"), id("nowhere")),
     };
     let refused = carrying(3, request(3), Actor::Credential(operator()), refused);
     let membership = Entry {

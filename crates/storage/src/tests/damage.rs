@@ -48,9 +48,9 @@ async fn a_rotten_audit_row_is_found_by_reading_it_and_by_judging_the_chain() {
     disk.state().unwrap().rot(Space::Audit, 2, 20);
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
     assert_eq!(store.audit.verify().unwrap_err().kind, FaultKind::Corrupt);
-    assert!(store.audit.rows(bailiwick_policy::ids::Revision(1), 10).is_err());
+    assert!(store.audit.rows(bailiwick_model::ids::Revision(1), 10).is_err());
     assert!(
-        store.audit.rows(bailiwick_policy::ids::Revision(1), 2).is_ok(),
+        store.audit.rows(bailiwick_model::ids::Revision(1), 2).is_ok(),
         "rows behind a page aren't read"
     );
 }
@@ -76,7 +76,7 @@ async fn a_missing_mark_is_damage_and_not_a_beginning() {
 async fn a_lost_object_is_found_by_the_content_hash() {
     let disk = closed().await;
     let mut batch = Batch::default();
-    let store = bailiwick_policy::ids::ObjectId::Store(id("acme"), id("s3"));
+    let store = bailiwick_model::ids::ObjectId::Store(id("acme"), id("s3"));
     batch.delete(Space::Objects, keys::object::key(&store));
     disk.state().unwrap().write(batch, true).unwrap();
     assert!(refused(&disk).to_string().contains("content hash"));
@@ -112,7 +112,7 @@ async fn a_state_older_than_the_purged_log_is_refused() {
     state.put(Space::Watermark, keys::watermark::KEY, keys::watermark::value(&Default::default()));
     state.delete_range(
         Space::Audit,
-        keys::audit::key(bailiwick_policy::ids::Revision(0)),
+        keys::audit::key(bailiwick_model::ids::Revision(0)),
         keys::END,
     );
     disk.state().unwrap().write(state, true).unwrap();

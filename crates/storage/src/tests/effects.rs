@@ -1,8 +1,8 @@
 //! Applying the entries of cluster version 2.
 
-use bailiwick_policy::effects::{Effects, EntryId, Position};
-use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_model::effects::{Effects, EntryId, Position};
+use bailiwick_model::state::State;
+use bailiwick_model::version::ClusterVersion;
 
 use super::*;
 use crate::types::Payload;

@@ -1,12 +1,12 @@
 //! Erasure: what it rewrites, that every route leads to the same bytes, and what verifying detects.
 
-use bailiwick_policy::command::{Field, UserRow};
-use bailiwick_policy::effects::{Effects, EntryId, Position};
-use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{CredentialKind, UserType};
-use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_model::command::{Field, UserRow};
+use bailiwick_model::effects::{Effects, EntryId, Position};
+use bailiwick_model::ids::{ObjectId, Revision};
+use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::{CredentialKind, UserType};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::version::ClusterVersion;
 use openraft::storage::RaftSnapshotBuilder;
 
 use super::golden::golden;

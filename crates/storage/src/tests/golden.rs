@@ -4,14 +4,14 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use bailiwick_policy::audit_retention::{AuditRetention, Floor, Retention};
-use bailiwick_policy::effects::{Effects, EntryId, Write};
-use bailiwick_policy::ids::{RequestId, Revision, Tick};
-use bailiwick_policy::object::Meta;
-use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_model::audit_retention::{AuditRetention, Floor, Retention};
+use bailiwick_model::effects::{Effects, EntryId, Write};
+use bailiwick_model::ids::{RequestId, Revision, Tick};
+use bailiwick_model::object::Meta;
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::state::State;
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::version::ClusterVersion;
 use sha2::{Digest, Sha256};
 
 use crate::codec::{Logged, decode_payload};

@@ -14,19 +14,18 @@ mod suite;
 
 use std::sync::Arc;
 
-use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
-use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::object::Secret;
+use bailiwick_model::command::{Actor, Command, Envelope, PutMode, StoreRow};
+use bailiwick_model::ids::{RequestId, Tick};
+use bailiwick_model::object::Secret;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
 
-use crate::MemoryDisk;
 use crate::engine::{Engine, MemoryEngine};
 use crate::open::{Opened, Storage};
 use crate::sample::{id, log_id};
 use crate::types::{Entry, EntryPayload, TypeConfig};
 use crate::views::View;
 use crate::worker::Driver;
-use crate::{content_hash, encode_envelope};
+use crate::{MemoryDisk, content_hash, encode_envelope};
 
 /// A day in 2026, in milliseconds.
 const NOW: u64 = 1_780_000_000_000;
@@ -66,7 +65,7 @@ fn entry(index: u64) -> Entry {
 }
 
 /// Whom the first entry lets in.
-fn operator() -> bailiwick_policy::ids::CredentialId {
+fn operator() -> bailiwick_model::ids::CredentialId {
     id("operator-1")
 }
 

@@ -3,15 +3,15 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::access::{Class, Level};
-use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::decide::request::{Reason, Request, Subject};
-use bailiwick_policy::execute::execute;
-use bailiwick_policy::object::{Endpoint, Group, GroupKind, Meta};
-use bailiwick_policy::outcome::{Outcome, RejectionCode};
-use bailiwick_policy::plan::RULES;
-use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
+use bailiwick_model::access::{Class, Level};
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::object::{Endpoint, Group, GroupKind, Meta};
+use bailiwick_model::outcome::{Outcome, RejectionCode};
+use bailiwick_model::request::{Reason, Request, Subject};
+use bailiwick_model::state::State;
+use bailiwick_model::stored::Stored;
+use bailiwick_model::version::RULES;
+use bailiwick_plan::execute::execute;
 
 use super::golden::golden;
 use super::*;
@@ -121,8 +121,8 @@ async fn what_todays_rules_would_refuse_opens_and_works() {
     );
     // It is answered about, by the index as by the state.
     let request = Request::call("acme", Subject::Store("s2"), "POST", "/v2/returns/7:cancel");
-    let answer = bailiwick_policy::decide::decide(&view(&store).index, &request);
-    assert_eq!(answer, bailiwick_policy::decide::evaluate::decide(&state, &request));
+    let answer = bailiwick_decide::decide(&view(&store).index, &request);
+    assert_eq!(answer, bailiwick_decide::evaluate::decide(&state, &request));
     assert_eq!(answer.reason, Reason::EndpointUnmapped, "it is found, and belongs to no resource");
 
     let edit = |group: &str, name: Option<&str>| Command::EditGroup {

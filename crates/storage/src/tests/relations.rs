@@ -1,7 +1,7 @@
 //! The index of relations, for rows that release 4a0de200 wrote without it.
 
-use bailiwick_policy::command::{Field, ZoneRow};
-use bailiwick_policy::ids::{ObjectId, Revision};
+use bailiwick_model::command::{Field, ZoneRow};
+use bailiwick_model::ids::{ObjectId, Revision};
 
 use super::*;
 use crate::engine::{Batch, Order, Space};

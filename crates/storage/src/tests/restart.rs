@@ -1,6 +1,6 @@
 //! What a restart keeps: everything acknowledged, whether the state had been written or not.
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 
 use super::*;
 use crate::keys::audit_index::AuditSubject;
@@ -119,7 +119,7 @@ async fn rows_about_several_subjects_are_read_in_order_and_once() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..12).await;
     let store_of =
-        |code| AuditSubject::Object(bailiwick_policy::ids::ObjectId::Store(id("acme"), id(code)));
+        |code| AuditSubject::Object(bailiwick_model::ids::ObjectId::Store(id("acme"), id(code)));
     let all = store.audit.rows(Revision(0), 100).unwrap();
     assert_eq!(
         all.iter().map(|row| row.revision.0).collect::<Vec<_>>(),

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_model::ids::Revision;
 use openraft::storage::RaftSnapshotBuilder;
 
 use super::*;

@@ -8,10 +8,11 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::ids::Tick;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+
 use super::holder::{Grant, Holder, ListId, PlaceList, Right};
-use crate::model::ids::Tick;
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
 
 /// The search stops after this much excess for one recipient. One item already rejects the plan;
 /// the rest only adds to the rejection's examples and count.

@@ -7,17 +7,18 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::cell::Cell;
+use bailiwick_model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
+use bailiwick_model::object::{Group, Routes};
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::scopes;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::Delta;
+
 use super::holder::Right;
 use super::{Delegation, Snapshot};
-use crate::decide::evaluate::{MatchedEndpoint, OwnReach, Templates};
-use crate::model::cell::Cell;
-use crate::model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
-use crate::model::object::{Group, Routes};
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::scopes;
-use crate::model::state::OrgState;
-use crate::model::stored::Delta;
+use crate::evaluate::{MatchedEndpoint, OwnReach, Templates};
 
 impl Delegation<'_> {
     /// Describes the changed endpoints that open calls which the giver may not open.

@@ -2,18 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::ids::{ControlId, RoleId, SetId};
+use bailiwick_model::object::{RoleGrant, SetGrant, User, UserGroup, UserMore, UserType};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::scopes;
+
 use super::Snapshot;
 use super::holder::{Holder, Right};
 use crate::authority::rights::{AdminRights, reserved};
-use crate::model::bundles::grants_of_set;
-use crate::model::ids::{ControlId, RoleId, SetId};
-use crate::model::object::{RoleGrant, SetGrant, User, UserGroup, UserMore, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::scopes;
 
 /// The rights of a user other than an owner, without their places and periods. The delegation rule
 /// rejects every assignment of a bundle with other rights, unless the recipient already has them.
-pub(crate) struct Giver<'a> {
+pub struct Giver<'a> {
     snapshot: Snapshot<'a>,
     user: &'a User,
     rights: BTreeSet<Right>,

@@ -3,16 +3,17 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_model::bundles::{grants_of_set, rights_of_role, set_grants};
+use bailiwick_model::ids::{PrivilegeId, RuleId, ScopeId, Tick, UserGroupId};
+use bailiwick_model::memberships::PlacedMembership;
+use bailiwick_model::object::{Application, RoleGrant, SetGrant, User, UserGroup};
+use bailiwick_model::permission::Permission;
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::scopes::{self, overlap, tighter};
+use bailiwick_model::state::OrgState;
+use bailiwick_model::temporary_places::{TemporaryPlace, has_time_left, lasts_for};
+
 use super::Snapshot;
-use crate::model::bundles::{grants_of_set, rights_of_role, set_grants};
-use crate::model::ids::{PrivilegeId, RuleId, ScopeId, Tick, UserGroupId};
-use crate::model::memberships::PlacedMembership;
-use crate::model::object::{Application, RoleGrant, SetGrant, User, UserGroup};
-use crate::model::permission::Permission;
-use crate::model::place::{Bounds, Place};
-use crate::model::scopes::{self, overlap, tighter};
-use crate::model::state::OrgState;
-use crate::model::temporary_places::{TemporaryPlace, has_time_left, lasts_for};
 
 /// All rights of a user, user group or application, including those that start later.
 pub(super) struct Holder<'a> {

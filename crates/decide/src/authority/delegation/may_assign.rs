@@ -6,13 +6,14 @@
 //! that comes after the membership is checked without the exemption, and one that came before it
 //! disables the exemption.
 
+use bailiwick_model::ids::{ObjectId, UserGroupId};
+use bailiwick_model::object::{Credential, CredentialKind, Meta, User};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::stored::AttachmentKind;
+use bailiwick_model::temporary_places::has_time_left;
+
 use super::Delegation;
 use super::holder::{Holder, Right};
-use crate::model::ids::{ObjectId, UserGroupId};
-use crate::model::object::{Credential, CredentialKind, Meta, User};
-use crate::model::place::{Bounds, Place};
-use crate::model::stored::AttachmentKind;
-use crate::model::temporary_places::has_time_left;
 
 /// Which memberships of a user are left out of the check.
 #[derive(Clone, Copy, PartialEq, Eq)]

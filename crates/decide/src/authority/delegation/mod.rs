@@ -36,23 +36,25 @@ mod users;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-pub(crate) use self::giver::Giver;
+use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
+use bailiwick_model::object::{
+    Application, Credential, CredentialKind, Group, Org, Store, User, UserGroup,
+};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::scopes::tighter;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Attachment, Delta, Grants, Stored};
+use bailiwick_model::version::ClusterVersion;
+
+#[doc(hidden)]
+pub use self::giver::Giver;
 use self::holder::{Holder, Right};
 use self::may_assign::Exemption;
 use crate::authority::rights::AdminRights;
-use crate::model::admin_module::AdminModule;
-use crate::model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
-use crate::model::object::{
-    Application, Credential, CredentialKind, Group, Org, Store, User, UserGroup,
-};
-use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::permission::Action;
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::scopes::tighter;
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, Delta, Grants, Stored};
-use crate::model::version::ClusterVersion;
 
 /// Rejects a plan that grants access which `giver` does not hold. `giver` belongs to the state
 /// before the plan, and `after` is the state after it.
@@ -73,7 +75,8 @@ pub(crate) fn check(
 
 /// Describes the access of `user` that `giver` could not grant now. Used by the lint. Placed
 /// memberships are left out, because they have their own author.
-pub(crate) fn exceeds_now(giver: &AdminRights<'_>, user: &User) -> Vec<String> {
+#[doc(hidden)]
+pub fn exceeds_now(giver: &AdminRights<'_>, user: &User) -> Vec<String> {
     let delegation = Delegation::new(giver, giver.state, giver.org, &[]);
     delegation.with_may_assign(user, |exemption| delegation.ordinary_excess(None, user, exemption))
 }

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::slice::from_ref;
 
+use bailiwick_model::ids::{ObjectId, UserGroupId};
+use bailiwick_model::object::{SetGrant, User, UserMore, UserType};
+use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::scopes::{overlap, tighter};
+
 use super::Delegation;
 use super::holder::{Holder, places_by_membership};
 use super::may_assign::Exemption;
 use crate::authority::placed_memberships::includes;
-use crate::model::ids::{ObjectId, UserGroupId};
-use crate::model::object::{SetGrant, User, UserMore, UserType};
-use crate::model::place::{Bounds, Place};
-use crate::model::place_set::PlaceSet;
-use crate::model::scopes::{overlap, tighter};
 
 impl Delegation<'_> {
     /// Checks what `user` has gained since `old`. Without `old`, all of the user's access counts.

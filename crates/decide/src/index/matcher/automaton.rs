@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bailiwick_model::path::{Part, canonical_segments, fold};
 use hashbrown::HashMap;
 
 use super::trie::{Branch, Trie, Tries};
 use super::{
     Accept, EDGE_BYTES, Edge, METHODS, Matcher, ROOT, Source, State, Table, Target, key, scan,
 };
-use crate::model::path::{Part, canonical_segments, fold};
 
 /// Limits the number of the automaton's states. Beyond it only the trie is used.
 #[derive(Clone, Copy, Debug)]

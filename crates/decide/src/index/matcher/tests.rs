@@ -1,13 +1,13 @@
 //! Tests that the automaton and the trie match the same endpoints as a comparison with every
 //! template.
 
+use bailiwick_model::path::{Part, RequestPath, canonical_segments, fold, readings};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::automaton::{Budget, build};
 use super::*;
-use crate::model::path::{Part, RequestPath, canonical_segments, fold, readings};
 
 /// A budget of zero states, so that only the trie is used.
 const TRIE: Budget = Budget { states_per_node: 0, states_free: 0 };

@@ -3,9 +3,10 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::path::{Part, RequestPath, fold, readings};
+
 use super::scan::next_segment;
 use super::{Accept, GET, HEAD, Match, ROOT, Table};
-use crate::model::path::{Part, RequestPath, fold, readings};
 
 /// The trie of the templates as they are, and that of the case-folded templates.
 #[derive(Debug)]

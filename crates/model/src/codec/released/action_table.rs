@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::action_table::Condition;
-use crate::model::ids::ScopeId;
+use crate::action_table::Condition;
+use crate::ids::ScopeId;
 
 /// The action table of an entity.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

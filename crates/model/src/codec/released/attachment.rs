@@ -6,17 +6,17 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{from_released, to_released};
-use crate::model::action_table::ActionTable;
-use crate::model::codec::objects::decode;
-use crate::model::directory::{Directory, Link};
-pub use crate::model::ids::ExternalId;
-use crate::model::ids::{IssuerId, ObjectId, OrgCode};
-use crate::model::issuer::{IssuerOptionsEdit, OptionsByIssuer};
-use crate::model::labels::{LabelEdits, Labels};
-use crate::model::object::{Meta, Object, SetGrant};
-use crate::model::sign_in::SignInRecord;
-use crate::model::stored::{self, Stored};
-use crate::model::temporary_places::TemporaryPlace;
+use crate::action_table::ActionTable;
+use crate::codec::objects::decode;
+use crate::directory::{Directory, Link};
+pub use crate::ids::ExternalId;
+use crate::ids::{IssuerId, ObjectId, OrgCode};
+use crate::issuer::{IssuerOptionsEdit, OptionsByIssuer};
+use crate::labels::{LabelEdits, Labels};
+use crate::object::{Meta, Object, SetGrant};
+use crate::sign_in::SignInRecord;
+use crate::stored::{self, Stored};
+use crate::temporary_places::TemporaryPlace;
 
 /// One kind of additional data about one object.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -6,18 +6,18 @@ use serde::{Deserialize, Serialize};
 
 use super::attachment::{AttachmentEdit, AttachmentKind};
 use super::from_released;
-use crate::model::codec::commands::{COMPOUND, EXTENDED, split_key, unwrap_leniently, wrap};
-use crate::model::codec::credentials::unwrap_expiry;
-use crate::model::codec::{self, reserved_org};
-use crate::model::command::{Command, Idempotency, PutMode};
-use crate::model::directory::Provision;
-use crate::model::group_sets::AssignGroupSets;
-use crate::model::ids::{OrgCode, Tick, UserId};
-use crate::model::mutation::{Approval, Mutation, Operation, Urgency, basic};
-use crate::model::review::ReviewCommand;
-use crate::model::schedule::{NewSchedule, ScheduleCommand};
-use crate::model::sign_in::SignInCommand;
-use crate::model::temporary_places::Widening;
+use crate::codec::commands::{COMPOUND, EXTENDED, split_key, unwrap_leniently, wrap};
+use crate::codec::credentials::unwrap_expiry;
+use crate::codec::{self, reserved_org};
+use crate::command::{Command, Idempotency, PutMode};
+use crate::directory::Provision;
+use crate::group_sets::AssignGroupSets;
+use crate::ids::{OrgCode, Tick, UserId};
+use crate::mutation::{Approval, Mutation, Operation, Urgency, basic};
+use crate::review::ReviewCommand;
+use crate::schedule::{NewSchedule, ScheduleCommand};
+use crate::sign_in::SignInCommand;
+use crate::temporary_places::Widening;
 
 /// Several commands and attachment edits that take effect as one change, or not at all.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

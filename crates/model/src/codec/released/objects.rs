@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 
 use super::attachment::AttachmentKind;
 use super::record::RecordId;
-use crate::model::codec::ids::{ERASURE, IdKind, RECORD};
-use crate::model::codec::platform_role;
-use crate::model::credential;
-use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::object::*;
-use crate::model::review::ReviewedUser;
-use crate::model::stored::{Delta, object_accessors};
+use crate::codec::ids::{ERASURE, IdKind, RECORD};
+use crate::codec::platform_role;
+use crate::credential;
+use crate::ids::{ObjectId, OrgCode};
+use crate::object::*;
+use crate::review::ReviewedUser;
+use crate::stored::{Delta, object_accessors};
 
 /// Any object.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

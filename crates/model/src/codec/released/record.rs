@@ -3,9 +3,9 @@
 
 use std::fmt;
 
-use crate::model::ids::{ObjectId, OrgCode, ReviewId, UserId};
-use crate::model::schedule::ScheduleId;
-use crate::model::stored;
+use crate::ids::{ObjectId, OrgCode, ReviewId, UserId};
+use crate::schedule::ScheduleId;
+use crate::stored;
 
 /// Identifies a record within its organisation. It is displayed as `KIND:ID`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

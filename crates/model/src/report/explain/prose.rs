@@ -1,10 +1,10 @@
 //! An explanation in words: one sentence, and lines for a terminal.
 
-use crate::model::path::RequestPath;
-use crate::model::place::Place;
-use crate::model::report::explain::{Explanation, Miss, Step, Way};
-use crate::model::request::{Ask, Reason};
-use crate::model::state::Via;
+use crate::path::RequestPath;
+use crate::place::Place;
+use crate::report::explain::{Explanation, Miss, Step, Way};
+use crate::request::{Ask, Reason};
+use crate::state::Via;
 
 /// Describes what was asked for. For a call, its method and path.
 pub fn asked(ask: Ask<'_>) -> String {

@@ -6,9 +6,9 @@ use std::fmt;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::access::Class;
 use crate::limits::MATRIX_TOGGLED_ROWS_MAX;
-use crate::model::access::Class;
-use crate::model::place::Place;
+use crate::place::Place;
 
 /// A matrix, named by its columns and then its rows.
 #[derive(

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::access::Levels;
-use crate::model::ids::{Revision, Tick};
-use crate::model::object::UserType;
-use crate::model::permission::Actions;
-use crate::model::place::{Bounds, Place};
+use crate::access::Levels;
+use crate::ids::{Revision, Tick};
+use crate::object::UserType;
+use crate::permission::Actions;
+use crate::place::{Bounds, Place};
 
 /// A rectangular part of a matrix.
 ///

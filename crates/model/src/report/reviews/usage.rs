@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::ids::{ReviewId, Tick};
-use crate::model::report::reviews::{ItemFilter, ReviewItem, ReviewPage};
-use crate::model::report::usage::Used;
-use crate::model::review::{LastUse, ReviewStatus, RightKind};
-use crate::model::state::OrgState;
+use crate::ids::{ReviewId, Tick};
+use crate::report::reviews::{ItemFilter, ReviewItem, ReviewPage};
+use crate::report::usage::Used;
+use crate::review::{LastUse, ReviewStatus, RightKind};
+use crate::state::OrgState;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 

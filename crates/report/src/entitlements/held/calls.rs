@@ -1,18 +1,19 @@
 //! Derives the calls of an endpoint that a subject may make.
 
+use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_model::access::Level;
+use bailiwick_model::ids::{EndpointId, PrivilegeId, ScopeId};
+use bailiwick_model::object::{Endpoint, Routes};
+use bailiwick_model::permission::Action;
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::report::entitlements::{Entitlement, What, at_named_place};
+use bailiwick_model::request::Obligations;
+use bailiwick_model::scopes;
+
 use super::Held;
-use crate::decide::evaluate::MatchedEndpoint;
-use crate::model::access::Level;
-use crate::model::ids::{EndpointId, PrivilegeId, ScopeId};
-use crate::model::object::{Endpoint, Routes};
-use crate::model::permission::Action;
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::report::entitlements::{Entitlement, What, at_named_place};
-use crate::model::request::Obligations;
-use crate::model::scopes;
-use crate::report::entitlements::extent::{Extent, with_list_limit, within_both};
-use crate::report::entitlements::group_grants;
+use crate::entitlements::extent::{Extent, with_list_limit, within_both};
+use crate::entitlements::group_grants;
 
 impl Held<'_> {
     /// Returns the permitted calls of an endpoint, reported under the given ID.
@@ -129,7 +130,7 @@ impl Held<'_> {
     }
 
     /// Whether a role permits an endpoint at some places only. `facts_at` omits such calls.
-    pub(in crate::report) fn has_local_privilege(&self, called: &MatchedEndpoint<'_>) -> bool {
+    pub(crate) fn has_local_privilege(&self, called: &MatchedEndpoint<'_>) -> bool {
         !self.own_places.contains(&Place::Org) && self.has_privilege(called)
     }
 
@@ -139,11 +140,7 @@ impl Held<'_> {
     }
 
     /// Narrows the permitted calls of one endpoint to a place, with the fewest obligations.
-    pub(in crate::report) fn call_at(
-        &self,
-        calls: &[Entitlement],
-        place: &Place,
-    ) -> Option<Entitlement> {
+    pub(crate) fn call_at(&self, calls: &[Entitlement], place: &Place) -> Option<Entitlement> {
         let covering = calls.iter().filter(|call| {
             !call.open && call.place.covers(self.org, place) && self.is_open(&call.what, place)
         });

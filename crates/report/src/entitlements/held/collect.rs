@@ -2,21 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::evaluate::own_group;
+use bailiwick_decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal};
+use bailiwick_model::bundles::{grants_of_set, rights_of, set_grants};
+use bailiwick_model::ids::{EntityId, ScopeId};
+use bailiwick_model::object::{Application, Audience, User, UserType};
+use bailiwick_model::permission::{Action, Permission};
+use bailiwick_model::place::Place;
+use bailiwick_model::platform::ScopeLevel;
+use bailiwick_model::reach::Reach;
+use bailiwick_model::report::entitlements::What;
+use bailiwick_model::request::{Obligations, Subject};
+use bailiwick_model::scopes::{self, Tier};
+use bailiwick_model::state::{OrgState, State};
+
 use super::Held;
-use crate::decide::evaluate::own_group;
-use crate::decide::evaluate::people::{CUSTOMER_PII, CUSTOMER_PROFILE, Principal};
-use crate::model::bundles::{grants_of_set, rights_of, set_grants};
-use crate::model::ids::{EntityId, ScopeId};
-use crate::model::object::{Application, Audience, User, UserType};
-use crate::model::permission::{Action, Permission};
-use crate::model::place::Place;
-use crate::model::platform::ScopeLevel;
-use crate::model::reach::Reach;
-use crate::model::report::entitlements::What;
-use crate::model::request::{Obligations, Subject};
-use crate::model::scopes::{self, Tier};
-use crate::model::state::{OrgState, State};
-use crate::report::entitlements::extent::{Extent, within_both};
+use crate::entitlements::extent::{Extent, within_both};
 
 impl<'a> Held<'a> {
     /// Returns what a subject holds; `None` if every check of it is denied.

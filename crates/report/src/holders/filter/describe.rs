@@ -1,11 +1,10 @@
 //! Applies the tests that a request for a list filter settles, and describes the others. A test
 //! that is neither settled nor described removes its whole clause.
 
-use serde::Serialize;
-
-use crate::model::condition::{
+use bailiwick_model::condition::{
     Clause, Comparison, Facts, Operand, Property, PropertyType, Source, Test, Value,
 };
+use serde::Serialize;
 
 /// A test on an instance. It fails if the instance lacks a property that it reads.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]

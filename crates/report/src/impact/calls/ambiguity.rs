@@ -1,11 +1,11 @@
 //! Finds calls that reach an endpoint before a change, and are refused after it because a server
 //! could route them to a new one, such as `/x/EXPORT` once `/x/export` exists.
 
+use bailiwick_decide::index::matcher::{Match, Matcher};
+use bailiwick_model::path::{Part, example, fill, fold};
 use itertools::Itertools;
 
 use super::Template;
-use crate::decide::index::matcher::{Match, Matcher};
-use crate::model::path::{Part, example, fill, fold};
 
 /// Ways to write a segment: as it is, in another case, or with text that some servers drop.
 const SPELLINGS: [fn(&str) -> String; 3] =

@@ -2,14 +2,15 @@
 
 use std::borrow::Cow;
 
+use bailiwick_model::ids::{ControlId, ScopeId};
+use bailiwick_model::object::{Audience, ControlGrant, UserGroup};
+use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind};
+use bailiwick_model::scopes;
+
 use super::{assignment_access, inactive_reason};
-use crate::model::ids::{ControlId, ScopeId};
-use crate::model::object::{Audience, ControlGrant, UserGroup};
-use crate::model::report::matrix::window::{Access, Editability, HeadingKind};
-use crate::model::scopes;
-use crate::report::matrix::grants::{Grants, Origin};
-use crate::report::matrix::scene::{Scene, assigned_places, retain_places};
-use crate::report::matrix::sheet::{Cells, Entry, RowIndex, Rows, Sheet};
+use crate::matrix::grants::{Grants, Origin};
+use crate::matrix::scene::{Scene, assigned_places, retain_places};
+use crate::matrix::sheet::{Cells, Entry, RowIndex, Rows, Sheet};
 
 /// A custom or a predefined access control.
 struct Control<'a> {

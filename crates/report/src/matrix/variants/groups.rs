@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::access::{Class, Levels, Narrow};
-use crate::model::ids::GroupId;
-use crate::model::object::{Endpoint, Group, GroupKind};
-use crate::model::reach::stores_in;
-use crate::model::report::matrix::window::{Access, Editability, Fraction, HeadingKind};
-use crate::report::matrix::grants::{DetailId, Grants, Origin};
-use crate::report::matrix::scene::Scene;
-use crate::report::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
+use bailiwick_model::access::{Class, Levels, Narrow};
+use bailiwick_model::ids::GroupId;
+use bailiwick_model::object::{Endpoint, Group, GroupKind};
+use bailiwick_model::reach::stores_in;
+use bailiwick_model::report::matrix::window::{Access, Editability, Fraction, HeadingKind};
+
+use crate::matrix::grants::{DetailId, Grants, Origin};
+use crate::matrix::scene::Scene;
+use crate::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
 
 pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
     let org = scene.org;

@@ -1,15 +1,16 @@
 //! Roles × privileges, roles × endpoints, and applications × roles.
 
+use bailiwick_decide::evaluate::{MatchedEndpoint, endpoints};
+use bailiwick_model::ids::{PrivilegeId, RoleId};
+use bailiwick_model::object::Application;
+use bailiwick_model::place::Bounds;
+use bailiwick_model::platform::PrivilegeKind;
+use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
+
 use super::{assignment_access, inactive_reason};
-use crate::decide::evaluate::{MatchedEndpoint, endpoints};
-use crate::model::ids::{PrivilegeId, RoleId};
-use crate::model::object::Application;
-use crate::model::place::Bounds;
-use crate::model::platform::PrivilegeKind;
-use crate::model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
-use crate::report::matrix::grants::{Grants, Origin};
-use crate::report::matrix::scene::{Scene, user_places};
-use crate::report::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
+use crate::matrix::grants::{Grants, Origin};
+use crate::matrix::scene::{Scene, user_places};
+use crate::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
 
 /// A custom or a predefined role.
 struct Role<'a> {

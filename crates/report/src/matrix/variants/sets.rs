@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::ids::SetId;
-use crate::model::permission::{Actions, ModuleGrant};
-use crate::model::platform::{Module, Platform};
-use crate::model::report::matrix::window::{Access, Editability, HeadingKind};
-use crate::model::state::OrgState;
-use crate::report::matrix::grants::Grants;
-use crate::report::matrix::scene::Scene;
-use crate::report::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
+use bailiwick_model::ids::SetId;
+use bailiwick_model::permission::{Actions, ModuleGrant};
+use bailiwick_model::platform::{Module, Platform};
+use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind};
+use bailiwick_model::state::OrgState;
+
+use crate::matrix::grants::Grants;
+use crate::matrix::scene::Scene;
+use crate::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
 
 /// A custom or a standard permission set.
 pub(super) struct Set<'a> {

@@ -3,19 +3,20 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use bailiwick_model::bundles::grants_of_set;
+use bailiwick_model::group_sets::EffectiveSet;
+use bailiwick_model::ids::{ModuleId, UserGroupId};
+use bailiwick_model::object::{User, UserType};
+use bailiwick_model::permission::{ADMINISTRATION, Actions};
+use bailiwick_model::place::Place;
+use bailiwick_model::place_set::PlaceSet;
+use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
+
 use super::sets::{ModuleTree, all_sets};
 use super::{assignment_access, inactive_reason};
-use crate::model::bundles::grants_of_set;
-use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::{ModuleId, UserGroupId};
-use crate::model::object::{User, UserType};
-use crate::model::permission::{ADMINISTRATION, Actions};
-use crate::model::place::Place;
-use crate::model::place_set::PlaceSet;
-use crate::model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
-use crate::report::matrix::grants::{Grants, Origin};
-use crate::report::matrix::scene::{Scene, assigned_places, retain_places, user_places};
-use crate::report::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
+use crate::matrix::grants::{Grants, Origin};
+use crate::matrix::scene::{Scene, assigned_places, retain_places, user_places};
+use crate::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
 
 /// The selected users, and their columns. Rows must not depend on which users are selected.
 fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {
