@@ -9,8 +9,8 @@ use serde_json::Value;
 /// The prefix of the names of all crates here.
 pub const PREFIX: &str = "bailiwick-";
 
-/// The crate of generators, which the tests of every crate may use.
-const TESTKIT: &str = "testkit";
+/// The crates that the tests of every crate may use.
+const FOR_TESTS: [&str; 2] = ["fixtures", "testkit"];
 
 /// The other crates here that a crate uses, without [`PREFIX`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -185,7 +185,8 @@ pub fn edge_faults(
                 .map(|used| format!("`{name}` may use `{used}`, and doesn't: mend the table")),
         );
         // The tests of a crate may use the crate itself.
-        let dev = edges.dev.iter().filter(|used| *used != name && *used != TESTKIT);
+        let dev =
+            edges.dev.iter().filter(|used| *used != name && !FOR_TESTS.contains(&used.as_str()));
         let dev = dev.filter(|used| !allowed.contains(*used));
         faults.extend(dev.map(|used| format!("tests of `{name}` use `{used}`, and may not")));
     }

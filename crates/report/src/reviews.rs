@@ -24,7 +24,6 @@ use bailiwick_model::review::{
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::Record;
 use itertools::Either;
-use serde::{Deserialize, Serialize};
 
 use crate::cancel;
 

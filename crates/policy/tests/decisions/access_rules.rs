@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::decide::request::{Ask, Context, EntityAction, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting, evaluate};
 use bailiwick_policy::index::Index;
@@ -16,8 +17,6 @@ use bailiwick_policy::usage::{RecentUses, used_by};
 use bailiwick_testkit::answers::permitted_samples;
 use proptest::collection::vec;
 use proptest::prelude::*;
-
-use crate::support::*;
 
 const PLACES: [Option<&str>; 6] = [
     None,

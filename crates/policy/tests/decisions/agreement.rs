@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::compare::{Kind, compare};
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate::codes;
@@ -15,15 +16,14 @@ use bailiwick_policy::index::Index;
 use bailiwick_policy::object::{User, UserType};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
+use bailiwick_policy::reach::Reach;
 use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest, who_can};
+use bailiwick_policy::scopes;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::whoami::whoami;
-use bailiwick_policy::{reach::Reach, scopes};
 use proptest::prelude::*;
 use proptest::sample::select;
-
-use crate::support::*;
 
 /// The org, and its zones, concepts and stores that are open.
 fn all_places(org: &OrgState) -> Vec<Place> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::evaluate::{self, codes, nearness};
@@ -17,8 +18,6 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-
-use crate::support::*;
 
 /// Returns `$value` for the first of the steps that matches `$pattern`.
 macro_rules! find_step {

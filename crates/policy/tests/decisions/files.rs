@@ -8,14 +8,13 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::state;
 use bailiwick_policy::object::{Group, GroupKind};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_testkit::policy_files::{OneField, changes, exported, settled};
 use proptest::prelude::*;
 use serde_json::Value;
-
-use crate::support::state;
 
 fn applied(state: &State, file: &Value, prune: bool) -> State {
     let mut after = state.clone();

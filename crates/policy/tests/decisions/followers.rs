@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::decide::evaluate::people::places;
 use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::decide::{PolicyView, decide, evaluate, names};
@@ -17,8 +18,6 @@ use bailiwick_testkit::answers::permitted_samples;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
-
-use crate::support::*;
 
 const PLACES: [&str; 6] = ["org", "zone:z1", "zone:z2", "concept:c1", "store:north-1", "store:s"];
 

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::decide::evaluate::{self, people::named_place};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::evaluate::people::named_place;
 use bailiwick_policy::decide::request::{Context, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::index::Index;
@@ -16,8 +18,6 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
-
-use crate::support::*;
 
 fn viewer(kind: CredentialKind) -> Viewer {
     Viewer {

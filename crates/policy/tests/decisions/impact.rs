@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::decide::evaluate::{MatchedEndpoint, endpoints};
 use bailiwick_policy::decision::Obligations;
 use bailiwick_policy::entitlements::{Entitlement, What};
@@ -15,8 +16,6 @@ use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::answers::{check_impact, expanded_places, reached};
 use proptest::collection::vec;
 use proptest::prelude::*;
-
-use crate::support::*;
 
 /// An owner, as every org has one (UM-6), and something that an owner may do.
 fn owned(org: &str) -> [Stored; 2] {

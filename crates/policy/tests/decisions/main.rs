@@ -6,20 +6,14 @@
     reason = "a test that reaches beyond its own fixtures is to fail there"
 )]
 
-mod support;
-
 mod access_rules;
 mod agreement;
-mod equivalence;
 mod explanations;
 mod files;
 mod followers;
-mod group_sets;
 mod holders;
 mod impact;
 mod matrix;
-mod million;
-mod paths;
 mod peers;
 mod people;
 mod places;

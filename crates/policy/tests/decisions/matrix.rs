@@ -8,6 +8,7 @@ mod windows;
 
 use std::str::FromStr;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::place::Place;
@@ -15,8 +16,6 @@ use bailiwick_policy::report::matrix::*;
 use bailiwick_policy::state::State;
 use proptest::collection::vec;
 use proptest::prelude::*;
-
-use crate::support::*;
 
 const ORG: &str = "acme";
 

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject,
 };
+use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
@@ -18,8 +18,6 @@ use bailiwick_policy::platform::*;
 use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-
-use crate::support::*;
 
 fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().unwrap()

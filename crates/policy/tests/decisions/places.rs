@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::{Meta, User, UserType};
 use bailiwick_policy::place::{Bounds, Place};
@@ -12,8 +13,6 @@ use bailiwick_policy::temporary_places::{PlaceSource, TemporaryPlace};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
-
-use crate::support::*;
 
 fn all_places() -> Vec<Place> {
     let mut all = vec![Place::Org];

@@ -1,17 +1,15 @@
 //! Every reason with the rule that gives it. The reference, the index and the explanation must
 //! agree.
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::state::State;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-
-use crate::support::*;
 
 const RW: Levels = Levels::all();
 

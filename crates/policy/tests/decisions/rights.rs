@@ -1,19 +1,18 @@
 //! The rights report lists exactly what checks permit.
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::access::Class;
-use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject, Verdict};
-use bailiwick_policy::index::Index;
-
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::evaluate::{self, MatchedEndpoint};
+use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject, Verdict};
+use bailiwick_policy::index::Index;
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::report::rights::{Rights, rights};
 use bailiwick_policy::state::{OrgState, State};
 use proptest::prelude::*;
 
-use crate::support::*;
 use crate::whatcan::call_to;
 
 /// The report of each subject that exists in an organisation, as a platform operator sees it.

@@ -4,10 +4,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject, Verdict};
-use bailiwick_policy::decide::{decide, decide_noting};
+use bailiwick_policy::decide::{decide, decide_noting, evaluate};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::name::Name;
@@ -18,8 +18,6 @@ use bailiwick_policy::platform::{Module, Platform};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::usage::RecentUses;
-
-use crate::support::*;
 
 fn scene() -> State {
     let mut state = State::default();

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Ask, Context, Decision, Request, Subject, Verdict};
-use bailiwick_policy::decide::{decide, decide_noting};
+use bailiwick_policy::decide::{decide, decide_noting, evaluate};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::name::Name;
@@ -22,8 +22,6 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-
-use crate::support::*;
 
 fn all(state: &State, org: &str) -> Vec<Used> {
     state

@@ -1,5 +1,6 @@
 //! What-can lists exactly what checks permit.
 
+use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::evaluate::people::{Principal, named_place};
 use bailiwick_policy::decide::request::{
@@ -14,8 +15,6 @@ use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::state::{OrgState, State};
 use proptest::prelude::*;
 use proptest::sample::select;
-
-use crate::support::*;
 
 /// The method and path of a call to an endpoint. A wildcard gets as many segments as it takes to
 /// avoid more specific endpoints; `None` if they take every call.

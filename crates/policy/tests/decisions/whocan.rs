@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::decide::evaluate::{self, codes, people::named_place};
+use bailiwick_fixtures::scenes::*;
+use bailiwick_policy::decide::evaluate::people::named_place;
+use bailiwick_policy::decide::evaluate::{self, codes};
 use bailiwick_policy::decide::request::{
     Ask, Context, Decision, Reason, Request, Subject, Verdict,
 };
@@ -13,8 +15,6 @@ use bailiwick_policy::state::State;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
-
-use crate::support::*;
 
 /// Everybody of an org, by kind and id.
 fn everybody(state: &State, org: &str) -> Vec<(SubjectKind, String)> {

@@ -1,101 +1,29 @@
 //! Scopes and access controls (AC-1 to AC-13, AC-21): how they are created, edited, assigned and
 //! removed. Their effect on decisions is tested in `ac_decisions`.
 
-use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, UserRow, Verb};
-use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::request::{
-    Ask, Context, Decision, EntityAction, Reason, Request, Subject,
+use bailiwick_fixtures::ac::{
+    acme_people, answer, control_for, control_object, controls, create_control, create_entity,
+    create_scope, create_user_group, edit_control, employees, entity_object, force, give,
+    group_object, import, join, may, members, members_until, rename_control, scope_object, scoped,
+    user_group_for,
 };
+use bailiwick_fixtures::people::{put_users, user_row};
+use bailiwick_fixtures::world::*;
+use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
+use bailiwick_policy::decide::request::{Ask, Context, Decision, EntityAction, Reason, Subject};
 use bailiwick_policy::entitlements::entitlements;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::index::Index;
 use bailiwick_policy::limits::{MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, REVERT_CHANGES_MAX};
 use bailiwick_policy::object::{Audience, Control, SetGrant, User, UserGroup, UserMore, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::ScopeLevel;
+use bailiwick_policy::scopes;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::{decide::evaluate, scopes};
-
-use crate::people::{put_users, user_row};
-use crate::world::*;
-
-pub fn scope_ids(scopes: &[&str]) -> Vec<ScopeId> {
-    scopes.iter().map(|scope| id(scope)).collect()
-}
-
-pub fn create_scope(scope: &str) -> Command {
-    Command::CreateScope { org: id("acme"), id: id(scope), description: "".into(), own: false }
-}
 
 /// Creates a scope that covers only what is one's own.
 pub fn create_own_scope(scope: &str) -> Command {
     Command::CreateScope { org: id("acme"), id: id(scope), description: "".into(), own: true }
-}
-
-pub fn create_entity(entity: &str) -> Command {
-    Command::CreateEntity { org: id("acme"), id: id(entity), name: id(entity) }
-}
-
-pub fn create_control(name: &str, scopes: &[&str]) -> Command {
-    control_for(None, name, scopes)
-}
-
-pub fn control_for(audience: Option<Audience>, name: &str, scopes: &[&str]) -> Command {
-    Command::CreateControl {
-        org: id("acme"),
-        name: id(name),
-        description: "".into(),
-        audience,
-        scopes: scope_ids(scopes),
-    }
-}
-
-pub fn edit_control(control: &str, verb: Verb, scopes: &[&str]) -> Command {
-    Command::EditControl {
-        org: id("acme"),
-        control: control.into(),
-        name: None,
-        description: None,
-        verb,
-        scopes: scope_ids(scopes),
-        audience: None,
-    }
-}
-
-pub fn rename_control(control: &str, name: &str) -> Command {
-    Command::EditControl {
-        org: id("acme"),
-        control: control.into(),
-        name: Some(id(name)),
-        description: None,
-        verb: Verb::Add,
-        scopes: Vec::new(),
-        audience: None,
-    }
-}
-
-pub fn create_user_group(name: &str) -> Command {
-    user_group_for(Audience::Employee, name)
-}
-
-pub fn user_group_for(audience: Audience, name: &str) -> Command {
-    Command::CreateUserGroup { org: id("acme"), name: id(name), description: "".into(), audience }
-}
-
-pub fn controls(group: &str, verb: Verb, controls: Vec<Assign>) -> Command {
-    Command::AssignControls {
-        org: id("acme"),
-        group: group.into(),
-        verb,
-        controls,
-        users: Vec::new(),
-    }
-}
-
-/// Assigns controls to a user group, without limits of place or time.
-pub fn give(group: &str, named: &[&str]) -> Command {
-    controls(group, Verb::Add, named.iter().map(|control| Assign::new(*control)).collect())
 }
 
 /// Assigns a control to a user group at these places.
@@ -108,101 +36,6 @@ pub fn give_at(group: &str, control: &str, places: &[&str]) -> Command {
                 .at(places.iter().map(|place| place.parse().expect("a place")).collect()),
         ],
     )
-}
-
-pub fn members_until(group: &str, verb: Verb, users: &[&str], bounds: Bounds) -> Command {
-    Command::AssignMembers {
-        org: id("acme"),
-        group: group.into(),
-        verb,
-        users: users.iter().map(|user| id(user)).collect(),
-        bounds,
-        applications: Vec::new(),
-    }
-}
-
-pub fn members(group: &str, verb: Verb, users: &[&str]) -> Command {
-    members_until(group, verb, users, Bounds::ALWAYS)
-}
-
-pub fn join(group: &str, users: &[&str]) -> Command {
-    members(group, Verb::Add, users)
-}
-
-/// Users that may act in the whole org.
-pub fn users_of(audience: Audience, users: &[&str]) -> Command {
-    let row = |user: &&str| UserRow {
-        name: Some(id(user)),
-        audience: Some(audience),
-        places: Field::To(vec![Place::Org]),
-        ..UserRow::new(id(user))
-    };
-    Command::PutUsers {
-        org: id("acme"),
-        mode: PutMode::Create,
-        rows: users.iter().map(row).collect(),
-    }
-}
-
-pub fn employees(users: &[&str]) -> Command {
-    users_of(Audience::Employee, users)
-}
-
-/// An endpoint that any of these scopes opens.
-pub fn scoped(method: &str, path: &str, scopes: &[&str]) -> EndpointRow {
-    EndpointRow { scopes: Field::To(scope_ids(scopes)), ..EndpointRow::new(method, path) }
-}
-
-pub fn import(rows: Vec<EndpointRow>) -> Command {
-    put_endpoints(PutMode::Import, rows)
-}
-
-pub fn force(target: ObjectId) -> Command {
-    Command::Remove { target, force: true }
-}
-
-pub fn scope_object(scope: &str) -> ObjectId {
-    ObjectId::Scope(id("acme"), id(scope))
-}
-
-pub fn entity_object(entity: &str) -> ObjectId {
-    ObjectId::Entity(id("acme"), id(entity))
-}
-
-pub fn control_object(control: &str) -> ObjectId {
-    ObjectId::Control(id("acme"), id(control))
-}
-
-pub fn group_object(group: &str) -> ObjectId {
-    ObjectId::UserGroup(id("acme"), id(group))
-}
-
-/// Acme with employees eve and sam, and customers bob and kim.
-pub fn acme_people() -> World {
-    let mut world = World::acme();
-    world.ok(employees(&["eve", "sam"]));
-    world.ok(users_of(Audience::Customer, &["bob", "kim"]));
-    world
-}
-
-/// A decision in acme. The reference and the index must agree.
-#[track_caller]
-pub fn answer(world: &World, subject: &str, ask: Ask<'_>, context: Context<'_>) -> Decision {
-    let subject = Subject::parse(subject).expect("a subject");
-    let request = Request { org: "acme", subject, ask, context };
-    let decision = evaluate::decide(&world.state, &request);
-    assert_eq!(
-        decide(&Index::build(&world.state), &request),
-        decision,
-        "the index and the reference"
-    );
-    decision
-}
-
-/// The reason for a decision on a scope.
-#[track_caller]
-pub fn may(world: &World, subject: &str, scope: &str) -> Reason {
-    answer(world, subject, Ask::Scope { scope }, Context::default()).reason
 }
 
 /// An action on an entity.
@@ -453,7 +286,7 @@ fn the_limit_on_the_scopes_of_members_grows_with_the_users() {
 
     world.state.cluster_version = bailiwick_policy::version::ClusterVersion::V1;
     assert_eq!(world.no(give("everybody", &["all"])), RejectionCode::TooMany);
-    world.state.cluster_version = crate::world::NEWEST;
+    world.state.cluster_version = bailiwick_fixtures::world::NEWEST;
     world.ok(give("everybody", &["all"]));
     assert_eq!(world.no(give("everybody", &["one"])), RejectionCode::TooMany);
 }
@@ -747,7 +580,7 @@ fn ac_21_members_are_set_added_and_taken_away() {
 #[test]
 fn what_no_undo_could_give_back_is_not_removed_by_force() {
     let mut world = World::acme();
-    world.ok(crate::people::create_set("Clerk", &[("Administration/Stores", "V")]));
+    world.ok(bailiwick_fixtures::people::create_set("Clerk", &[("Administration/Stores", "V")]));
     let clerk = SetGrant { set: id("clerk"), places: vec![Place::Org], bounds: Bounds::ALWAYS };
     let ann = world.acme_state().users["ann"].clone();
     // Beside the users, the set changes, and its id is retired.
@@ -761,9 +594,10 @@ fn what_no_undo_could_give_back_is_not_removed_by_force() {
         };
         world.state.put(&Stored::User(user.into()));
     }
-    let removal = || crate::people::forced(crate::people::set_id("clerk"));
+    let removal =
+        || bailiwick_fixtures::people::forced(bailiwick_fixtures::people::set_id("clerk"));
     assert_eq!(world.no(removal()), RejectionCode::TooMany);
-    world.ok(crate::people::assign("u0", Verb::Remove, &[("Clerk", &[])]));
+    world.ok(bailiwick_fixtures::people::assign("u0", Verb::Remove, &[("Clerk", &[])]));
     let removed = world.ok_row(removal());
     world.ok(undo(&removed));
 }

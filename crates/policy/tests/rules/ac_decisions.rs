@@ -1,6 +1,8 @@
 //! The effect of scopes and access controls on decisions (AC-4, AC-8, AC-12, AC-14 to AC-18, AC-22,
 //! AC-23). The reference and the index must agree on every answer.
 
+use bailiwick_fixtures::ac::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field, PutMode, Verb};
 use bailiwick_policy::decide::evaluate::people::places;
@@ -12,11 +14,11 @@ use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{Audience, User};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::scopes::{self, HeldScope};
+use bailiwick_policy::scopes;
+use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::stored::Stored;
 
 use crate::ac::*;
-use crate::world::*;
 
 /// Gives a user scopes at places, by a new group and a new control.
 fn hold(world: &mut World, user: &str, name: &str, scopes: &[&str], places: &[&str]) {

@@ -1,5 +1,6 @@
 //! Groups that are narrowed, deactivated, or only observed (AG-6, AG-12, AG-27 to AG-29, AG-33).
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::{AllocationRow, Command};
 use bailiwick_policy::decide::evaluate;
@@ -7,8 +8,6 @@ use bailiwick_policy::decide::request::{Decision, Reason, Request, Subject, Verd
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::index::{Index, decide};
 use bailiwick_policy::outcome::RejectionCode;
-
-use crate::world::*;
 
 fn only(endpoints: &[&str]) -> Narrow {
     Narrow::Only(endpoints.iter().map(|e| id(e)).collect())

@@ -1,15 +1,14 @@
 //! Requests: proposals by people who may not make the change.
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, propose, two_owners, two_owners_with_approval};
+use bailiwick_fixtures::reassignment::relocate;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::limits::PROPOSALS_OF_ONE_MAX;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::version::ClusterVersion;
-
-use crate::people::*;
-use crate::proposals::{approve, propose, two_owners, two_owners_with_approval};
-use crate::reassignment::relocate;
-use crate::world::*;
 
 fn at_v3(mut world: World) -> World {
     world.state.cluster_version = ClusterVersion::V3;
@@ -96,7 +95,7 @@ fn requests_have_a_quota_of_their_own() {
 
 #[test]
 fn moving_a_user_warns_of_a_requested_move_that_the_actor_could_not_grant() {
-    let mut world = crate::attachments::world();
+    let mut world = bailiwick_fixtures::attachments::world();
     world.ok(assign("sam", Verb::Remove, &[("Desk", &[])]));
     world.proposed("acme-sam", relocate("sam", "zone:North", "zone:South"));
     let voids = |command| {

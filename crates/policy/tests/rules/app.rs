@@ -1,10 +1,13 @@
 //! Applications (the APP rules, AG-36): registering, roles, rights, keys, and what they reach.
 
+use bailiwick_fixtures::app::{
+    DAY, HOUR, application, create_role, edit_role, register, register_as, roles, rotate,
+};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::*;
-use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Context, Decision, Obligations, Reason, Request, Subject};
+use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
@@ -12,84 +15,11 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::platform::{Platform, PrivilegeKind};
 use bailiwick_policy::whoami::{Who, WhoAmI, whoami};
 
-use crate::world::*;
-
-pub const HOUR: u64 = 60 * 60 * 1_000;
-pub const DAY: u64 = 24 * HOUR;
 pub const DEFAULT_ROLE: &str = "ora.advancedApplicationPlusExtensionsRole";
-
-/// Registers an application of type application. `None` leaves the roles out of the command.
-pub fn register(name: &str, roles: Option<&[&str]>) -> Command {
-    register_as(name, ApplicationType::Application, roles)
-}
-
-fn register_as(name: &str, kind: ApplicationType, roles: Option<&[&str]>) -> Command {
-    let roles = roles.map(|roles| roles.iter().map(|role| Assign::new(*role)).collect());
-    Command::RegisterApplication {
-        org: id("acme"),
-        id: id(name),
-        name: id(name),
-        kind,
-        roles,
-        scopes: Vec::new(),
-        group: None,
-        source: None,
-        external: false,
-        key: None,
-    }
-}
-
-pub fn roles(application: &str, verb: Verb, roles: &[&str]) -> Command {
-    let roles = roles.iter().map(|role| Assign::new(*role)).collect();
-    Command::AssignRoles { org: id("acme"), application: id(application), verb, roles }
-}
 
 pub fn user_roles(user: &str, roles: &[&str]) -> Command {
     let roles = roles.iter().map(|role| Assign::new(*role)).collect();
     Command::AssignUserRoles { org: id("acme"), user: id(user), verb: Verb::Add, roles }
-}
-
-pub fn create_role(role: &str, rights: &[&str]) -> Command {
-    let rights = rights.iter().map(|right| id(right)).collect();
-    Command::CreateRole {
-        org: id("acme"),
-        id: id(role),
-        name: id(role),
-        description: "".into(),
-        rights,
-    }
-}
-
-pub fn edit_role(role: &str, verb: Verb, rights: &[&str]) -> Command {
-    let rights = rights.iter().map(|right| id(right)).collect();
-    Command::EditRole {
-        org: id("acme"),
-        role: role.into(),
-        name: None,
-        description: None,
-        verb,
-        rights,
-    }
-}
-
-/// Rotates an application's key. The credential of the new key is `key-BYTE`.
-pub fn rotate(
-    application: &str,
-    byte: u8,
-    lasts_ms: Option<u64>,
-    overlap_ms: Option<u64>,
-) -> Command {
-    let key = NewKey { id: id(&format!("key-{byte}")), secret: secret(byte), lasts_ms };
-    Command::RotateKey { org: id("acme"), application: id(application), key, overlap_ms }
-}
-
-pub fn break_glass(stores: &[&str], group: &str, lasts_ms: u64) -> Command {
-    Command::BreakGlass {
-        org: id("acme"),
-        stores: stores.iter().map(|store| id(store)).collect(),
-        group: group.into(),
-        lasts_ms,
-    }
 }
 
 /// Replaces the platform's catalogue by a changed copy, which has the next version.
@@ -115,10 +45,6 @@ fn decision(world: &World, subject: &str, call: &str, body_type: Option<&str>) -
 #[track_caller]
 pub fn may(world: &World, subject: &str, call: &str) -> Reason {
     decision(world, subject, call, None).reason
-}
-
-fn application<'a>(world: &'a World, name: &str) -> &'a Application {
-    world.acme_state().applications.get(name).expect("the application is there")
 }
 
 fn held(world: &World, name: &str) -> Vec<String> {

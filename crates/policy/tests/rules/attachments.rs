@@ -4,10 +4,13 @@ mod urgency;
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::attachments::{compound, external, world};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, decline, require_approval, two_owners};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Table};
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
-use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::{ObjectId, Revision};
@@ -19,24 +22,6 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored, Tombstone,
 };
-
-use crate::people::*;
-use crate::proposals::{approve, decline, require_approval, two_owners};
-use crate::world::*;
-
-pub fn world() -> World {
-    let mut world = two_owners();
-    world.state.cluster_version = NEWEST;
-    world
-}
-
-pub fn compound(commands: Vec<Command>, attachments: Vec<AttachmentEdit>) -> Command {
-    Compound { org: id("acme"), commands, attachments }.into_command()
-}
-
-pub fn external(target: ObjectId, text: &str) -> AttachmentEdit {
-    AttachmentEdit::Set { target, value: AttachmentValue::ExternalId(id(text)) }
-}
 
 fn set(target: ObjectId, value: AttachmentValue) -> Command {
     compound(Vec::new(), vec![AttachmentEdit::Set { target, value }])
@@ -180,7 +165,7 @@ fn um_4_an_external_id_needs_all_access_of_its_application() {
     world.ok(give("sam", "Integrations", "org"));
     world.ok_as(by("acme-sam"), identify(erp(), "harmless"));
 
-    world.ok(crate::app::roles("erp", Verb::Add, &[crate::app::DEFAULT_ROLE]));
+    world.ok(bailiwick_fixtures::app::roles("erp", Verb::Add, &[crate::app::DEFAULT_ROLE]));
     let replaced = world.ok_row(identify(erp(), "erp-client"));
     for command in [identify(erp(), "sams-client"), undo(&replaced)] {
         let rejection = world.rejection_as(by("acme-sam"), command);

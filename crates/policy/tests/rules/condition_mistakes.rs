@@ -1,6 +1,7 @@
 //! A condition means what it appears to mean: misleading values, missing lower limits, and creators
 //! in other spellings.
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_table::Table;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
 use bailiwick_policy::decide::target::Asked;
@@ -14,7 +15,6 @@ use serde_json::{Value as Json, json};
 
 use crate::conditions::apply;
 use crate::followers::copy_of;
-use crate::world::*;
 
 const UUID: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
 const BARE: &str = "resource.approver != subject";

@@ -10,6 +10,7 @@ mod rule_grammar;
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::{ActionResource, parse_time};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::condition::{Value, parse_all};
@@ -21,8 +22,8 @@ use bailiwick_policy::follower::Follower;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::report::holders::Sought;
-use bailiwick_policy::report::holders::filter::{self, FilterClause, FilterTest};
+use bailiwick_policy::report::holders::filter::{FilterClause, FilterTest};
+use bailiwick_policy::report::holders::{Sought, filter};
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -30,7 +31,6 @@ use proptest::sample::{select, subsequence};
 use serde_json::{Value as Json, json};
 
 use crate::followers::copy_of;
-use crate::world::*;
 
 const USERS: [&str; 3] = ["ann", "u0", "u1"];
 /// Each place has a store that lies in no other. `s3` is suspended.

@@ -4,6 +4,10 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::directories::*;
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::directory::{DirectoryGroup, Provision};
 use bailiwick_policy::ids::{ObjectId, UserGroupId};
@@ -13,13 +17,10 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_testkit::random::SeededRng;
 
-use crate::directories::*;
-use crate::group_sets::{at, group_sets};
+use crate::histories;
 use crate::histories::{
-    self, Access, GROUPS, PLACES, SETS, USERS, access, draw_command, fault, moments, pick, verb,
+    Access, GROUPS, PLACES, SETS, USERS, access, draw_command, fault, moments, pick, verb,
 };
-use crate::people::*;
-use crate::world::*;
 
 #[derive(Clone, Copy)]
 struct Directory {

@@ -1,6 +1,12 @@
 //! Policy as documents: an export that is applied elsewhere gives the same policy, and applying it
 //! is checked like any command.
 
+use bailiwick_fixtures::people::{people, zoned};
+use bailiwick_fixtures::sequences::{play, steps, world};
+use bailiwick_fixtures::world::{
+    World, create_org, endpoint_row, id, move_till, operator, put_endpoints, store_id, suspend,
+    tills, undo,
+};
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
 use bailiwick_policy::decide::request::Reason;
@@ -10,13 +16,6 @@ use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::Stored;
 use proptest::prelude::*;
-
-use crate::people::{people, zoned};
-use crate::sequences::{play, steps, world};
-use crate::world::{
-    World, create_org, endpoint_row, id, move_till, operator, put_endpoints, store_id, suspend,
-    tills, undo,
-};
 
 pub fn acme(state: &State) -> &OrgState {
     state.orgs.get("acme").expect("acme")

@@ -1,6 +1,9 @@
 //! Partial files: what a file leaves out stays as it is, and what it contains is read as in
 //! commands.
 
+use bailiwick_fixtures::app::{DAY, HOUR, register, rotate};
+use bailiwick_fixtures::people::{assign, people, put_users, typed, user_row};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, AllocationRow, Command, Field, PutMode, Verb};
 use bailiwick_policy::document::{BadDocument, Document, PolicyFile};
@@ -10,11 +13,8 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::Delta;
 use serde_json::{Value, json};
 
-use crate::app::{DAY, HOUR, register, rotate};
 use crate::document::{acme, content};
 use crate::document_omissions::{after_break_glass, during_break_glass};
-use crate::people::{assign, people, put_users, typed, user_row};
-use crate::world::*;
 
 fn read(world: &World, file: &Value) -> Result<Vec<Delta>, BadDocument> {
     read_pruning(world, file, false)

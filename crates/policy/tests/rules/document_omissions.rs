@@ -1,6 +1,9 @@
 //! Objects that aren't in a document: break-glass, keys and credentials. No file contains them, and
 //! applying a file doesn't lose them.
 
+use bailiwick_fixtures::app::*;
+use bailiwick_fixtures::people::{assign, give, invite, people, put_users, user_row};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::document::Document;
@@ -8,10 +11,7 @@ use bailiwick_policy::ids::{ObjectId, StoreCode, Tick};
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 
-use crate::app::*;
 use crate::document::{acme, bare, content, difference};
-use crate::people::{assign, give, invite, people, put_users, user_row};
-use crate::world::*;
 
 /// In acme, north-1 has Kiosk and only observes it, and south-1 inherits its group. Both have Admin
 /// for an hour by break-glass.

@@ -1,5 +1,11 @@
 //! Erasing a user.
 
+use bailiwick_fixtures::attachments::{compound, external};
+use bailiwick_fixtures::credential_terms::{bind, name};
+use bailiwick_fixtures::directories::{attributes, create_directory, edit, hire};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::audit_retention::{DAY_MS, Floor};
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command, Field, PutMode, UserRow};
@@ -15,13 +21,6 @@ use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 
-use crate::attachments::{compound, external};
-use crate::credential_terms::{bind, name};
-use crate::directories::{attributes, create_directory, edit, hire};
-use crate::people::*;
-use crate::proposals::{approve, require_approval};
-use crate::world::*;
-
 const PERSONAL: [&str; 5] = ["jzeb", "Zebedee", "jane@acme.example", "+441915550123", "00u7jz"];
 
 pub fn erase(user: &str) -> Command {
@@ -34,7 +33,7 @@ fn world() -> World {
 
 /// The owner `jzeb` has signed in, created a store, and is the organisation's contact.
 fn world_at(version: ClusterVersion) -> World {
-    let mut world = crate::attachments::world();
+    let mut world = bailiwick_fixtures::attachments::world();
     world.state.cluster_version = version;
     let row = UserRow {
         name: Some(id("Jane Zebedee")),
@@ -206,7 +205,7 @@ fn um_28_an_erasure_can_be_neither_undone_nor_forged() {
 
 #[test]
 fn um_28_a_user_whom_a_directory_has_deactivated_is_erased_with_their_link() {
-    let mut world = crate::attachments::world();
+    let mut world = bailiwick_fixtures::attachments::world();
     world.ok_as(by("acme-ann"), create_directory("okta", "zone:North", 70));
     world.ok_as(by("okta"), hire("jzeb", attributes("jzeb")));
     let deactivate = edit(&world, "jzeb", |user| user.active = false);
@@ -218,7 +217,7 @@ fn um_28_a_user_whom_a_directory_has_deactivated_is_erased_with_their_link() {
 
 #[test]
 fn a_user_with_the_same_id_elsewhere_and_a_taken_pseudonym_are_left_alone() {
-    let mut world = crate::attachments::world();
+    let mut world = bailiwick_fixtures::attachments::world();
     let taken = format!("erased-{}", world.state.revision.0 + 3);
     world.ok(put_users(PutMode::Create, vec![user_row(&taken, &["org"])]));
     world.ok(suspend(user_id("ann")));

@@ -1,5 +1,14 @@
 //! Exclusions hold on every route by which someone can gain an assignment.
 
+use bailiwick_fixtures::attachments::compound;
+use bailiwick_fixtures::directories::{
+    attributes, create_directory, group_id, hire, link, members, provision,
+};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, two_owners};
+use bailiwick_fixtures::reassignment::{relocate, transfer};
+use bailiwick_fixtures::schedules::{rejection_of_run, schedule};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::ids::{ObjectId, Tick};
@@ -12,14 +21,7 @@ use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::temporary_places::Widening;
 use serde_json::{Value, json};
 
-use crate::attachments::compound;
 use crate::conditions::apply;
-use crate::directories::{attributes, create_directory, group_id, hire, link, members, provision};
-use crate::people::*;
-use crate::proposals::{approve, two_owners};
-use crate::reassignment::{relocate, transfer};
-use crate::schedules::{rejection_of_run, schedule};
-use crate::world::*;
 
 /// `sid` may create vendors in the south. The group `payers` gives the set that pays them.
 fn vendors(by_place: bool) -> World {

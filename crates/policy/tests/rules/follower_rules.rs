@@ -1,5 +1,8 @@
 //! Rules, opening hours and placed memberships in a follower's copy.
 
+use bailiwick_fixtures::ac::members_until;
+use bailiwick_fixtures::chain::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Verb;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::model::access_rule::RuleTerms;
@@ -7,10 +10,7 @@ use bailiwick_policy::report::projection::assemble;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 
-use crate::ac::members_until;
-use crate::chain::*;
 use crate::followers::{copy_of, parts};
-use crate::world::*;
 
 fn york() -> Follower {
     Follower::new(id("store:york"))

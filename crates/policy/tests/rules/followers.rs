@@ -1,5 +1,8 @@
 //! Who may manage followers, and what their copies hold.
 
+use bailiwick_fixtures::proposals::{approve, two_owners, two_owners_with_approval};
+use bailiwick_fixtures::temporary_places::{hours, promote};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command};
@@ -7,22 +10,22 @@ use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::decide::target::Asked;
-use bailiwick_policy::follower::{self, Follower};
+use bailiwick_policy::follower;
+use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::NewerCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::plan::plan;
-use bailiwick_policy::report::fleet::{self, Contact, Contacts, FollowerStatus, OldCopy, Standing};
+use bailiwick_policy::report::fleet;
+use bailiwick_policy::report::fleet::{Contact, Contacts, FollowerStatus, OldCopy, Standing};
 use bailiwick_policy::report::projection::{Part, Projector, assemble};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
 use serde_json::json;
 
 use crate::conditions::apply;
-use crate::proposals::{approve, two_owners, two_owners_with_approval};
-use crate::temporary_places::{advance, hours, promote};
-use crate::world::*;
+use crate::temporary_places::advance;
 
 pub fn parts(state: &State, follower: &Follower) -> [Part; 2] {
     let projector = Projector::new(state, &state.orgs["acme"]);
@@ -87,7 +90,7 @@ fn assert_invalid(world: &mut World, command: Command) {
 #[test]
 fn excluded_data_appears_in_no_byte_of_a_copy() {
     let mut world = shops();
-    world.ok(crate::people::invite("kit", "zzcode", 91, 86_400_000));
+    world.ok(bailiwick_fixtures::people::invite("kit", "zzcode", 91, 86_400_000));
     world.proposed("acme-ann", stores(&["zzproposed"]));
     let sent = serde_json::to_string(&parts(&world.state, &at("store:dover"))).expect("JSON");
     for marker in ["zz", "beta", "acme-gate", "acme-ann", "north-1", "\"sam\""] {

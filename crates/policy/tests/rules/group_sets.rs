@@ -1,59 +1,24 @@
 //! Permission sets of user groups: what members inherit, and what makes the sets valid.
 
+use bailiwick_fixtures::attachments::world;
+use bailiwick_fixtures::group_sets::{
+    at, carry, enter, group_id, group_sets, leave, members, until,
+};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::approve;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::decide::request::{Reason, Subject};
-use bailiwick_policy::group_sets::AssignGroupSets;
-use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::GROUP_SETS_MAX;
-use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Audience, Designation};
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::place::{Bounds, PlaceLevel};
+use bailiwick_policy::place::PlaceLevel;
 use bailiwick_policy::report::inherited::inherited_sets;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::whoami::whoami;
 
-use crate::attachments::world;
-use crate::people::*;
-use crate::proposals::approve;
-use crate::world::*;
-
 pub const PROFILE: &str = "Member Care/Customer Profile:edit";
-
-pub fn group_sets(group: &str, verb: Verb, sets: Vec<Assign>) -> Command {
-    let request = AssignGroupSets { group: group.into(), verb, sets };
-    Mutation::AssignGroupSets { org: id("acme"), request }.into_command()
-}
-
-pub fn at(set: &str, texts: &[&str]) -> Assign {
-    Assign::new(set).at(places(texts))
-}
-
-/// Gives a set to the user group `nobody`, which starts without members or access controls.
-pub fn carry(set: &str, place: &str) -> Command {
-    group_sets("nobody", Verb::Add, vec![at(set, &[place])])
-}
-
-pub fn members(verb: Verb, user: &str, bounds: Bounds) -> Command {
-    let (org, group, users) = (id("acme"), "nobody".into(), vec![id(user)]);
-    Command::AssignMembers { org, group, verb, users, bounds, applications: Vec::new() }
-}
-
-pub fn enter(user: &str) -> Command {
-    members(Verb::Add, user, Bounds::ALWAYS)
-}
-
-pub fn leave(user: &str) -> Command {
-    members(Verb::Remove, user, Bounds::ALWAYS)
-}
-
-pub fn group_id() -> ObjectId {
-    ObjectId::UserGroup(id("acme"), id("nobody"))
-}
-
-pub fn until(moment: u64) -> Bounds {
-    Bounds { not_before: None, not_after: Some(Tick(moment)) }
-}
 
 /// The group's sets, each as `SET PLACE…`.
 fn stored(world: &World) -> Vec<String> {

@@ -1,6 +1,7 @@
 //! Access groups: what they permit, how they change, and who has them (AG-1 to AG-24, AG-30 to
 //! AG-32).
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::catalogue::VENDOR;
 use bailiwick_policy::command::{Command, GroupRef};
@@ -10,8 +11,6 @@ use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::GroupKind;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::state::Via;
-
-use crate::world::*;
 
 /// A world where north-1 has the custom group `Tills` with these cells.
 fn with_cells(cells: &[(&str, &str)]) -> World {

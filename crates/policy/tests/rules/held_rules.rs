@@ -1,5 +1,10 @@
 //! Who holds a rule, and what a placed membership grants: decisions, usage and explanations.
 
+use bailiwick_fixtures::ac;
+use bailiwick_fixtures::chain::*;
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::people::{create_set, give, places};
+use bailiwick_fixtures::world::{World, id};
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::command::{EndpointRow, Verb};
 use bailiwick_policy::condition::Value;
@@ -17,12 +22,6 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::scopes;
 use bailiwick_policy::stored::Delta;
 use bailiwick_policy::usage::{Used, listed, used_by};
-
-use crate::ac;
-use crate::chain::*;
-use crate::group_sets::{at, group_sets};
-use crate::people::{create_set, give, places};
-use crate::world::{World, id};
 
 const TILL: Ask<'static> = Ask::Rule { rule: "till" };
 const BRANDS: Ask<'static> = Ask::Scope { scope: "brand.brand_read" };

@@ -9,8 +9,12 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, propose, withdraw};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
-use bailiwick_policy::codec::{self, IdKind};
+use bailiwick_policy::codec;
+use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Ask, Context, Subject, Verdict};
@@ -27,12 +31,7 @@ use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
-
 use sha2::{Digest, Sha256};
-
-use crate::people::*;
-use crate::proposals::{approve, propose, withdraw};
-use crate::world::*;
 
 pub const USERS: [&str; 8] = ["ann", "adm", "nor", "sam", "sid", "kim", "lee", "max"];
 pub const STORES: [&str; 4] = ["north-1", "north-2", "south-1", "south-2"];

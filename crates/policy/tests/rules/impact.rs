@@ -3,9 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_fixtures::sequences::{play, steps, world_of_own_endpoints};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::{Command, PutMode};
-use bailiwick_policy::decide::evaluate::{self, MatchedEndpoint};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, impact};
@@ -15,9 +18,6 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_testkit::answers::reached;
 use proptest::prelude::*;
-
-use crate::sequences::{play, steps, world_of_own_endpoints};
-use crate::world::*;
 
 /// Totals by brute force: stores, tills, pairs gained, pairs lost; and the endpoints whose calls
 /// flip, by store.
@@ -304,7 +304,7 @@ fn um_10_the_impact_of_a_new_catalogue_names_the_orgs() {
 /// Whoever approves a change holds it to all whom it reaches, and not only to those who are named.
 #[test]
 fn impacts_with_the_same_examples_differ_by_those_who_are_left_out() {
-    use crate::ac::{
+    use bailiwick_fixtures::ac::{
         create_control, create_scope, create_user_group, employees, give, join, members,
     };
     let names: Vec<String> = (10..36).map(|n| format!("u{n}")).collect();

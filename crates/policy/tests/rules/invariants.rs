@@ -1,5 +1,7 @@
 //! Invariants that hold for every sequence of commands.
 
+use bailiwick_fixtures::sequences::{play, steps, world};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::outcome::Outcome;
@@ -8,9 +10,6 @@ use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::{GROUP, State};
 use bailiwick_policy::stored::Delta;
 use proptest::prelude::*;
-
-use crate::sequences::{play, steps, world};
-use crate::world::*;
 
 /// Compares everything that decisions and lists read, including derived data, times and authors.
 fn same_policy(left: &State, right: &State) -> Result<(), TestCaseError> {
@@ -218,7 +217,7 @@ proptest! {
     }
 
     #[test]
-    fn a_previewed_change_can_be_made_from_what_it_read(steps in steps(16), last in crate::sequences::step()) {
+    fn a_previewed_change_can_be_made_from_what_it_read(steps in steps(16), last in bailiwick_fixtures::sequences::step()) {
         let mut world = world();
         for step in &steps {
             play(&mut world, step);

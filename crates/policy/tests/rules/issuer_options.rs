@@ -1,5 +1,9 @@
 //! The options of issuers: their defaults, and that they follow their issuers.
 
+use bailiwick_fixtures::attachments::world;
+use bailiwick_fixtures::issuers::issuer;
+use bailiwick_fixtures::proposals::{approve, two_owners};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, Field};
 use bailiwick_policy::document::{BadDocument, Document};
@@ -11,10 +15,6 @@ use bailiwick_policy::stored::Delta;
 use serde_json::{Value, json};
 
 use crate::app::set_platform;
-use crate::attachments::world;
-use crate::issuers::issuer;
-use crate::proposals::{approve, two_owners};
-use crate::world::*;
 
 fn put(issuer: Issuer) -> Command {
     Command::PutIssuer { org: id("acme"), issuer }

@@ -1,5 +1,8 @@
 //! Issuers of tokens: which are valid, who may add them, and that they are handled like all policy.
 
+use bailiwick_fixtures::app::{register, rotate};
+use bailiwick_fixtures::issuers::{HOST, issuer, key};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject};
@@ -15,33 +18,8 @@ use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest, who_can};
 use serde_json::json;
 
-use crate::app::{register, rotate, set_platform};
+use crate::app::set_platform;
 use crate::document::{acme, content};
-use crate::world::*;
-
-const HOST: &str = "login.example.com";
-
-fn key() -> PublicKey {
-    PublicKey {
-        id: Some("k1".into()),
-        algorithm: None,
-        numbers: KeyNumbers::P256 { x: "x".repeat(43).into(), y: "y".repeat(43).into() },
-        issuer: None,
-    }
-}
-
-/// An issuer with fixed keys.
-pub fn issuer(name: &str) -> Issuer {
-    Issuer {
-        id: id(name),
-        issuer: format!("https://{HOST}/{name}").into(),
-        audiences: vec!["api".into()],
-        keys: KeySource::Fixed(vec![key()]),
-        algorithms: vec![Algorithm::ES256],
-        subject: TokenSubject::User("email".into()),
-        leeway_s: 30,
-    }
-}
 
 fn put(issuer: Issuer) -> Command {
     Command::PutIssuer { org: id("acme"), issuer }
@@ -295,14 +273,14 @@ fn a_policy_file_has_the_issuers() {
 
 #[test]
 fn an_issuer_can_be_proposed_and_taken_away_at_once() {
-    let mut world = crate::proposals::two_owners_with_approval();
+    let mut world = bailiwick_fixtures::proposals::two_owners_with_approval();
     assert_eq!(
         world.rejection_as(by("acme-ann"), put(issuer("login"))).code,
         RejectionCode::ApprovalRequired
     );
     let proposal = world.proposed("acme-ann", put(issuer("login")));
     assert!(matches!(
-        world.try_as(by("acme-bob"), crate::proposals::approve(proposal)).outcome,
+        world.try_as(by("acme-bob"), bailiwick_fixtures::proposals::approve(proposal)).outcome,
         Outcome::Committed { .. }
     ));
     world.ok_as(by("acme-ann"), Command::RemoveIssuer { org: id("acme"), issuer: id("login") });

@@ -1,28 +1,17 @@
 //! Labels of stores: who changes and sees them, and what carries them.
 
+use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::labels::{label, labelled};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, two_owners};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, PutMode, UserRow};
 use bailiwick_policy::document::Document;
-use bailiwick_policy::labels::parse_edit;
 use bailiwick_policy::limits::LABELS_MAX;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::history::audit_part;
-use bailiwick_policy::stored::AttachmentEdit;
-
-use crate::attachments::{compound, world};
-use crate::people::*;
-use crate::proposals::{approve, two_owners};
-use crate::world::*;
-
-pub fn label(store: &str, edits: &[&str]) -> AttachmentEdit {
-    let edits = edits.iter().map(|edit| parse_edit(edit).expect("a valid edit")).collect();
-    AttachmentEdit::Labels { target: store_id(store), edits }
-}
-
-pub fn labelled(store: &str, edits: &[&str]) -> Command {
-    compound(Vec::new(), vec![label(store, edits)])
-}
 
 fn labels_of(world: &World, store: &str) -> String {
     let labels = world.acme_state().attachments.labels(&id(store));

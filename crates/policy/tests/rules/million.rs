@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::sequences::{Step, play, steps, world_of_own_endpoints};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Request, Subject, Verdict};
 use bailiwick_policy::explain::explain;
@@ -17,9 +19,6 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-
-use crate::sequences::{Step, play, steps, world_of_own_endpoints};
-use crate::world::*;
 
 /// One in this many decisions is also explained. An explanation takes long, since it tries its
 /// remedies on copies of the state.

@@ -3,6 +3,9 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::ac::{create_control, create_user_group};
+use bailiwick_fixtures::people::{create_set, forced, put_users, user_row};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::lint;
 use bailiwick_policy::name::Name;
@@ -12,10 +15,7 @@ use bailiwick_policy::state::{EMAIL, GROUP, State};
 use bailiwick_policy::stored::{Delta, Stored};
 use serde_json::json;
 
-use crate::ac::{create_control, create_user_group};
 use crate::conditions::apply;
-use crate::people::{create_set, forced, put_users, user_row};
-use crate::world::*;
 
 /// Names that look like `Kiosk`, or differ from it only in case: invisible characters,
 /// compatibility forms, letters of other scripts.
@@ -63,7 +63,7 @@ fn named(kind: &str, number: usize, name: &str) -> Command {
                 external,
                 key,
                 ..
-            } = crate::app::register("x", None)
+            } = bailiwick_fixtures::app::register("x", None)
             else {
                 unreachable!("it registers")
             };

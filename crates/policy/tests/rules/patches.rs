@@ -1,6 +1,12 @@
 //! From cluster version 2 on, an approval applies only the difference that was proposed.
 
+use bailiwick_fixtures::issuers::issuer;
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, propose, two_owners};
+use bailiwick_fixtures::schedules::{HOUR, at, run};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Grant, Narrow};
+use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::PROPOSAL_PLACES_MAX;
@@ -8,18 +14,10 @@ use bailiwick_policy::object::Object;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Change, RejectionCode};
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::schedule::ScheduleId;
-
-use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::preview::{effective_command, preview};
+use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::ClusterVersion;
-
-use crate::issuers::issuer;
-use crate::people::*;
-use crate::proposals::{approve, propose, two_owners};
-use crate::schedules::{HOUR, at, run};
-use crate::world::*;
 
 const GET: &str = "GET /v2/customers";
 const POST: &str = "POST /v2/customers";
@@ -50,7 +48,7 @@ fn assert_merges(setup: &[Command], proposed: Command, later: Command, expected:
     let (mut world, proposal) = pending(setup, proposed, later);
     let mut direct = world.clone();
     direct.ok(expected);
-    direct.ok_as(by("acme-ann"), crate::proposals::withdraw(proposal));
+    direct.ok_as(by("acme-ann"), bailiwick_fixtures::proposals::withdraw(proposal));
     let now = Tick(world.now + 1_000);
     let previewed = preview(&world.state, &by("acme-bob"), &[approve(proposal)], now, false);
     let executed = world.try_as(by("acme-bob"), approve(proposal));

@@ -1,6 +1,8 @@
 //! The platform's catalogue can be replaced by an operator. The new one is in force in every org at
 //! the same revision (UM-10).
 
+use bailiwick_fixtures::app::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
@@ -11,7 +13,6 @@ use bailiwick_policy::whoami::{Origin, whoami};
 use bailiwick_policy::{codec, lint};
 
 use crate::app::*;
-use crate::world::*;
 
 #[test]
 fn um_10_only_an_operator_replaces_the_catalogue_by_its_next_version() {
@@ -198,8 +199,11 @@ fn ag_9_a_new_catalogue_calls_nothing_as_an_org_calls_its_own() {
         description: "".into(),
         rights: Vec::new(),
     });
-    world.ok(crate::ac::create_control("Exporter", &["order.order_read"]));
-    world.ok(crate::people::create_set("Exporter", &[("Member Care/Customer PII", "V")]));
+    world.ok(bailiwick_fixtures::ac::create_control("Exporter", &["order.order_read"]));
+    world.ok(bailiwick_fixtures::people::create_set(
+        "Exporter",
+        &[("Member Care/Customer PII", "V")],
+    ));
     world.ok(create_group("Exporter", &[]));
     world.ok(create_group("Night", &[]));
     world.ok(rename_group("night", "Old night"));
@@ -283,12 +287,15 @@ fn app_6_an_endpoint_of_an_org_that_replaces_one_of_the_platform_is_told() {
 
 #[test]
 fn nobody_gets_a_new_bundle_by_the_id_of_one_that_the_catalogue_dropped() {
-    let mut world = crate::people::people();
-    world.ok(crate::people::give("sid", "Membercare Explore", "zone:South"));
+    let mut world = bailiwick_fixtures::people::people();
+    world.ok(bailiwick_fixtures::people::give("sid", "Membercare Explore", "zone:South"));
     let id_of = |world: &World| world.acme_state().users["sid"].more().sets[0].set.clone();
     let old = id_of(&world);
     world.ok(set_platform(&world, |platform| platform.sets.retain(|set| set.id != old)));
-    world.ok(crate::people::create_set("Membercare Explore", &[("Member Care/Customer PII", "V")]));
+    world.ok(bailiwick_fixtures::people::create_set(
+        "Membercare Explore",
+        &[("Member Care/Customer PII", "V")],
+    ));
     let new = world
         .acme_state()
         .sets

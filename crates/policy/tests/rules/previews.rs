@@ -1,6 +1,11 @@
 //! A preview's impact is exact for every command: it says that nobody's access changes if and only
 //! if no answer differs, now or later.
 
+use bailiwick_fixtures::ac::*;
+use bailiwick_fixtures::app::{DAY, HOUR, break_glass, create_role, register, rotate};
+use bailiwick_fixtures::proposals::{approve, propose};
+use bailiwick_fixtures::sequences;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::execute::execute;
@@ -17,12 +22,7 @@ use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::ac::*;
-use crate::app::{DAY, HOUR, break_glass, create_role, register, rotate};
 use crate::document::difference;
-use crate::proposals::{approve, propose};
-use crate::sequences;
-use crate::world::*;
 
 const SCOPES: [&str; 5] = [
     "order.order_read",

@@ -1,9 +1,13 @@
 //! Proposals, which need the approval of a second person: what must wait, who may approve it, and
 //! how a proposal ends.
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{
+    approve, decline, propose, require_approval, two_owners, two_owners_with_approval, withdraw,
+};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::{reduced, visible};
 use bailiwick_policy::command::*;
-use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
 use bailiwick_policy::object::*;
@@ -13,77 +17,6 @@ use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
 use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
-
-use crate::people::*;
-use crate::world::*;
-
-pub fn require_approval(required: bool) -> Command {
-    Command::EditSettings {
-        org: id("acme"),
-        contact: Field::Keep,
-        least_privilege_registration: None,
-        approval_required: Some(required),
-    }
-}
-
-pub fn propose(command: Command) -> Command {
-    Command::Propose { org: id("acme"), command: Box::new(command), lasts_ms: None }
-}
-
-pub fn approve(proposal: RequestId) -> Command {
-    Command::Approve { org: id("acme"), proposal }
-}
-
-pub fn decline(proposal: RequestId) -> Command {
-    Command::Decline { org: id("acme"), proposal }
-}
-
-pub fn withdraw(proposal: RequestId) -> Command {
-    Command::Withdraw { org: id("acme"), proposal }
-}
-
-/// Acme with its people and a second owner, who both sign in; approval isn't required yet.
-pub fn two_owners() -> World {
-    let mut world = people();
-    world.ok(put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]));
-    world.ok(credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60));
-    world.ok(credential(
-        "acme-ann-2",
-        CredentialKind::User { org: id("acme"), user: id("ann") },
-        61,
-    ));
-    world
-}
-
-/// Like [`two_owners`], with approval required.
-pub fn two_owners_with_approval() -> World {
-    let mut world = two_owners();
-    world.ok_as(by("acme-ann"), require_approval(true));
-    world
-}
-
-impl World {
-    /// Submits a proposal, and returns its id.
-    #[track_caller]
-    pub fn proposed(&mut self, actor: &str, command: Command) -> RequestId {
-        self.ok_as(by(actor), propose(command));
-        let (id, _) = self.acme_state().proposals.get_max().expect("it waits");
-        *id
-    }
-
-    fn try_with_reason(&mut self, actor: &str, command: Command) -> Executed {
-        self.now += 1_000;
-        let made = request(self.now, 77_000 + self.state.revision.0);
-        let mut envelope = envelope(made, by(actor), self.now, command);
-        envelope.reason = Some("not like this".into());
-        self.execute(&envelope)
-    }
-
-    #[track_caller]
-    fn rejection_code(&mut self, actor: &str, command: Command) -> Code {
-        self.rejection_as(by(actor), command).code
-    }
-}
 
 #[test]
 fn a_change_takes_effect_when_a_second_person_approves_it() {
@@ -675,8 +608,8 @@ proptest! {
     /// directly where no approval is required. A command that is refused there is refused here,
     /// with the same message.
     #[test]
-    fn an_approval_does_what_its_command_does(command in crate::sequences::command()) {
-        let mut off = crate::sequences::world();
+    fn an_approval_does_what_its_command_does(command in bailiwick_fixtures::sequences::command()) {
+        let mut off = bailiwick_fixtures::sequences::world();
         off.ok(put_users(PutMode::Import, vec![typed(UserType::Owner, user_row("bob", &[]))]));
         off.ok(credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60));
         let mut on = off.clone();

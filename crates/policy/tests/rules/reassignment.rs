@@ -1,37 +1,22 @@
 //! Moving users, copying them, and transferring the holders of a bundle.
 
+use bailiwick_fixtures::attachments::world;
+use bailiwick_fixtures::group_sets::{at, carry, enter};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::reassignment::{copy, relocate, transfer};
+use bailiwick_fixtures::schedules::{run, schedule};
+use bailiwick_fixtures::temporary_places::{hours, promote};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::lint;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::reassignment::{Reassignment, Transferable};
+use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::{Anchor, ListQuery, try_list};
 use bailiwick_policy::selector::UserSelector;
 
-use crate::attachments::world;
-use crate::group_sets::{PROFILE, at, carry, enter};
-use crate::people::*;
-use crate::schedules::{run, schedule};
-use crate::temporary_places::{hours, promote};
-use crate::world::*;
-
-pub fn relocate(user: &str, from: &str, to: &str) -> Command {
-    Reassignment::Move { users: vec![id(user)], from: id(from), to: id(to) }
-        .into_command(id("acme"))
-}
-
-pub fn copy(user: &str, place: Option<&str>, like: &str) -> Command {
-    let places = place.map_or(Field::Keep, |place| Field::To(places(&[place])));
-    let row = Box::new(UserRow { places, ..user_row(user, &[]) });
-    Reassignment::Copy { row, like: id(like) }.into_command(id("acme"))
-}
-
-pub fn transfer(kind: Transferable, from: &str, to: &str, users: &[&str]) -> Command {
-    let users = users.iter().map(|user| id(user)).collect();
-    Reassignment::Transfer { kind, from: from.into(), to: to.into(), users }
-        .into_command(id("acme"))
-}
+use crate::group_sets::PROFILE;
 
 /// Adds `mia`, who has `Care` at her store north-1.
 fn with_manager() -> World {

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::{Actor, Command, PutMode, StoreRow};
 use bailiwick_policy::ids::*;
@@ -11,7 +12,6 @@ use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
 
 use crate::groups::with_an_inactive_group;
-use crate::world::*;
 
 /// Returns a world, an actor and a command that is refused with this code.
 fn refusal(code: RejectionCode) -> (World, Actor, Command) {

@@ -1,13 +1,12 @@
 //! A refused command for each rejection about scopes and access controls.
 
+use bailiwick_fixtures::ac::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Assign, Command, Verb};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::Audience;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
-
-use crate::ac::*;
-use crate::world::*;
 
 /// Returns a world, an actor and a command that is refused with this code, or `None` if the code
 /// belongs to another file.

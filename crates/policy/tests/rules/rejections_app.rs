@@ -1,12 +1,13 @@
 //! A refused command for each rejection about applications, the platform's catalogue and time.
 
+use bailiwick_fixtures::app::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Assign, Command, Verb};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 
 use crate::app::*;
-use crate::world::*;
 
 /// Returns a world, an actor and a command that is refused with this code, or `None` if the code
 /// belongs to another file.

@@ -1,13 +1,12 @@
 //! A refused command for each rejection about users and permission sets.
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{Audience, Designation, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, PlaceLevel};
-
-use crate::people::*;
-use crate::world::*;
 
 /// Returns a world, an actor and a command that is refused with this code, or `None` if the code
 /// belongs to another file.

@@ -1,6 +1,7 @@
 //! Requests: a repeated request is applied once, ids expire, and a change is refused if what it was
 //! based on has changed.
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::Envelope;
 use bailiwick_policy::execute::{Known, execute, outcome_of};
@@ -8,8 +9,6 @@ use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{REQUEST_AHEAD_MS, REQUEST_KEPT_MS, REQUESTS_OF_ORG_MAX};
 use bailiwick_policy::outcome::{Code, Outcome, RejectionCode};
 use bailiwick_policy::preview::preview;
-
-use crate::world::*;
 
 fn code(outcome: &Outcome) -> Option<Code> {
     match outcome {
@@ -142,7 +141,7 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
 
 #[test]
 fn a_user_who_floods_loses_only_their_own_outcomes() {
-    let mut world = crate::attachments::world();
+    let mut world = bailiwick_fixtures::attachments::world();
     let now = world.now + 1_000;
     let send = |user: &str, number: usize| {
         envelope(request(now, number as u64), by(user), now, create_group("Once", &[]))

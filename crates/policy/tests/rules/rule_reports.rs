@@ -5,6 +5,8 @@ mod lists;
 mod previews;
 mod random;
 
+use bailiwick_fixtures::chain::{chain, rule};
+use bailiwick_fixtures::world::{World, operator};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Context;
@@ -13,9 +15,6 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::preview::{Preview, preview};
 use bailiwick_policy::report::holders::{Holder, Sought};
 use bailiwick_policy::report::who_can::PageOf;
-
-use crate::chain::{chain, rule};
-use crate::world::{World, operator};
 
 /// The chain, whose cashiers have the rule `till` for `refund/issue`.
 fn with_rule(tests: &[&str]) -> World {

@@ -1,74 +1,29 @@
 //! Scheduled changes.
 
+use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, propose, require_approval};
+use bailiwick_fixtures::reassignment::copy;
+use bailiwick_fixtures::schedules::{
+    HOUR, at, cancel, close, rejection_of_run, run, schedule, step, stored,
+};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
-use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULES_FINISHED_MAX, SCHEDULES_OF_ONE_MAX,
 };
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::outcome::{NewerCode, Outcome, RejectionCode};
+use bailiwick_policy::outcome::{NewerCode, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::schedule::{
-    Failure, NewSchedule, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus,
-};
+use bailiwick_policy::schedule::{Failure, ScheduleCommand, ScheduleId, ScheduleStatus};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, RecordId};
 use bailiwick_policy::version::ClusterVersion;
-
-use crate::attachments::{compound, world};
-use crate::people::*;
-use crate::proposals::{approve, propose, require_approval};
-use crate::reassignment::copy;
-use crate::world::*;
-
-pub const HOUR: u64 = 3_600_000;
-
-pub fn at(due: u64, command: Command) -> Command {
-    let new = NewSchedule { due: Tick(due), time_zone: None, command: Box::new(command) };
-    step(ScheduleCommand::Create(new))
-}
-
-pub fn step(command: ScheduleCommand) -> Command {
-    command.into_command(&id("acme"))
-}
-
-pub fn cancel(id: ScheduleId) -> Command {
-    step(ScheduleCommand::Cancel { id })
-}
-
-pub fn close(store: &str) -> Command {
-    suspend(store_id(store))
-}
-
-/// Schedules a command for an hour from now.
-pub fn schedule(world: &mut World, author: &str, command: Command) -> ScheduleId {
-    ScheduleId(world.ok_as(by(author), at(world.now + HOUR, command)).revision.0)
-}
-
-pub fn stored(world: &World, id: ScheduleId) -> &Schedule {
-    world.acme_state().records.schedule(id).expect("the schedule exists").1
-}
-
-/// Runs a schedule once it is due, as the leader does.
-pub fn run(world: &mut World, id: ScheduleId) -> Executed {
-    world.now = world.now.max(stored(world, id).due.0);
-    world.ok_as(Actor::System, Command::Tick { to: Tick(world.now + 1_000) });
-    // The run has the time of the tick, so that no time limit falls between them.
-    world.now -= 1_000;
-    world.try_as(Actor::System, step(ScheduleCommand::Run { id }))
-}
-
-pub fn rejection_of_run(world: &mut World, id: ScheduleId) -> String {
-    match run(world, id).outcome {
-        Outcome::Rejected(rejection) => rejection.code_name().to_owned(),
-        committed @ Outcome::Committed { .. } => unreachable!("it ran: {committed:?}"),
-    }
-}
 
 #[test]
 fn a_change_runs_once_at_its_time_in_its_authors_name_and_can_be_undone() {
@@ -216,7 +171,7 @@ fn only_those_who_could_make_a_change_see_and_cancel_it() {
 
 #[test]
 fn a_change_without_effect_today_needs_the_rights_for_any_outcome() {
-    use crate::group_sets::{self, group_sets};
+    use bailiwick_fixtures::group_sets::{self, group_sets};
     let mut world = world();
     world.ok(create_set("Groups", &[("Administration/User groups", "VE")]));
     world.ok(give("nor", "Groups", "zone:North"));
@@ -232,7 +187,7 @@ fn a_change_without_effect_today_needs_the_rights_for_any_outcome() {
     for command in [
         remove(&[]),
         group_sets("nobody", Verb::Set, Vec::new()),
-        crate::ac::controls("nobody", Verb::Set, Vec::new()),
+        bailiwick_fixtures::ac::controls("nobody", Verb::Set, Vec::new()),
         compound(vec![remove(&["zone:North"]), remove(&[])], Vec::new()),
     ] {
         assert!(!is_cancelled(&mut world, command.clone()), "{command:?}");

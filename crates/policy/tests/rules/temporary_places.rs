@@ -1,5 +1,13 @@
 //! Assignments that widen a user's own places while they last.
 
+use bailiwick_fixtures::attachments::world;
+use bailiwick_fixtures::directories;
+use bailiwick_fixtures::directories::{create_directory, link};
+use bailiwick_fixtures::group_sets::{at, carry, group_id, leave, until};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::temporary_places::{HOUR, enrol, hours, promote};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
@@ -13,36 +21,14 @@ use bailiwick_policy::report::overview::overview;
 use bailiwick_policy::schedule::{NewSchedule, ScheduleCommand, ScheduleId};
 use bailiwick_policy::temporary_places::{Widening, suggests_widening};
 
-use crate::attachments::world;
-use crate::directories::{self, create_directory, link};
 use crate::document::difference;
-use crate::group_sets::{PROFILE, at, carry, group_id, leave, until};
-use crate::people::*;
-use crate::proposals::{approve, require_approval};
-use crate::world::*;
+use crate::group_sets::PROFILE;
 
-pub const HOUR: u64 = 3_600_000;
 const NORTH_1: &str = "store:north-1";
-
-/// From one hour of the test's day to another; 0 means no limit.
-pub fn hours(from: u64, to: u64) -> Bounds {
-    let [not_before, not_after] = [from, to].map(|n| (n > 0).then_some(Tick(START + n * HOUR)));
-    Bounds { not_before, not_after }
-}
-
-pub fn promote(user: &str, set: &str, places: &[&str], bounds: Bounds) -> Command {
-    let sets = vec![Assign { bounds, ..at(set, places) }];
-    Widening::Sets { user: id(user), sets }.into_command(&id("acme"))
-}
 
 /// Gives `sid`, whose own place is the zone South, `Care` at north-1.
 fn promotion(bounds: Bounds) -> Command {
     promote("sid", "Care", &[NORTH_1], bounds)
-}
-
-pub fn enrol(users: &[&str], at: &[&str], bounds: Bounds) -> Command {
-    let (group, users) = ("nobody".into(), users.iter().map(|user| id(user)).collect());
-    Widening::Members { group, users, bounds, places: places(at) }.into_command(&id("acme"))
 }
 
 pub fn advance(world: &mut World, hour: u64) -> Option<AuditRow> {
@@ -326,7 +312,7 @@ fn um_29_an_approval_never_makes_a_temporary_place_permanent() {
         (promotion(hours(0, 3)), permanent(), &[NORTH_1]),
         (permanent(), promotion(hours(0, 3)), &[NORTH_1]),
     ] {
-        let mut world = crate::attachments::world();
+        let mut world = bailiwick_fixtures::attachments::world();
         let proposal = world.proposed("acme-ann", proposed);
         world.ok(meanwhile);
         advance(&mut world, 1);
@@ -364,7 +350,7 @@ fn a_preview_shows_what_is_lost_when_a_temporary_place_ends_earlier() {
     let mut world = world();
     world.ok(give("sid", "Care", NORTH_1));
     world.ok(enrol(&["sid"], &[NORTH_1], Bounds::ALWAYS));
-    let shorter = crate::group_sets::members(Verb::Add, "sid", hours(0, 2));
+    let shorter = bailiwick_fixtures::group_sets::members(Verb::Add, "sid", hours(0, 2));
     let impact = preview(&world.state, &operator(), &[shorter], Tick(world.now), true).impact;
     assert!(impact.people.iter().any(|row| row.later && row.lost > 0), "{:?}", impact.lines());
 }
@@ -420,7 +406,7 @@ fn um_29_widening_never_shortens_an_assignment() {
 fn um_29_a_member_who_is_lent_keeps_their_own_place_and_can_return_early() {
     let mut world = world();
     world.ok(carry("Care", "org"));
-    world.ok(crate::group_sets::members(Verb::Add, "sid", Bounds::ALWAYS));
+    world.ok(bailiwick_fixtures::group_sets::members(Verb::Add, "sid", Bounds::ALWAYS));
     world.ok(enrol(&["sid", "sam"], &[NORTH_1], hours(0, 4)));
     assert_eq!(reason(&world), Reason::PermitSet);
     assert_eq!(world.acme_state().users["sam"].more().groups[0].bounds, hours(0, 4));

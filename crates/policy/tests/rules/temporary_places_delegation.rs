@@ -1,5 +1,9 @@
 //! Temporary places are no way around the delegation rules (UM-32).
 
+use bailiwick_fixtures::attachments::compound;
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::temporary_places::{HOUR, enrol, hours, promote};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{Revision, Tick};
@@ -11,17 +15,15 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
 use bailiwick_testkit::random::SeededRng;
 
-use crate::attachments::compound;
-use crate::histories::{self, PLACES, SETS, USERS, draw_command, fault, pick};
-use crate::people::*;
-use crate::temporary_places::{HOUR, advance, enrol, hours, promote};
-use crate::world::*;
+use crate::histories;
+use crate::histories::{PLACES, SETS, USERS, draw_command, fault, pick};
+use crate::temporary_places::advance;
 
 const NORTH_2: &str = "store:north-2";
 
 /// Adds `kit`, who acts at north-1. The admin `nor` acts in the North, and holds `Care` there.
 fn world() -> World {
-    let mut world = crate::attachments::world();
+    let mut world = bailiwick_fixtures::attachments::world();
     world.ok(put_users(PutMode::Create, vec![user_row("kit", &["store:north-1"])]));
     world
 }

@@ -1,6 +1,8 @@
 //! Replicated time: which changes a tick causes, and at which revision; and break-glass, which ends
 //! by itself.
 
+use bailiwick_fixtures::app::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::execute::Executed;
@@ -12,7 +14,6 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::stored::Stored;
 
 use crate::app::*;
-use crate::world::*;
 
 /// Moves the cluster's time to this moment by a tick that is proposed at it.
 fn tick(world: &mut World, to: u64) -> Executed {
@@ -435,11 +436,11 @@ fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong
     let mut world = with_bob();
     world.ok(register("crm", None));
     world.ok(rotate("crm", 60, None, None));
-    world.ok(crate::ac::create_user_group("Sellers"));
+    world.ok(bailiwick_fixtures::ac::create_user_group("Sellers"));
     let tonight = Bounds { not_before: None, not_after: Some(Tick(world.now + 8 * HOUR)) };
     let orders =
         Assign { bounds: tonight, ..Assign::new("ORDERS_VIEWER").at(vec![id("store:north-1")]) };
-    world.ok(crate::ac::controls("Sellers", Verb::Add, vec![orders]));
+    world.ok(bailiwick_fixtures::ac::controls("Sellers", Verb::Add, vec![orders]));
     let (right, wrong) = (world.now, world.now + 2 * DAY);
     tick(&mut world, wrong).row.expect("it ends");
     world.now = right;

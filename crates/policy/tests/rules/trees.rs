@@ -1,5 +1,7 @@
 //! Trees of zones and concepts: removals, moves, and how they close a store (AG-25, AG-37).
 
+use bailiwick_fixtures::people::{create_set, give, put_users, user_row, zone_id as zone};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
 use bailiwick_policy::decide::request::{Reason, Request, Subject};
 use bailiwick_policy::explain::explain;
@@ -8,9 +10,6 @@ use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
-
-use crate::people::{create_set, give, put_users, user_row, zone_id as zone};
-use crate::world::*;
 
 /// Zones europe → de → by, and europe → uk; concepts shops → express. North-1 is in by, north-2 in
 /// de, south-1 in uk.

@@ -1,5 +1,7 @@
 //! Users and permission sets, rule by rule (UM-1, UM-5 to UM-18, UM-22 to UM-24).
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::*;
@@ -9,9 +11,6 @@ use bailiwick_policy::place::{Bounds, PlaceLevel};
 use bailiwick_policy::platform::{Platform, StandardSet};
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
 use bailiwick_policy::stored::Stored;
-
-use crate::people::*;
-use crate::world::*;
 
 fn user<'a>(world: &'a World, user: &str) -> &'a User {
     world.acme_state().users.get(user).expect("the user is there")

@@ -1,5 +1,7 @@
 //! Admins, delegation, and what people can't do to themselves (UM-3, UM-4).
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
@@ -9,9 +11,6 @@ use bailiwick_policy::outcome::{Code, RejectionCode};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::stored::{Delta, Stored};
-
-use crate::people::*;
-use crate::world::*;
 
 const ADMIN: &str = "acme-adm";
 const NORTH: &str = "acme-nor";

@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
+use bailiwick_fixtures::sequences::{USERS, play, steps};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::{Viewer, reduced, visible, visible_part};
 use bailiwick_policy::command::*;
 use bailiwick_policy::credential::Principal;
@@ -15,10 +19,6 @@ use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 
 use crate::app::set_platform;
-use crate::people::*;
-use crate::proposals::{approve, require_approval, two_owners};
-use crate::sequences::{USERS, play, steps};
-use crate::world::*;
 
 fn without_closed_by(mut item: Item) -> Item {
     if let Item::Zone { closed_by, .. }
@@ -434,7 +434,7 @@ proptest! {
     /// any history.
     #[test]
     fn what_is_shown_is_what_is_seen(steps in steps(30)) {
-        let mut world = crate::sequences::world();
+        let mut world = bailiwick_fixtures::sequences::world();
         for step in &steps {
             play(&mut world, step);
         }

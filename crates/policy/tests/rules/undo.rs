@@ -1,5 +1,7 @@
 //! Undo: the changes of an entry are reversed, and checked like a command.
 
+use bailiwick_fixtures::sequences::{play, steps, world};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::request::Reason;
@@ -10,9 +12,6 @@ use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_policy::stored::{Delta, Stored, Tombstone};
 use proptest::prelude::*;
-
-use crate::sequences::{play, steps, world};
-use crate::world::*;
 
 #[test]
 fn an_allocation_is_undone_and_the_undoing_too() {
@@ -126,7 +125,7 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     assert_eq!(world.no(undo(&taken)), RejectionCode::Conflict);
     // The same for applications, whose ids don't derive from their names.
     for (application, name) in [("a1", "One"), ("a2", "Two")] {
-        world.ok(crate::app::register(application, None));
+        world.ok(bailiwick_fixtures::app::register(application, None));
         let mut document = Document::from_org(world.acme_state());
         document.applications.get_mut(application).expect("an application").name = id(name);
         let command = file(&world, &document);

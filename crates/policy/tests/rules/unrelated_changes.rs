@@ -1,5 +1,9 @@
 //! Changes conflict only if they are about the same exclusion, module or action table.
 
+use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::proposals::approve;
+use bailiwick_fixtures::schedules::{HOUR, at, run, schedule};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::ids::ObjectId;
@@ -9,11 +13,7 @@ use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use serde_json::json;
 
-use crate::attachments::{compound, world};
 use crate::conditions::apply;
-use crate::proposals::approve;
-use crate::schedules::{HOUR, at, run, schedule};
-use crate::world::*;
 
 /// Sets an exclusion of two permission sets, or removes it.
 fn exclusion(name: &str, by_place: Option<bool>) -> Command {

@@ -1,17 +1,16 @@
 //! Suspending and resuming several users in one change.
 
+use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::directories::{create_directory, edit, link, unlink};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::overview::{NoticeKind, notices};
 use bailiwick_policy::version::ClusterVersion;
-
-use crate::attachments::{compound, world};
-use crate::directories::{create_directory, edit, link, unlink};
-use crate::people::*;
-use crate::proposals::{approve, require_approval};
-use crate::world::*;
 
 fn set_active(users: &[&str], active: bool) -> Command {
     let users = users.iter().map(|user| id(user)).collect();

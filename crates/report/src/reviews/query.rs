@@ -1,13 +1,11 @@
 //! Selects items of a review.
 
 use std::collections::BTreeMap;
-use std::str::FromStr;
 
 use bailiwick_model::ids::UserId;
 use bailiwick_model::name::fold;
 pub use bailiwick_model::report::reviews::{ItemFilter, ItemStatus, Target};
 use bailiwick_model::report::reviews::{ReviewItem, is_named};
-use serde::{Deserialize, Serialize};
 
 /// A filter that is prepared for many items.
 pub(super) struct Matcher<'a> {

@@ -1,18 +1,19 @@
 //! Which changes are still accepted on a nearly full disk.
 
+use bailiwick_fixtures::attachments::{compound, external, world};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, propose};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Verb};
-use bailiwick_policy::follower::{self, Follower};
+use bailiwick_policy::follower;
+use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::mutation::Urgency::{self, Growth, Ordinary, Urgent};
+use bailiwick_policy::mutation::Urgency::{Growth, Ordinary, Urgent};
+use bailiwick_policy::mutation::{Mutation, Urgency};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use serde_json::{Value as Json, json};
 
-use super::{compound, external, world};
 use crate::conditions::apply;
-use crate::people::*;
-use crate::proposals::{approve, propose};
-use crate::world::*;
 
 fn urgency(world: &World, command: &Command) -> Urgency {
     world.state.urgency(&Mutation::from(command))

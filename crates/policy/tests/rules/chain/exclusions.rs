@@ -1,11 +1,11 @@
 //! Exclusions of groups that have rules or placed members.
 
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::people::{CARE, create_set};
 use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::conditions::apply;
-use crate::group_sets::{at, group_sets};
-use crate::people::{CARE, create_set};
 
 const VIOLATED: &str = "exclusion_violated";
 

@@ -1,5 +1,9 @@
 //! Placed memberships, and how the other commands treat them.
 
+use bailiwick_fixtures::directories::{create_directory, link, members, provision};
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::people::customer_row;
+use bailiwick_fixtures::reassignment::{copy, relocate, transfer};
 use bailiwick_policy::command::UserRow;
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::limits::PLACED_MEMBERSHIPS_MAX;
@@ -9,11 +13,7 @@ use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::temporary_places::Widening;
 
 use super::*;
-use crate::directories::{create_directory, link, members, provision};
 use crate::erasure::erase;
-use crate::group_sets::{at, group_sets};
-use crate::people::customer_row;
-use crate::reassignment::{copy, relocate, transfer};
 
 /// Cashiers may refund, and `kim` is lent to `deal` for a week.
 fn with_loan() -> World {

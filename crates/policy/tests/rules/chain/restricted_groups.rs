@@ -1,13 +1,13 @@
 //! The groups that can have placed members, and those that others may assign.
 
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::people::{CARE, DESK, create_set, edit_set, grants};
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::object::Platform;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use itertools::Itertools;
 
 use super::*;
-use crate::group_sets::{at, group_sets};
-use crate::people::{CARE, DESK, create_set, edit_set, grants};
 
 fn attach(target: ObjectId, value: AttachmentValue) -> Command {
     AttachmentEdit::Set { target, value }.into_command(id("acme"))

@@ -1,5 +1,7 @@
 //! Setting, validating and removing rules.
 
+use bailiwick_fixtures::people::{forced, give};
+use bailiwick_fixtures::proposals::approve;
 use bailiwick_policy::limits::{ACTION_RULES_MAX, RULE_PLACES_MAX, RULE_TESTS_MAX, RULES_MAX};
 use bailiwick_policy::model::access_rule::{AccessRule, TimeLimit};
 use bailiwick_policy::object::Meta;
@@ -9,8 +11,6 @@ use serde_json::json;
 
 use super::*;
 use crate::conditions::apply;
-use crate::people::{forced, give};
-use crate::proposals::approve;
 
 const UP_TO_50: &[&str] = &["resource.amount in 0..50"];
 const AT_YORK: &str = "kim refund/issue store:york resource.amount=50";

@@ -2,6 +2,11 @@
 
 use std::sync::LazyLock;
 
+use bailiwick_fixtures::attachments::compound;
+use bailiwick_fixtures::directories::{create_directory, link, members, provision};
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::people::{DESK, create_set, forced};
+use bailiwick_fixtures::reassignment::{relocate, transfer};
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::plan::inverse_changes;
@@ -14,11 +19,6 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select, subsequence};
 
 use super::*;
-use crate::attachments::compound;
-use crate::directories::{create_directory, link, members, provision};
-use crate::group_sets::{at, group_sets};
-use crate::people::{DESK, create_set, forced};
-use crate::reassignment::{relocate, transfer};
 
 const GROUPS: &[&str] = &["cashiers", "managers", "temps"];
 const PLACES: &[&str] = &["org", "zone:north", "store:deal", "store:york"];

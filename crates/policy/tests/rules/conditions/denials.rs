@@ -1,5 +1,6 @@
 //! A denial names its true reason, and the row and test that the caller meant.
 
+use bailiwick_fixtures::world::operator;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Context, Reason, Subject};
 use bailiwick_policy::decide::target::Asked;
@@ -8,7 +9,6 @@ use bailiwick_policy::preview::preview;
 use serde_json::{Value as Json, json};
 
 use super::{apply, build};
-use crate::world::operator;
 
 fn shop(rows: &[&[&str]]) -> Json {
     let row = |tests| json!({"action": "issue", "require": tests, "scopes": ["pay.small"]});

@@ -1,10 +1,9 @@
 //! The hours that apply at a store.
 
+use bailiwick_fixtures::chain::{chain, dated_hours, weekly_hours};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::condition::{Date, DayWindow, Window};
-
-use crate::chain::{chain, dated_hours, weekly_hours};
-use crate::world::*;
 
 /// `time` is in UTC, in 2027.
 fn is_open(world: &World, store: &str, time: &str) -> Option<bool> {

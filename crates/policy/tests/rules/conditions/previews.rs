@@ -1,5 +1,6 @@
 //! A preview evaluates only the users and places that a change can affect, and misses nothing.
 
+use bailiwick_fixtures::world::{World, operator};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::preview::preview;
@@ -12,7 +13,6 @@ use proptest::sample::{select, subsequence};
 use serde_json::{Value as Json, json};
 
 use super::{PLACES, USERS, apply, build, cases, group, shop, table};
-use crate::world::{World, operator};
 
 /// Previews a policy file. Returns the state after it, its changes and their impact.
 fn previewed(world: &World, file: Json) -> (State, Vec<Delta>, Impact) {

@@ -1,6 +1,9 @@
 //! Rules as alternatives of an action: what they permit, what a denial says, and when a limit has
 //! no effect.
 
+use bailiwick_fixtures::chain::*;
+use bailiwick_fixtures::people::places;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::{ActionResource, failed_rule, failed_test};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::request::{Context, Subject};
@@ -12,9 +15,6 @@ use bailiwick_policy::report::assumed::{period_limits, property_faults};
 use serde_json::json;
 
 use super::apply;
-use crate::chain::*;
-use crate::people::places;
-use crate::world::*;
 
 /// The detail or else the reason of a decision by the index, and its resource in logs.
 fn answer(world: &World, user: &str, place: &str, action: &str) -> (String, String) {

@@ -3,13 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_fixtures::chain::{
+    dated_hours, days, loan, set_rule, staff_group, terms, weekly_hours,
+};
+use bailiwick_fixtures::people::places;
 use bailiwick_policy::model::access_rule::RuleTerms;
 use bailiwick_policy::place::Bounds;
 use itertools::iproduct;
 
 use super::*;
-use crate::chain::{dated_hours, days, loan, set_rule, staff_group, terms, weekly_hours};
-use crate::people::places;
 
 const GROUPS: [&str; 2] = ["staff", "guests"];
 /// The first has rows, the second is a standard action, and the third has only rules.

@@ -1,15 +1,14 @@
 //! The tests of rules: their text, their types and their comparison.
 
+use bailiwick_fixtures::chain::{chain, rule, terms};
+use bailiwick_fixtures::people::places;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::condition::{Clause, Facts, Property, PropertyType, RuleTest, Test, Value};
 use bailiwick_policy::place::Place;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 use serde_json::{from_value, json};
-
-use crate::chain::{chain, rule, terms};
-use crate::people::places;
-use crate::world::*;
 
 const NEW_FORMS: [&str; 4] = [
     "resource.amount in -0.5..49.99",

@@ -3,6 +3,15 @@
 mod overlap;
 mod retail;
 
+use bailiwick_fixtures::ac::create_entity;
+use bailiwick_fixtures::attachments::{compound, external};
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::{approve, decline, propose, require_approval, withdraw};
+use bailiwick_fixtures::schedules::HOUR;
+use bailiwick_fixtures::world::*;
+use bailiwick_fixtures::{
+    app, group_sets, issuers, labels, reassignment, schedules, sign_ins, temporary_places,
+};
 use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::authority::visibility::Viewer;
@@ -23,15 +32,8 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;
-use crate::ac::create_entity;
-use crate::attachments::{compound, external};
 use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, draw_command, pick, verb};
-use crate::people::*;
-use crate::proposals::{approve, decline, propose, require_approval, withdraw};
-use crate::schedules::{self, HOUR};
-use crate::world::*;
-use crate::{app, deferred, directory_histories, document, erasure, group_sets, issuers};
-use crate::{labels, reassignment, sign_ins, temporary_places};
+use crate::{directory_histories, document, erasure};
 
 /// The names that user groups pass around.
 pub const NAMES: [&str; 3] = ["Leads", "Cover", "Former"];
@@ -199,7 +201,10 @@ impl Draw<'_> {
             17 | 18 => self.by_person(|it| revoke(&it.user_credential())),
             19 => self.by_person(|it| require_approval(!it.world.acme_state().approval_required())),
             20..=24 => self.by_person(|it| {
-                deferred::rename_user_group(pick(it.rng, &GROUPS), pick(it.rng, &NAMES))
+                bailiwick_fixtures::ac::rename_user_group(
+                    pick(it.rng, &GROUPS),
+                    pick(it.rng, &NAMES),
+                )
             }),
             25..=32 => self.by_person(Self::limits),
             33..=44 => self.hiring(),

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserId};
 use bailiwick_policy::model::memberships::PlacedMembership;
@@ -14,7 +15,6 @@ use bailiwick_policy::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 use super::{Step, Verdict, ensure, limits, user_of};
 use crate::histories::{Assigner, QUESTIONS, SCOPED, access, fault_with, with_stores_open};
-use crate::world::*;
 
 /// A means of authentication, with its subject.
 type Authenticator = (ObjectId, String);

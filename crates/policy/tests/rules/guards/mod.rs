@@ -19,6 +19,15 @@ mod work;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_fixtures::ac::{controls, create_entity, rename_user_group};
+use bailiwick_fixtures::chain;
+use bailiwick_fixtures::credential_terms::bind;
+use bailiwick_fixtures::directories::{create_directory, group_id, link};
+use bailiwick_fixtures::group_sets::{at, group_sets};
+use bailiwick_fixtures::issuers::issuer;
+use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::sign_ins::{client, offer};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
@@ -32,17 +41,8 @@ use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 
-use crate::ac::{controls, create_entity};
-use crate::chain;
-use crate::credential_terms::bind;
-use crate::deferred::rename_user_group;
-use crate::directories::{create_directory, group_id, link};
-use crate::group_sets::{at, group_sets};
-use crate::histories::{self, run_length};
-use crate::issuers::issuer;
-use crate::people::*;
-use crate::sign_ins::{client, offer};
-use crate::world::*;
+use crate::histories;
+use crate::histories::run_length;
 
 const STEPS: u64 = 300;
 

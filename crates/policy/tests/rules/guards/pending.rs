@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_fixtures::schedules::{run, stored};
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserGroupId};
@@ -11,11 +13,9 @@ use bailiwick_policy::mutation::{Mutation, Sender};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
 
-use super::work::{self, schedule_id};
-use super::{Step, Verdict, ensure, user_of};
+use super::work::schedule_id;
+use super::{Step, Verdict, ensure, user_of, work};
 use crate::histories::{QUESTIONS, STORE_PLACES, access, administers, is_lent_to};
-use crate::schedules::{run, stored};
-use crate::world::*;
 
 /// The pending work, as the test saw it submitted.
 #[derive(Default)]
@@ -89,8 +89,8 @@ impl Ledger {
         {
             for place in (0..old.len()).filter(|at| old[*at] != new[*at]) {
                 let place = STORE_PLACES[place / QUESTIONS];
-                let is_within_reach = administers(&rights, &crate::world::id(place))
-                    || is_lent_to(&unrun, &key.0, &crate::world::id(place));
+                let is_within_reach = administers(&rights, &bailiwick_fixtures::world::id(place))
+                    || is_lent_to(&unrun, &key.0, &bailiwick_fixtures::world::id(place));
                 ensure(is_within_reach, || {
                     format!(
                         "`{user}` cancels a change for {} at {place}, beyond their reach",

@@ -4,6 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_fixtures::ac::{create_entity, create_scope, edit_control, join, rename_user_group};
+use bailiwick_fixtures::chain::{loan, move_store};
+use bailiwick_fixtures::people::{places, put_users};
+use bailiwick_fixtures::world::{
+    World, id, operator, put_stores, resume, store_id, suspend, till_id, user_id, zones,
+};
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow, UserRow, Verb};
@@ -23,15 +29,9 @@ use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::random::SeededRng;
 
 use super::draw;
-use crate::ac::{create_entity, create_scope, edit_control, give_at, join};
-use crate::chain::{loan, move_store};
-use crate::deferred::rename_user_group;
+use crate::ac::give_at;
 use crate::erasure::erase;
 use crate::histories::run_length;
-use crate::people::{places, put_users};
-use crate::world::{
-    World, id, operator, put_stores, resume, store_id, suspend, till_id, user_id, zones,
-};
 
 const STEPS: usize = 150;
 const RIGHTS: [(&str, &str); 9] = [

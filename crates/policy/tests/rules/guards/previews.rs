@@ -4,6 +4,8 @@
 //! A preview is compared with the final effect of its change. Whoever proposes, schedules or
 //! approves something must see what happens after the remaining approvals and the run.
 
+use bailiwick_fixtures::credential_terms::name;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Verb};
 use bailiwick_policy::ids::ObjectId;
@@ -14,9 +16,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 
 use super::{Step, Verdict, ensure, work};
-use crate::credential_terms::name;
 use crate::histories::{QUESTIONS, STORE_PLACES, access, moments};
-use crate::world::*;
 
 /// Whoever made a proposal, one of these is another person.
 const APPROVERS: [&str; 3] = ["operator-1", "acme-ann", "acme-bob"];

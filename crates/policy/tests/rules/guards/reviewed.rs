@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
@@ -15,7 +16,6 @@ use bailiwick_policy::stored::Stored;
 
 use super::assignments::Assignments;
 use super::{Step, Verdict, work};
-use crate::world::*;
 
 /// The pending work, as the test saw it submitted.
 #[derive(Default)]

@@ -1,14 +1,13 @@
 //! Finds pending proposals and schedules, and lets them take effect in a copy of the world.
 
+use bailiwick_fixtures::proposals::approve;
+use bailiwick_fixtures::schedules::run;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, RecordId};
-
-use crate::proposals::approve;
-use crate::schedules::run;
-use crate::world::*;
 
 pub fn schedule_id(schedule: ScheduleId) -> ObjectId {
     RecordId::Schedule(schedule).object_id(&id("acme"))

@@ -1,18 +1,19 @@
 //! How `who-can`, `what-can`, `compare`, the rights report and the matrix of actions show rules.
 
+use bailiwick_fixtures::chain::*;
+use bailiwick_fixtures::people::places;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::compare::{Kind, compare_with_rules};
 use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::index::Index;
-use bailiwick_policy::report::actions::{self, ActionMatrix, ActionRight};
+use bailiwick_policy::report::actions;
+use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
 use bailiwick_policy::report::rights::{Right, rights};
 use bailiwick_policy::report::what_can::WhatCan;
 
 use super::{holders, sought, with_rule};
-use crate::chain::*;
-use crate::people::places;
-use crate::world::*;
 
 /// `joe` is lent to the north for a week, where the rule applies only at `deal`.
 fn with_loan() -> World {

@@ -1,15 +1,15 @@
 //! What a preview says about rules.
 
+use bailiwick_fixtures::chain::*;
+use bailiwick_fixtures::people::forced;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, PutMode, Verb};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::model::access_rule::{RuleEdit, TimeLimit};
 use serde_json::json;
 
 use super::{previewed, with_rule};
-use crate::chain::*;
 use crate::conditions::apply;
-use crate::people::forced;
-use crate::world::*;
 
 const OPEN: &str = "action refund/issue if store is open (rule till)";
 const PLAIN: &str = "action refund/issue (rule till)";

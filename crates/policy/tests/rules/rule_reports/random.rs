@@ -3,6 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_fixtures::chain::*;
+use bailiwick_fixtures::people::places;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::decide::PolicyView;
@@ -22,10 +25,7 @@ use proptest::sample::{select, subsequence};
 use serde_json::json;
 
 use super::{holders, previewed, sought};
-use crate::chain::*;
 use crate::conditions::apply;
-use crate::people::places;
-use crate::world::*;
 
 const ACTION: &str = "action:pay/issue";
 const USERS: [&str; 5] = ["ann", "joe", "kim", "lee", "nor"];

@@ -3,17 +3,17 @@
 //! A history consists of rounds. Each begins with changes of one user's assignments, of which some
 //! are deferred and take effect after the others. All come from the same generator.
 
+use bailiwick_fixtures::chain::loan;
+use bailiwick_fixtures::people::put_users;
+use bailiwick_fixtures::proposals::{approve, propose, require_approval};
+use bailiwick_fixtures::schedules;
+use bailiwick_fixtures::world::{by, id, operator};
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::object::UserMore;
 use bailiwick_policy::place::{Bounds, Place};
 
 use super::{Draw, Sent};
-use crate::chain::loan;
 use crate::histories::{GROUPS, PLACES, SETS, USERS, pick, verb};
-use crate::people::put_users;
-use crate::proposals::{approve, propose, require_approval};
-use crate::schedules;
-use crate::world::{by, id, operator};
 
 /// The number of steps in a round.
 const ROUND: u64 = 20;

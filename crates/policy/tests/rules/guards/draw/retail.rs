@@ -1,17 +1,17 @@
 //! Draws rules, opening hours, placed memberships, `may-assign`, and the steps of hiring.
 
+use bailiwick_fixtures::attachments::{compound, external};
+use bailiwick_fixtures::people::{invite, put_users, redeem, user_row};
+use bailiwick_fixtures::schedules::HOUR;
+use bailiwick_fixtures::world::{by, id, put_stores, user_id};
+use bailiwick_fixtures::{ac, chain};
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
 use bailiwick_policy::model::access_rule::{RuleEdit, RuleTerms};
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use super::{Draw, Sent};
-use crate::attachments::{compound, external};
 use crate::histories::{PLACES, STORES, at, pick, verb};
-use crate::people::{invite, put_users, redeem, user_row};
-use crate::schedules::HOUR;
-use crate::world::{by, id, put_stores, user_id};
-use crate::{ac, chain};
 
 const RULES: [&str; 3] = ["till", "local", "extra"];
 const TESTS: [&[&str]; 4] = [

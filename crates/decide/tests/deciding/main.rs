@@ -1,0 +1,8 @@
+//! Tests of the index and the reference evaluator.
+
+#![expect(clippy::unwrap_used, reason = "what makes a scene is right or the test is wrong")]
+
+mod equivalence;
+mod group_sets;
+mod million;
+mod paths;
