@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_policy::report::cancel::Cancellation;
+use futures::future::{BoxFuture, FutureExt};
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::Error;
@@ -35,6 +36,8 @@ pub fn ticker(period: Duration) -> Interval {
 }
 
 /// The threads that run slow work, such as reports and large messages, apart from checks and Raft.
+///
+/// Jobs are boxed and send their results, because Tokio compiles a task for each type of job.
 #[derive(Clone, Debug)]
 pub struct BackgroundPool {
     runtime: Handle,
@@ -72,7 +75,11 @@ impl BackgroundPool {
         query: impl Future<Output = Result<T, Error>> + Send + 'static,
     ) -> Result<T, Error> {
         let guard = CancelOnDrop::default();
-        self.runtime.spawn(QUERY.scope(guard.0.clone(), query)).await?
+        let (sender, result) = oneshot::channel();
+        let job: BoxFuture<'static, ()> = Box::pin(query.map(|reply| drop(sender.send(reply))));
+
+        self.runtime.spawn(QUERY.scope(guard.0.clone(), job)).await?;
+        result.await.map_err(|_| cancelled())?
     }
 
     /// Runs the blocking part of a query. Outside [`Self::run_query`], work that has started
@@ -103,7 +110,11 @@ impl BackgroundPool {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
-        Ok(self.runtime.spawn_blocking(work).await?)
+        let (sender, result) = oneshot::channel();
+        let job: Box<dyn FnOnce() + Send> = Box::new(move || drop(sender.send(work())));
+
+        self.runtime.spawn_blocking(job).await?;
+        result.await.map_err(|_| cancelled())
     }
 
     /// Runs blocking work once `limit` has a free permit, which is held until the work finishes.
@@ -146,8 +157,12 @@ impl BackgroundPool {
             cancellation.run(work)
         };
         let result = self.run_for_write(run).await?;
-        result.ok_or_else(|| Error::Unavailable("the request was cancelled".to_owned()))
+        result.ok_or_else(cancelled)
     }
+}
+
+fn cancelled() -> Error {
+    Error::Unavailable("the request was cancelled".to_owned())
 }
 
 #[derive(Default)]
@@ -163,7 +178,6 @@ impl Drop for CancelOnDrop {
 mod tests {
     use bailiwick_policy::report::cancel::checkpoint;
     use futures::future::join_all;
-    use tokio::sync::oneshot;
 
     use super::*;
 
