@@ -8,14 +8,19 @@ use std::time::{Duration, Instant};
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Tick};
-use bailiwick_policy::report::list::Item;
+use bailiwick_policy::object::Org;
 use bailiwick_rpc::api::*;
-use bailiwick_rpc::codec::context_within;
+use bailiwick_rpc::call::{Call, GetRequest, encode_body};
+use bailiwick_rpc::codec::{context_within, decode};
 use bailiwick_rpc::connect::{ConnectError, connect};
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::preface::ClientHello;
+use bailiwick_rpc::services::CallsClient;
 use bailiwick_rpc::tls::{KeyFiles, caller_client_config, server_name_of};
 use bailiwick_rpc::token::Token;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_bytes::ByteBuf;
 use tarpc::client::RpcError;
 use tokio::time::{interval, sleep};
 
@@ -146,13 +151,16 @@ impl Calls {
 
     /// Waits until the cluster has applied time limits for the first time.
     pub(super) async fn wait_for_tick(&self, timeout: Duration) -> Result<(), BoxError> {
-        let connected = self.connect_to(self.leader().await?, "browse", None).await?;
-        let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
+        #[derive(Deserialize)]
+        struct Reply {
+            entries: Vec<IgnoredAny>,
+        }
+
+        let leader = self.leader().await?;
         let query = AuditQuery { object: Some(ObjectId::Clock), max: 1, ..AuditQuery::default() };
-        let search = || client.audit(context_within(CALL_TIMEOUT), query.clone());
 
         let deadline = Instant::now() + timeout;
-        while retry(search).await??.entries.is_empty() {
+        while decode::<Reply>(&self.read(leader, &query).await??)?.entries.is_empty() {
             if Instant::now() >= deadline {
                 return Err("the node has not applied the policy's periods: see its log".into());
             }
@@ -168,16 +176,39 @@ impl Calls {
     }
 
     async fn org_name_on(&self, addr: &str, org: &OrgCode) -> Result<Option<String>, BoxError> {
-        let connected = self.connect_to(addr, "browse", None).await?;
-        let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
-        let id = ObjectId::Org(org.clone());
-        let get = || client.get(context_within(CALL_TIMEOUT), id.clone(), At::Linearizable);
-        match retry(get).await? {
-            Ok(GetReply { item: Item::Org { org, .. }, .. }) => Ok(Some(org.name.to_string())),
-            Ok(_) => Err("unexpected reply from the node: expected an organisation".into()),
-            Err(error) if error.code == ApiError::NOT_FOUND => Ok(None),
-            Err(error) => Err(error.into()),
+        #[derive(Deserialize)]
+        struct Reply {
+            item: Item,
         }
+        #[derive(Deserialize)]
+        #[serde(rename_all = "snake_case")]
+        enum Item {
+            Org { org: Org },
+        }
+
+        let request = GetRequest::new(ObjectId::Org(org.clone()), At::Linearizable);
+        let reply: Reply = match self.read(addr, &request).await? {
+            Err(error) if error.code == ApiError::NOT_FOUND => return Ok(None),
+            reply => decode(&reply?)?,
+        };
+
+        let Item::Org { org } = reply.item;
+        Ok(Some(org.name.to_string()))
+    }
+
+    /// Returns the encoded reply to a read. Callers decode only the fields that they need, because
+    /// the decoders of whole replies are slow to compile.
+    async fn read<C: Call>(
+        &self,
+        addr: &str,
+        request: &C,
+    ) -> Result<Result<ByteBuf, ApiError>, BoxError> {
+        let connected = self.connect_to(addr, "call", None).await?;
+        let client = CallsClient::new(connected.client_config(), connected.transport()).spawn();
+
+        let body = encode_body(request)?;
+        let call = || client.call(context_within(CALL_TIMEOUT), C::NAME.to_owned(), body.clone());
+        Ok(retry(call).await?)
     }
 }
 
