@@ -8,7 +8,6 @@ use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
 use bailiwick_policy::report::list::{GroupFilter, List};
 
-use crate::api::Api;
 use crate::args::Allocate;
 use crate::commands::bundle;
 use crate::context::Context;
@@ -16,8 +15,8 @@ use crate::exit::CliError;
 use crate::{build, selection};
 
 /// The commands of an allocation.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn commands(
+    context: &Context<'_>,
     args: &Allocate,
 ) -> Result<Vec<Command>, CliError> {
     let (named, tills) = build::named(args)?;
@@ -67,8 +66,8 @@ pub(crate) async fn commands<A: Api>(
     Ok(stores.chunks(ALLOCATE_STORES_MAX).map(batch).collect())
 }
 
-async fn chosen<A: Api>(
-    context: &Context<'_, A>,
+async fn chosen(
+    context: &Context<'_>,
     org: &OrgCode,
     args: &Allocate,
 ) -> Result<Vec<StoreCode>, CliError> {

@@ -86,7 +86,7 @@ impl From<NewSecret> for Secret {
 }
 
 /// Answers a request without changing anything in the cluster.
-pub async fn answer<A: Api>(api: &A, request: &Request) -> Result<Answer, CallError> {
+pub async fn answer(api: &dyn Api, request: &Request) -> Result<Answer, CallError> {
     evaluate(api, request).await.map_err(|error| match error {
         CliError::Call(error) => error,
         other => CallError::Refused(other.to_string()),
@@ -95,8 +95,8 @@ pub async fn answer<A: Api>(api: &A, request: &Request) -> Result<Answer, CallEr
 
 /// Executes an import or a cluster operation that the user has confirmed. Calls `emit` with each
 /// line of its progress and of its result, and `on_batch` as `Out::on_batch`.
-pub async fn run_confirmed<A: Api>(
-    api: &A,
+pub async fn run_confirmed(
+    api: &dyn Api,
     request: &Request,
     emit: impl Fn(String),
     on_batch: &dyn Fn(usize),
@@ -126,7 +126,7 @@ pub async fn run_confirmed<A: Api>(
     Ok(result.exit())
 }
 
-async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError> {
+async fn evaluate(api: &dyn Api, request: &Request) -> Result<Answer, CliError> {
     let subcommand = &request.command.subcommand;
     if reads_stdin(subcommand) {
         let message = "the console cannot read from standard input (`-`): specify a file";
@@ -208,10 +208,7 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
 
 /// Returns the flags with the state to read, and any notes about that state. The command's own
 /// choice takes precedence over the console's.
-async fn select_state<A: Api>(
-    api: &A,
-    request: &Request,
-) -> Result<(Common, Vec<String>), CliError> {
+async fn select_state(api: &dyn Api, request: &Request) -> Result<(Common, Vec<String>), CliError> {
     let Invocation { subcommand, common, .. } = &request.command;
     if let Some(pinned) = as_of::pin(&context(api, request, common)?, subcommand).await? {
         return Ok((pinned.common, pinned.notes));
@@ -239,7 +236,7 @@ fn check_import_files(args: &Import) -> Result<(), CliError> {
 }
 
 /// Builds a change from the newest state, not from the one that the console shows.
-async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliError> {
+async fn plan_change(api: &dyn Api, request: &Request) -> Result<Change, CliError> {
     let Invocation { subcommand, common, .. } = &request.command;
     let context = context(api, request, common)?;
     let (Plan { commands, warnings, .. }, secret) = dispatch::plan_of(&context, subcommand).await?;
@@ -254,10 +251,7 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
 }
 
 /// Previews a membership change, which the user then confirms by typing the node's ID.
-async fn try_membership<A: Api>(
-    context: &Context<'_, A>,
-    change: MemberChange,
-) -> Result<Answer, CliError> {
+async fn try_membership(context: &Context<'_>, change: MemberChange) -> Result<Answer, CliError> {
     if matches!(change, MemberChange::Transfer { to: None }) {
         return Err(CliError::Usage(
             "--to is required: specify the voter that should become leader".to_owned(),
@@ -277,10 +271,7 @@ async fn try_membership<A: Api>(
 }
 
 /// Previews the replacement of a member, which the user then confirms by typing its name.
-async fn try_replacement<A: Api>(
-    context: &Context<'_, A>,
-    args: &Replace,
-) -> Result<Answer, CliError> {
+async fn try_replacement(context: &Context<'_>, args: &Replace) -> Result<Answer, CliError> {
     let lines = replace::plan(context, &args.member).await?.lines;
     let tried = Tried { typed: Some(args.member.to_string()), ..Tried::default() };
     Ok(Answer::Tried(lines, Exit::Done, tried))
@@ -299,11 +290,11 @@ fn refuse_overwrite(file: Option<&Path>) -> Result<(), CliError> {
 }
 
 /// A read-only context for a request.
-fn context<'a, A>(
-    api: &'a A,
+fn context<'a>(
+    api: &'a dyn Api,
     request: &Request,
     common: &'a Common,
-) -> Result<Context<'a, A>, CliError> {
+) -> Result<Context<'a>, CliError> {
     let org = build::optional("--org", common.org.as_deref())?.or_else(|| request.org.clone());
     Ok(Context {
         api,

@@ -1,8 +1,10 @@
 //! The calls that the console and the command line make to a cluster, as a trait, so that tests can
 //! implement it in memory.
 
+use std::any::Any;
 use std::path::PathBuf;
 
+use async_trait::async_trait;
 pub use bailiwick_admin::backend::{CallError, SubmitOutcome};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::{
@@ -31,12 +33,17 @@ pub struct Health {
     pub sign_in_problem: Option<String>,
 }
 
+/// A request or a reply.
+pub type Message = Box<dyn Any + Send>;
+
 /// The calls to a cluster. An implementation of `submit` asks for the outcome itself if the answer
 /// to a write is lost, so a write is over when `submit` returns.
+///
+/// Handlers take `dyn Api`, so that each is compiled once.
+#[async_trait]
 pub trait Api: Send + Sync + 'static {
-    /// Sends a read.
-    fn call<C: Call>(&self, request: C)
-    -> impl Future<Output = Result<C::Reply, CallError>> + Send;
+    /// Sends the read with this name. Callers use `call`, which checks the types.
+    async fn call_named(&self, name: &str, request: Message) -> Result<Message, CallError>;
     /// Whether a decision with this staleness is a stale answer from a node's last known policy.
     fn is_stale(&self, _staleness_ms: u64) -> bool {
         false
@@ -45,20 +52,14 @@ pub trait Api: Send + Sync + 'static {
     fn default_at(&self) -> At {
         At::Local
     }
-    fn submit(&self, request: SubmitRequest) -> impl Future<Output = SubmitOutcome> + Send;
-    fn change_members(
+    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome;
+    async fn change_members(
         &self,
         request: MemberChangeRequest,
-    ) -> impl Future<Output = Result<MemberChangeReply, CallError>> + Send;
+    ) -> Result<MemberChangeReply, CallError>;
     /// Raises the cluster version.
-    fn upgrade(
-        &self,
-        request: UpgradeRequest,
-    ) -> impl Future<Output = Result<UpgradeReply, CallError>> + Send;
-    fn backup(
-        &self,
-        request: BackupRequest,
-    ) -> impl Future<Output = Result<BackupReply, CallError>> + Send;
+    async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError>;
+    async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError>;
     /// The state of the connection to the cluster, updated as it changes.
     fn health(&self) -> watch::Receiver<Health>;
     /// An id for a new request.
@@ -69,4 +70,20 @@ pub trait Api: Send + Sync + 'static {
     fn nodes(&self) -> Vec<String>;
     /// The directory in which imports record their progress, if there is one.
     fn jobs_directory(&self) -> Option<PathBuf>;
+}
+
+impl dyn Api {
+    /// Sends a read.
+    pub async fn call<C: Call>(&self, request: C) -> Result<C::Reply, CallError> {
+        let reply = self.call_named(C::NAME, Box::new(request)).await?;
+        unpack(C::NAME, reply)
+    }
+}
+
+/// Restores the type of a request or a reply of the read with this name.
+pub(crate) fn unpack<T: Any>(name: &str, message: Message) -> Result<T, CallError> {
+    match message.downcast() {
+        Ok(message) => Ok(*message),
+        Err(_) => Err(CallError::Refused(format!("a message of `{name}` has the wrong type"))),
+    }
 }

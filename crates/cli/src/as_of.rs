@@ -4,7 +4,6 @@ use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{ApiError, At, AuditQuery, RevisionAtRequest};
 
 use crate::action::{Action, Download};
-use crate::api::Api;
 use crate::args::{Common, ProposalVerb, Subcommand};
 use crate::context::Context;
 use crate::dispatch;
@@ -59,8 +58,8 @@ pub(crate) struct Pinned {
 }
 
 /// Resolves `--as-of`, if it is given. Fails for a subcommand that cannot read a past revision.
-pub(crate) async fn pin<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn pin(
+    context: &Context<'_>,
     subcommand: &Subcommand,
 ) -> Result<Option<Pinned>, CliError> {
     let Some(as_of) = &context.common.as_of else { return Ok(None) };
@@ -93,7 +92,7 @@ pub(crate) async fn pin<A: Api>(
 
 impl Pinned {
     /// The context in which the subcommand runs.
-    pub fn context<'a, A>(&'a self, outer: &Context<'a, A>) -> Context<'a, A> {
+    pub fn context<'a>(&'a self, outer: &Context<'a>) -> Context<'a> {
         Context { common: &self.common, org: outer.org.clone(), ..*outer }
     }
 }
@@ -118,10 +117,7 @@ pub(crate) fn refuse(common: &Common) -> Result<(), CliError> {
     ))
 }
 
-fn ensure_reads_the_past<A: Api>(
-    context: &Context<'_, A>,
-    subcommand: &Subcommand,
-) -> Result<(), CliError> {
+fn ensure_reads_the_past(context: &Context<'_>, subcommand: &Subcommand) -> Result<(), CliError> {
     let instead = |advice: &str| {
         Err(CliError::Usage(format!("--as-of cannot be used with this command: {advice}")))
     };
@@ -144,10 +140,7 @@ fn ensure_reads_the_past<A: Api>(
 }
 
 /// Finds the revision on nodes that lack `revision_at`.
-async fn revision_in_audit_log<A: Api>(
-    context: &Context<'_, A>,
-    time: Tick,
-) -> Result<Revision, CliError> {
+async fn revision_in_audit_log(context: &Context<'_>, time: Tick) -> Result<Revision, CliError> {
     let query = AuditQuery {
         until: Some(Tick(time.0.saturating_add(1))),
         max: 1,

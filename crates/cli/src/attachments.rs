@@ -30,8 +30,8 @@ pub fn request(org: &OrgCode, target: ObjectId, at: At) -> AttachmentsRequest {
 }
 
 /// Reads all pages of a request. Nodes that predate attachments have none.
-pub async fn read_all<A: Api>(
-    api: &A,
+pub async fn read_all(
+    api: &dyn Api,
     mut request: AttachmentsRequest,
 ) -> Result<Vec<Attachment>, CallError> {
     let mut all = Vec::new();
@@ -57,8 +57,8 @@ pub fn target_of(item: &Item) -> Option<(OrgCode, ObjectId)> {
 }
 
 /// Reads the attached fields of each item, at the revision of the items.
-pub(crate) async fn fields_of<A: Api>(
-    api: &A,
+pub(crate) async fn fields_of(
+    api: &dyn Api,
     items: &[Item],
     revision: Revision,
 ) -> Result<Vec<AttachedFields>, CallError> {
@@ -149,9 +149,9 @@ impl Edits {
     }
 
     /// Combines a command and the edits into one change. Without edits, that is the command itself.
-    pub async fn after<A: Api>(
+    pub async fn after(
         self,
-        context: &Context<'_, A>,
+        context: &Context<'_>,
         org: OrgCode,
         command: Option<Command>,
     ) -> Result<Command, CliError> {
@@ -164,8 +164,8 @@ impl Edits {
 }
 
 /// Fails with advice if the cluster cannot store attachments, which older nodes would not explain.
-pub(crate) async fn require_support<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn require_support(
+    context: &Context<'_>,
     kind: AttachmentKind,
 ) -> Result<(), CliError> {
     versions::require_version_2(context, &format!("changing the {kind}")).await

@@ -41,7 +41,7 @@ const LISTED: usize = 50;
 /// Number of objects that the line of an entry names.
 const OBJECTS_SHOWN: usize = 3;
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Action<'a> {
     match verb {
         AuditVerb::List { filter, limit, follow, from, .. } if *follow || from.is_some() => {
             let args = Stream { filter, from: from.as_ref(), limit: *limit, follow: *follow };
@@ -80,10 +80,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVer
 }
 
 /// Builds the command that undoes an entry.
-pub(crate) async fn undo<A: Api>(
-    context: &Context<'_, A>,
-    revision: Revision,
-) -> Result<Command, CliError> {
+pub(crate) async fn undo(context: &Context<'_>, revision: Revision) -> Result<Command, CliError> {
     let encoded = context.api.call(InverseRequest::new(revision)).await?;
     let inverse = decode_command(&encoded).map_err(|error| {
         let message = format!(
@@ -99,8 +96,8 @@ pub(crate) async fn undo<A: Api>(
     Ok(inverse)
 }
 
-async fn query<A: Api>(
-    context: &Context<'_, A>,
+async fn query(
+    context: &Context<'_>,
     filter: &AuditFilter,
     oldest_first: bool,
 ) -> Result<AuditQuery, CliError> {
@@ -131,10 +128,7 @@ async fn query<A: Api>(
 }
 
 /// Fails for an unknown organisation, whose audit log would only look empty.
-async fn ensure_org_exists<A: Api>(
-    context: &Context<'_, A>,
-    org: &OrgCode,
-) -> Result<(), CliError> {
+async fn ensure_org_exists(context: &Context<'_>, org: &OrgCode) -> Result<(), CliError> {
     match context.sees_org(org).await {
         // An audit credential cannot read the organisation, but the feed rejects an unknown one.
         Err(CliError::Call(error)) if error.code() == ApiError::FORBIDDEN => {
@@ -149,7 +143,7 @@ async fn ensure_org_exists<A: Api>(
     }
 }
 
-async fn object_id<A: Api>(context: &Context<'_, A>, text: &str) -> Result<ObjectId, CliError> {
+async fn object_id(context: &Context<'_>, text: &str) -> Result<ObjectId, CliError> {
     match text.split_once(':') {
         Some(("org", id)) => Ok(ObjectId::Org(build::value("--object", id)?)),
         Some(("credential", id)) => Ok(ObjectId::Credential(build::value("--object", id)?)),
@@ -202,8 +196,8 @@ struct AuditView {
     lacks_relations: bool,
 }
 
-async fn list<A: Api>(
-    context: &Context<'_, A>,
+async fn list(
+    context: &Context<'_>,
     mut query: AuditQuery,
     limit: usize,
     page: impl AsyncFn(AuditQuery) -> Result<HistoryReply, CallError>,
@@ -357,7 +351,7 @@ pub fn proposed(proposed: &Proposed) -> String {
 }
 
 /// The newest revision or, without a leader, that of the answering node.
-async fn current_revision(api: &impl Api) -> Result<Revision, CallError> {
+async fn current_revision(api: &dyn Api) -> Result<Revision, CallError> {
     let query = ListQuery {
         org: None,
         list: List::Orgs,
@@ -372,8 +366,8 @@ async fn current_revision(api: &impl Api) -> Result<Revision, CallError> {
 }
 
 /// Reads what changed in the organisation between two revisions.
-pub(crate) async fn diff<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn diff(
+    context: &Context<'_>,
     from: u64,
     to: Option<u64>,
 ) -> Result<RevisionDiff, CliError> {

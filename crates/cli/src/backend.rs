@@ -19,7 +19,7 @@ use crate::context::{Context, no_older};
 use crate::exit::CliError;
 use crate::{attachments, versions};
 
-impl<A: Api> Reader for Context<'_, A> {
+impl Reader for Context<'_> {
     async fn get(&self, id: ObjectId) -> Result<Item, CallError> {
         let (item, _) = self.get_at(id, self.at_for_change()).await.map_err(call_error)?;
         Ok(item)
@@ -57,7 +57,7 @@ impl<A: Api> Reader for Context<'_, A> {
     }
 }
 
-impl<A: Api> Writer for Context<'_, A> {
+impl Writer for Context<'_> {
     async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
         self.api.submit(request).await
     }
@@ -85,7 +85,7 @@ impl<A: Api> Writer for Context<'_, A> {
     }
 }
 
-impl<A: Api> Checker for Context<'_, A> {
+impl Checker for Context<'_> {
     async fn check(&self, request: TestChecksRequest) -> Result<TestChecksReply, CallError> {
         match self.api.call(request.clone()).await {
             Err(error) if error.code() == ApiError::UNSUPPORTED => {
@@ -97,8 +97,8 @@ impl<A: Api> Checker for Context<'_, A> {
 }
 
 /// Decides the checks of policy tests on a node that has no `test_checks`.
-async fn check_on_older_node<A: Api>(
-    api: &A,
+async fn check_on_older_node(
+    api: &dyn Api,
     request: AssumedChecksRequest,
 ) -> Result<AssumedChecksReply, CallError> {
     match api.call(request.clone()).await {
@@ -131,8 +131,8 @@ async fn check_on_older_node<A: Api>(
 }
 
 /// Previews commands as they are given, waiting for the node to reach `revision`.
-pub(crate) async fn preview_at_least<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn preview_at_least(
+    context: &Context<'_>,
     commands: &[Command],
     with_impact: bool,
     revision: Revision,

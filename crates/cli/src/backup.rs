@@ -30,8 +30,8 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Takes a backup, and prints its summary.
-pub(crate) async fn backup<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn backup(
+    context: &Context<'_>,
     args: &BackupArgs,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -84,8 +84,8 @@ fn summary_lines(backup: &Backup) -> Vec<String> {
 }
 
 /// Streams a backup. It cannot be restarted, because its first part has already been read.
-async fn to_stdout<A: Api>(
-    context: &Context<'_, A>,
+async fn to_stdout(
+    context: &Context<'_>,
     recipients: &Recipients,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -110,7 +110,7 @@ async fn to_stdout<A: Api>(
 
 /// Writes a file, which gets its name only when it is complete and synced.
 async fn to_file(
-    api: &impl Api,
+    api: &dyn Api,
     path: &Path,
     recipients: &Recipients,
     out: &mut Out<'_>,
@@ -145,7 +145,7 @@ async fn to_file(
 /// Copies a backup to `output`, and returns the last reply. The last chunk is written only if the
 /// checksum matches, so that a stream is never both complete and wrong.
 async fn download(
-    api: &impl Api,
+    api: &dyn Api,
     request: &mut BackupRequest,
     recipients: &Recipients,
     output: impl Write,
@@ -180,7 +180,7 @@ async fn download(
 }
 
 /// Starts a backup, and waits until its node has written it.
-async fn first_chunk(api: &impl Api, request: &mut BackupRequest) -> Result<BackupReply, CliError> {
+async fn first_chunk(api: &dyn Api, request: &mut BackupRequest) -> Result<BackupReply, CliError> {
     let started = Instant::now();
     loop {
         let reply = tokio::select! {
@@ -205,7 +205,7 @@ async fn first_chunk(api: &impl Api, request: &mut BackupRequest) -> Result<Back
 
 /// Returns when no node can serve an ordinary request within the deadline. The request for a backup
 /// has a much longer one, because a node needs time to write the file.
-async fn quorum_lost(api: &impl Api) -> CliError {
+async fn quorum_lost(api: &dyn Api) -> CliError {
     loop {
         if let Err(error) = api.call(WhoAmIRequest::new()).await {
             return without_quorum(error);
@@ -226,7 +226,7 @@ fn without_quorum(error: CallError) -> CliError {
 }
 
 /// Tells the node that the backup is stored, by requesting the offset of its end.
-async fn confirm(api: &impl Api, end: BackupRequest, out: &mut Out<'_>) -> Result<(), CliError> {
+async fn confirm(api: &dyn Api, end: BackupRequest, out: &mut Out<'_>) -> Result<(), CliError> {
     match api.backup(end).await {
         Ok(_) => Ok(()),
         Err(error) => out.note(&format!(

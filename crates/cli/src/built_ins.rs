@@ -17,7 +17,7 @@ impl BuiltIns {
     }
 
     /// Sends a read. Nodes that cannot leave out the unused objects return all.
-    pub async fn call<C>(self, api: &impl Api, request: C) -> Result<C::Reply, CallError>
+    pub async fn call<C>(self, api: &dyn Api, request: C) -> Result<C::Reply, CallError>
     where
         C: Call + Clone,
         InUse<C>: Call<Reply = C::Reply>,

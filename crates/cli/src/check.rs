@@ -49,8 +49,8 @@ pub(crate) struct DecisionView {
 }
 
 /// Asks for a decision.
-pub(crate) async fn check<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn check(
+    context: &Context<'_>,
     question: &Question,
 ) -> Result<CheckResult, CliError> {
     if !question.given.is_empty() {
@@ -77,8 +77,8 @@ pub(crate) async fn check<A: Api>(
 
 /// Asks for a decision and its explanation. `request` is that of `question`, plus the commands that
 /// it assumes.
-pub(crate) async fn explain<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn explain(
+    context: &Context<'_>,
     question: &Question,
     request: CheckRequest,
 ) -> Result<CheckResult, CliError> {
@@ -104,8 +104,8 @@ pub(crate) async fn explain<A: Api>(
 
 /// The current decision on a request, and the change that led to it. `None` unless the request is
 /// about a past revision.
-pub(crate) async fn current_decision<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn current_decision(
+    context: &Context<'_>,
     request: CheckRequest,
 ) -> Result<Option<CurrentDecision>, CallError> {
     let At::AtExactly(since) = request.at else { return Ok(None) };
@@ -132,8 +132,8 @@ pub(crate) fn current_line(now: &CurrentDecision) -> String {
 }
 
 /// Validates the flags and builds the request.
-pub(crate) fn request<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) fn request(
+    context: &Context<'_>,
     question: &Question,
 ) -> Result<CheckRequest, CliError> {
     validate_subject(&question.subject)?;

@@ -111,10 +111,7 @@ impl From<StatusView> for StatusRecord {
 }
 
 /// Reads the status and the build of every node.
-pub(crate) async fn status<A: Api>(
-    context: &Context<'_, A>,
-    hashes: bool,
-) -> Result<StatusView, CliError> {
+pub(crate) async fn status(context: &Context<'_>, hashes: bool) -> Result<StatusView, CliError> {
     let versions = async { Ok(context.api.call(VersionsRequest::new()).await) };
     match try_join(context.api.call(StatusRequest::new(hashes)), versions).await {
         Ok((status, versions)) => Ok(StatusView { status, versions, show_hashes: hashes }),

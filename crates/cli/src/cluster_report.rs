@@ -55,8 +55,8 @@ struct Written {
     nodes: Vec<u64>,
 }
 
-pub(crate) async fn write<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn write(
+    context: &Context<'_>,
     path: &Path,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -87,7 +87,7 @@ pub(crate) async fn write<A: Api>(
     out.report(&written)
 }
 
-async fn list_followers<A: Api>(context: &Context<'_, A>) -> Result<Vec<FollowerHealth>, CliError> {
+async fn list_followers(context: &Context<'_>) -> Result<Vec<FollowerHealth>, CliError> {
     let mut followers = Vec::new();
     for item in context.list(None, List::Orgs, "", None).await?.items {
         let Item::Org { org, .. } = item else { continue };

@@ -5,7 +5,6 @@ use bailiwick_admin::rights;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{CheckContext, WhatCanRequest};
 
-use crate::api::Api;
 use crate::args::Compare;
 use crate::check::validate_subject;
 use crate::context::Context;
@@ -14,8 +13,8 @@ use crate::render::{Render, Text};
 use crate::who_can::read_actions;
 
 /// Compares two subjects.
-pub(crate) async fn compare<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn compare(
+    context: &Context<'_>,
     args: &Compare,
 ) -> Result<SubjectComparison, CliError> {
     validate_subject(&args.first)?;

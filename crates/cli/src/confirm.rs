@@ -6,7 +6,6 @@ use bailiwick_policy::impact::{Impact, counted, is_uncounted_loss};
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
 
-use crate::api::Api;
 use crate::context::{Context, ReadLine};
 use crate::exit::CliError;
 use crate::irreversible::is_irreversible;
@@ -24,8 +23,8 @@ const LINES_MAX: usize = 24;
 ///
 /// Returns no preview if the change is too large for one, or if nothing needs it. A preview whose
 /// digest isn't `expect` is returned as rejected.
-pub(crate) async fn before<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn before(
+    context: &Context<'_>,
     commands: &[Command],
     show_impact: bool,
     expect: Option<&str>,
@@ -49,8 +48,8 @@ pub(crate) async fn before<A: Api>(
 
 /// Like [`before`], with a preview that no node can repeat. The caller must submit the commands on
 /// the condition that nothing has changed since the preview's revision.
-pub(crate) async fn with_local_preview<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn with_local_preview(
+    context: &Context<'_>,
     commands: &[Command],
     mut reply: PreviewReply,
     expect: Option<&str>,
@@ -69,8 +68,8 @@ fn reject_if_unexpected(reply: &mut PreviewReply, expect: Option<&str>) {
 
 /// Shows a preview and asks for confirmation if it affects many. Fails if the preview is out of
 /// date by the time of the answer. Does nothing for a rejected preview, which the caller reports.
-pub(crate) async fn review<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn review(
+    context: &Context<'_>,
     commands: &[Command],
     reply: &PreviewReply,
     show_impact: bool,
@@ -91,8 +90,8 @@ pub(crate) async fn review<A: Api>(
 }
 
 /// Returns whether the user was asked, and fails if they declined.
-async fn show_and_ask<A: Api>(
-    context: &Context<'_, A>,
+async fn show_and_ask(
+    context: &Context<'_>,
     commands: &[Command],
     reply: &PreviewReply,
     show_impact: bool,
@@ -129,8 +128,8 @@ async fn show_and_ask<A: Api>(
 }
 
 /// Asks for confirmation of a change that is too large for a preview.
-pub(crate) async fn without_preview<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn without_preview(
+    context: &Context<'_>,
     commands: &[Command],
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
@@ -139,8 +138,8 @@ pub(crate) async fn without_preview<A: Api>(
 }
 
 /// Prompts for confirmation, naming the organisation and the cluster. A script continues unasked.
-pub(crate) async fn ask<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn ask(
+    context: &Context<'_>,
     commands: &[Command],
     warning: &str,
     out: &mut Out<'_>,
@@ -172,10 +171,7 @@ pub(crate) struct TypedConfirmation(ReadLine);
 
 impl TypedConfirmation {
     /// Returns `None` with `--yes`. Fails if the operation cannot be run or confirmed.
-    pub fn required<A: Api>(
-        context: &Context<'_, A>,
-        operation: &str,
-    ) -> Result<Option<Self>, CliError> {
+    pub fn required(context: &Context<'_>, operation: &str) -> Result<Option<Self>, CliError> {
         context.writable()?;
         if context.common.yes {
             return Ok(None);
@@ -207,12 +203,12 @@ impl TypedConfirmation {
 }
 
 /// Whether a user can be prompted.
-pub(crate) fn is_interactive<A>(context: &Context<'_, A>) -> bool {
+pub(crate) fn is_interactive(context: &Context<'_>) -> bool {
     prompt_reader(context).is_some()
 }
 
 /// The source of answers. There is none with `--yes`, or for a proposal, which changes nothing yet.
-fn prompt_reader<A>(context: &Context<'_, A>) -> Option<ReadLine> {
+fn prompt_reader(context: &Context<'_>) -> Option<ReadLine> {
     context.terminal.filter(|_| !context.common.yes && context.proposing.is_none())
 }
 

@@ -30,9 +30,9 @@ const ASK_AGAIN: Duration = Duration::from_millis(20);
 pub(crate) type ReadLine = fn() -> Result<String, CliError>;
 
 /// What every subcommand needs.
-pub(crate) struct Context<'a, A> {
+pub(crate) struct Context<'a> {
     /// The cluster.
-    pub api: &'a A,
+    pub api: &'a dyn Api,
     /// The flags.
     pub common: &'a Common,
     /// The organisation from a flag, the profile or the development cluster.
@@ -67,7 +67,7 @@ pub struct Listed {
     pub staleness_ms: u64,
 }
 
-impl<A: Api> Context<'_, A> {
+impl Context<'_> {
     /// The organisation from a flag or the profile, or else the caller's own.
     pub async fn org(&self) -> Result<OrgCode, CliError> {
         if let Some(org) = &self.org {
@@ -286,8 +286,8 @@ fn list_hint(object_id: &str) -> String {
 }
 
 /// A list, page by page at one revision, up to `limit` rows.
-pub async fn list_all<A: Api>(
-    api: &A,
+pub async fn list_all(
+    api: &dyn Api,
     query: &ListQuery,
     limit: Option<usize>,
     at: &At,
@@ -306,8 +306,8 @@ pub async fn list_all<A: Api>(
     }
 }
 
-async fn read_pages<A: Api>(
-    api: &A,
+async fn read_pages(
+    api: &dyn Api,
     mut query: ListQuery,
     limit: Option<usize>,
     mut at: At,

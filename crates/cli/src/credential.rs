@@ -26,10 +26,7 @@ use crate::secret::{self, NewSecret, Purpose};
 use crate::versions::{has_version_2, require_version_2};
 use crate::{build, read};
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a CredentialVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a CredentialVerb) -> Action<'a> {
     match verb {
         CredentialVerb::Create(holder) => match flags(holder) {
             NewCredential { with_certificate: Some(file), .. } => {
@@ -57,10 +54,7 @@ pub(crate) fn action<'a, A: Api>(
 }
 
 /// The time at which a credential with this lifetime expires, by the cluster's clock.
-pub(crate) async fn expiry_after<A: Api>(
-    context: &Context<'_, A>,
-    lasts: Duration,
-) -> Result<Tick, CliError> {
+pub(crate) async fn expiry_after(context: &Context<'_>, lasts: Duration) -> Result<Tick, CliError> {
     let now = context.new_id().await?.made_at();
     Ok(Tick(now.0.saturating_add(u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX))))
 }
@@ -76,8 +70,8 @@ fn flags(holder: &CredentialOf) -> &NewCredential {
     }
 }
 
-async fn create_with_token<A: Api>(
-    context: &Context<'_, A>,
+async fn create_with_token(
+    context: &Context<'_>,
     holder: &CredentialOf,
 ) -> Result<(Command, NewSecret), CliError> {
     let (flags, token) = (flags(holder), Token::generate());
@@ -88,8 +82,8 @@ async fn create_with_token<A: Api>(
 
 /// Registers a certificate that the cluster would accept. Any other is refused, because an owner
 /// who cannot sign in would still count as an approver.
-async fn create_with_certificate<A: Api>(
-    context: &Context<'_, A>,
+async fn create_with_certificate(
+    context: &Context<'_>,
     holder: &CredentialOf,
     file: &Path,
 ) -> Result<Command, CliError> {
@@ -104,8 +98,8 @@ async fn create_with_certificate<A: Api>(
     create(context, holder, Secret::CertificateFingerprint(fingerprint(&certificate)), expiry).await
 }
 
-async fn create_with_name<A: Api>(
-    context: &Context<'_, A>,
+async fn create_with_name(
+    context: &Context<'_>,
     holder: &CredentialOf,
     name: &CertificateName,
 ) -> Result<Command, CliError> {
@@ -113,8 +107,8 @@ async fn create_with_name<A: Api>(
     create(context, holder, name.secret(), None).await
 }
 
-async fn create<A: Api>(
-    context: &Context<'_, A>,
+async fn create(
+    context: &Context<'_>,
     holder: &CredentialOf,
     secret: Secret,
     certificate_expiry: Option<Tick>,
@@ -164,11 +158,7 @@ async fn create<A: Api>(
     edits.set(AttachmentValue::SearchRight).after(context, org, Some(command)).await
 }
 
-async fn edit<A: Api>(
-    context: &Context<'_, A>,
-    id: &str,
-    allow_search: bool,
-) -> Result<Command, CliError> {
+async fn edit(context: &Context<'_>, id: &str, allow_search: bool) -> Result<Command, CliError> {
     let target = ObjectId::Credential(build::value("credential", id)?);
     let (item, _) = context.get_at(target.clone(), context.at_for_change()).await?;
     let Some((org, _)) = attachments::target_of(&item) else {
@@ -183,7 +173,7 @@ async fn edit<A: Api>(
 }
 
 /// Fails if the credential belongs to another organisation than the selected one.
-async fn revoke<A: Api>(context: &Context<'_, A>, id: &str) -> Result<Command, CliError> {
+async fn revoke(context: &Context<'_>, id: &str) -> Result<Command, CliError> {
     let id: CredentialId = build::value("credential", id)?;
     match context.get_at(ObjectId::Credential(id.clone()), context.at_for_change()).await {
         Ok((Item::Credential { credential }, _)) => {

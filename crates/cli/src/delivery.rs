@@ -7,7 +7,6 @@ use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{FollowersRequest, UndeliveredRequest};
 use tokio::time::sleep;
 
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::out::Out;
@@ -16,8 +15,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Waits for the followers that the changes from a first to a last revision concern. A command that
 /// changed nothing may repeat an earlier one, so it waits for all followers.
-pub(crate) async fn wait<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn wait(
+    context: &Context<'_>,
     changes: Option<[Revision; 2]>,
     limit: Duration,
     out: &mut Out<'_>,
@@ -39,8 +38,8 @@ pub(crate) async fn wait<A: Api>(
     Ok(Exit::Undelivered)
 }
 
-async fn find_unreached<A: Api>(
-    context: &Context<'_, A>,
+async fn find_unreached(
+    context: &Context<'_>,
     changes: Option<[Revision; 2]>,
     limit: Duration,
 ) -> Result<Vec<String>, CliError> {

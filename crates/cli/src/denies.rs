@@ -87,10 +87,7 @@ pub(crate) struct DeniesView {
 }
 
 /// Reads the recently denied calls.
-pub(crate) async fn list<A: Api>(
-    context: &Context<'_, A>,
-    args: &Denies,
-) -> Result<DeniesView, CliError> {
+pub(crate) async fn list(context: &Context<'_>, args: &Denies) -> Result<DeniesView, CliError> {
     let request = request(context, args, args.limit).await?;
     let mut reply = read(context.api, request.clone()).await?;
     reply.rows.retain(|row| is_selected(&request, row));
@@ -104,7 +101,7 @@ pub(crate) async fn list<A: Api>(
 }
 
 /// Reads denials. Nodes that lack `denials` report them without places and revisions.
-pub async fn read<A: Api>(api: &A, request: DenialsRequest) -> Result<DenialsReply, CallError> {
+pub async fn read(api: &dyn Api, request: DenialsRequest) -> Result<DenialsReply, CallError> {
     match api.call(request.clone()).await {
         Err(error) if error.code() == ApiError::UNSUPPORTED => {
             let mut reply =
@@ -125,7 +122,7 @@ pub(crate) fn describe_failed_test(path: &str) -> Option<String> {
 }
 
 /// Adds to a row why it was denied at its revision, and the current decision.
-async fn explain<A: Api>(context: &Context<'_, A>, row: &mut DeniedCall) -> Result<(), CliError> {
+async fn explain(context: &Context<'_>, row: &mut DeniedCall) -> Result<(), CliError> {
     if let Some(sentence) = describe_failed_test(&row.path) {
         row.sentence = Some(sentence);
         return Ok(());
@@ -159,8 +156,8 @@ async fn explain<A: Api>(context: &Context<'_, A>, row: &mut DeniedCall) -> Resu
 }
 
 /// Prints the recently denied calls, and then new ones as they occur.
-pub(crate) async fn follow<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn follow(
+    context: &Context<'_>,
     args: &Denies,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -198,8 +195,8 @@ pub fn key(row: &Denial) -> Key {
     (subject, method, path, place, reason, observed)
 }
 
-async fn request<A: Api>(
-    context: &Context<'_, A>,
+async fn request(
+    context: &Context<'_>,
     args: &Denies,
     max: usize,
 ) -> Result<DenialsRequest, CliError> {

@@ -10,7 +10,6 @@ use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
 use serde::Serialize;
 
-use crate::api::Api;
 use crate::args::Diff;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
@@ -45,10 +44,7 @@ struct FileDiff {
 }
 
 /// Compares the policy with a file, or two of its revisions.
-pub(crate) async fn diff<A: Api>(
-    context: &Context<'_, A>,
-    args: &Diff,
-) -> Result<DiffResult, CliError> {
+pub(crate) async fn diff(context: &Context<'_>, args: &Diff) -> Result<DiffResult, CliError> {
     let Diff { from, to, file, prune, from_other_org, exit_code } = args.clone();
     let differences = match (file, from) {
         (Some(file), _) => {
@@ -64,8 +60,8 @@ pub(crate) async fn diff<A: Api>(
 }
 
 /// Compares without a preview, which would be rejected if changes need approval.
-async fn with_file<A: Api>(
-    context: &Context<'_, A>,
+async fn with_file(
+    context: &Context<'_>,
     file: &Path,
     options: ApplyOptions,
 ) -> Result<FileDiff, CliError> {

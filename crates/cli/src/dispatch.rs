@@ -7,7 +7,7 @@ use bailiwick_rpc::api::{MemberChange, encode_command};
 use futures::TryFutureExt;
 
 use crate::action::{Action, Change, Download, Follow, Plan};
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{
     AnyMatrix, Cli, ClusterVerb, Lint, ProposalVerb, Question, Subcommand, TestFiles, Verb,
 };
@@ -27,10 +27,7 @@ use crate::{
 };
 
 /// Returns what a subcommand asks for, without running it.
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    subcommand: &'a Subcommand,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -> Action<'a> {
     match subcommand {
         Subcommand::Check(question) => Action::query(check::check(context, question)),
         Subcommand::Explain(question) => Action::query(explain(context, question)),
@@ -130,8 +127,8 @@ pub(crate) fn action<'a, A: Api>(
 
 /// Builds the commands of a change without submitting them. Also returns the secret that they
 /// register, if any.
-pub(crate) async fn plan<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn plan(
+    context: &Context<'_>,
     change: Change<'_>,
 ) -> Result<(Plan, Option<NewSecret>), CliError> {
     Ok(match change {
@@ -149,8 +146,8 @@ pub(crate) async fn plan<A: Api>(
 }
 
 /// Like [`plan`], for a subcommand. Fails if that is not a change of the policy.
-pub(crate) async fn plan_of<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn plan_of(
+    context: &Context<'_>,
     subcommand: &Subcommand,
 ) -> Result<(Plan, Option<NewSecret>), CliError> {
     match action(context, subcommand) {
@@ -162,7 +159,7 @@ pub(crate) async fn plan_of<A: Api>(
     }
 }
 
-fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb) -> Action<'a> {
+fn cluster_action<'a>(context: &'a Context<'_>, verb: &'a ClusterVerb) -> Action<'a> {
     match verb {
         ClusterVerb::Status { hashes } => Action::query(cluster::status(context, *hashes)),
         ClusterVerb::Backup(args) => Action::Download(Download::Backup(args)),
@@ -188,10 +185,7 @@ fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb
 }
 
 /// Runs `explain`, whose `--if` flags contain other subcommands.
-async fn explain<A: Api>(
-    context: &Context<'_, A>,
-    question: &Question,
-) -> Result<CheckResult, CliError> {
+async fn explain(context: &Context<'_>, question: &Question) -> Result<CheckResult, CliError> {
     let mut request = check::request(context, question)?;
     for command in assume(context, &question.given).await?.commands {
         request.given.push(encode_command(&command).map_err(CallError::Api)?);
@@ -200,7 +194,7 @@ async fn explain<A: Api>(
 }
 
 /// Runs `test`, whose `--if` flags contain other subcommands.
-async fn test<A: Api>(context: &Context<'_, A>, args: &TestFiles) -> Result<TestResult, CliError> {
+async fn test(context: &Context<'_>, args: &TestFiles) -> Result<TestResult, CliError> {
     let files = policy_tests::load(&args.files)?;
     let assumed =
         if args.given.is_empty() { None } else { Some(assume(context, &args.given).await?) };
@@ -208,7 +202,7 @@ async fn test<A: Api>(context: &Context<'_, A>, args: &TestFiles) -> Result<Test
 }
 
 /// Builds the commands of the `--if` flags.
-async fn assume<A: Api>(context: &Context<'_, A>, lines: &[String]) -> Result<Assumed, CliError> {
+async fn assume(context: &Context<'_>, lines: &[String]) -> Result<Assumed, CliError> {
     let mut assumed = Assumed::default();
     for line in lines {
         let words = shell_words::split(line)

@@ -5,24 +5,20 @@ use bailiwick_policy::ids::UserId;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_rpc::call::WhoAmIRequest;
 
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::out::Out;
 use crate::{confirm, versions, write};
 
-pub(crate) async fn command<A: Api>(
-    context: &Context<'_, A>,
-    id: UserId,
-) -> Result<Command, CliError> {
+pub(crate) async fn command(context: &Context<'_>, id: UserId) -> Result<Command, CliError> {
     versions::require_version_2(context, "erasing a user").await?;
     Ok(Mutation::EraseUser { org: context.org().await?, id }.into_command())
 }
 
 /// Has the user type the ID, if the commands are an erasure. Unlike other changes, an erasure never
 /// runs unconfirmed. A proposal is confirmed by its approval.
-pub(crate) async fn confirm<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn confirm(
+    context: &Context<'_>,
     commands: &[Command],
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {

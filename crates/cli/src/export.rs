@@ -51,8 +51,8 @@ impl Exported {
 }
 
 /// Exports a list or the whole policy. `json` selects JSON instead of CSV or YAML.
-pub(crate) async fn export<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn export(
+    context: &Context<'_>,
     what: &Export,
     json: bool,
 ) -> Result<Exported, CliError> {
@@ -74,8 +74,8 @@ pub(crate) async fn export<A: Api>(
 }
 
 /// Exports all stores, or those with an effective access group that match a selector.
-pub(crate) async fn stores<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn stores(
+    context: &Context<'_>,
     group: Option<&str>,
     selector: Option<&Selector>,
     to: &Destination,
@@ -91,8 +91,8 @@ pub(crate) async fn stores<A: Api>(
     list(context, &ExportKind::Stores(filter), selector, to, json).await
 }
 
-async fn list<A: Api>(
-    context: &Context<'_, A>,
+async fn list(
+    context: &Context<'_>,
     kind: &ExportKind,
     selector: Option<&Selector>,
     to: &Destination,
@@ -157,7 +157,7 @@ async fn list<A: Api>(
 
 /// Reads the opening hours of all places. Nodes that predate them have none.
 pub(crate) async fn read_hours(
-    api: &impl Api,
+    api: &dyn Api,
     org: &OrgCode,
     at: At,
 ) -> Result<Vec<Hours>, CallError> {
@@ -172,10 +172,7 @@ pub(crate) async fn read_hours(
     Ok(hours.collect())
 }
 
-async fn default_observes<A: Api>(
-    context: &Context<'_, A>,
-    org: OrgCode,
-) -> Result<bool, CliError> {
+async fn default_observes(context: &Context<'_>, org: OrgCode) -> Result<bool, CliError> {
     let (item, _) = context.get(ObjectId::Org(org)).await?;
     Ok(matches!(item, Item::Org { org, .. } if org.default_observe))
 }

@@ -26,7 +26,7 @@ use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 use serde::Serialize;
 
 use crate::action::Plan;
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Apply;
 use crate::context::Context;
 use crate::document::read_document;
@@ -41,8 +41,8 @@ use crate::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions};
 use crate::{attachments, confirm, new_file, rows, versions};
 
 /// Exports the organisation's policy as YAML or JSON.
-pub(crate) async fn export<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn export(
+    context: &Context<'_>,
     file: Option<&Path>,
     json: bool,
 ) -> Result<Exported, CliError> {
@@ -115,8 +115,8 @@ impl Render for ApplyResult {
 
 /// Makes the organisation's policy match the file. `fingerprint` identifies the request across
 /// retries.
-pub(crate) async fn apply<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn apply(
+    context: &Context<'_>,
     args: &Apply,
     fingerprint: Option<&str>,
     out: &mut Out<'_>,
@@ -163,8 +163,8 @@ pub(crate) async fn apply<A: Api>(
 }
 
 /// Shows what applying the file would do.
-pub(crate) async fn preview<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn preview(
+    context: &Context<'_>,
     args: &Apply,
 ) -> Result<PreviewResult, CliError> {
     let planned = plan(context, &args.file, args.into()).await?;
@@ -180,10 +180,7 @@ pub(crate) async fn preview<A: Api>(
 }
 
 /// The commands that make the organisation's policy match the file; none if it already does.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
-    args: &Apply,
-) -> Result<Plan, CliError> {
+pub(crate) async fn commands(context: &Context<'_>, args: &Apply) -> Result<Plan, CliError> {
     let planned = plan(context, &args.file, args.into()).await?;
     Ok(Plan { warnings: planned.warnings(), commands: planned.commands, reads: Vec::new() })
 }
@@ -226,8 +223,8 @@ impl PolicyText {
 }
 
 /// Compares a file with the organisation's policy.
-pub(crate) async fn plan<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn plan(
+    context: &Context<'_>,
     path: &Path,
     options: ApplyOptions,
 ) -> Result<Planned, CliError> {
@@ -256,8 +253,8 @@ pub(crate) async fn plan<A: Api>(
 }
 
 /// Fails before the first batch if the cluster cannot store an object of a later one.
-pub(crate) async fn require_support<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn require_support(
+    context: &Context<'_>,
     commands: &[Command],
 ) -> Result<(), CliError> {
     let mut attachment = None;
@@ -279,10 +276,7 @@ pub(crate) async fn require_support<A: Api>(
 }
 
 /// Reads, at one revision, the part of the state that a policy file describes.
-async fn read_state<A: Api>(
-    context: &Context<'_, A>,
-    code: &OrgCode,
-) -> Result<(State, Revision), CliError> {
+async fn read_state(context: &Context<'_>, code: &OrgCode) -> Result<(State, Revision), CliError> {
     let mut state = State::default();
     let lists = [
         List::Orgs,

@@ -29,8 +29,8 @@ pub fn assignments(all: &[Attachment]) -> impl Iterator<Item = (&UserGroupId, &S
 
 /// Reads the sets that a user, given as `user:ID`, inherits. Nodes that predate them have none, and
 /// an enforcement point, which may ask what a user can do, is not told about them.
-pub(crate) async fn inherited<A: Api>(
-    api: &A,
+pub(crate) async fn inherited(
+    api: &dyn Api,
     org: OrgCode,
     subject: String,
     revision: Revision,

@@ -9,7 +9,7 @@ use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{ApiError, CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
 use serde::Serialize;
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{SubjectOf, WhoCan};
 use crate::as_of::pinned_time;
 use crate::check::action_and_resource;
@@ -42,10 +42,7 @@ pub(crate) enum WhoCanView {
 }
 
 /// Finds the subjects that may do something.
-pub(crate) async fn who_can<A: Api>(
-    context: &Context<'_, A>,
-    args: &WhoCan,
-) -> Result<WhoCanView, CliError> {
+pub(crate) async fn who_can(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanView, CliError> {
     let json = context.common.json;
     let report = read(context, args).await?;
     if let Some(file) = new_file::named(args.out.as_deref()) {
@@ -60,8 +57,8 @@ pub(crate) async fn who_can<A: Api>(
 }
 
 /// The request for the first page.
-pub(crate) async fn request<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn request(
+    context: &Context<'_>,
     args: &WhoCan,
 ) -> Result<HoldersRequest, CliError> {
     if args.csv && context.common.json {
@@ -79,7 +76,7 @@ pub(crate) async fn request<A: Api>(
     })
 }
 
-async fn read<A: Api>(context: &Context<'_, A>, args: &WhoCan) -> Result<WhoCanReport, CliError> {
+async fn read(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanReport, CliError> {
     let request = request(context, args).await?;
     let mut caveats = Vec::new();
     let limit = args.limit.unwrap_or(usize::MAX);

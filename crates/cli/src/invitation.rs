@@ -34,8 +34,8 @@ pub struct Invitation {
 
 impl Invitation {
     /// Checks the settings and the address, so that a mistake in them revokes no earlier invitation.
-    pub(crate) async fn prepare<A: Api>(
-        context: &Context<'_, A>,
+    pub(crate) async fn prepare(
+        context: &Context<'_>,
         smtp: &Smtp,
         id: UserId,
         lifetime: Duration,
@@ -100,7 +100,7 @@ impl Invitation {
 }
 
 /// Encodes only the certificates, because the same file may hold a private key.
-fn ca_pem(api: &impl Api) -> Result<String, CliError> {
+fn ca_pem(api: &dyn Api) -> Result<String, CliError> {
     let certificates =
         read_certificates(&api.ca()).map_err(|error| CliError::Local(error.to_string()))?;
     let encode = |der: &[u8]| {

@@ -3,7 +3,6 @@
 use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;
 
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::import::{Job, jobs_directory};
@@ -16,10 +15,7 @@ pub(crate) struct JobList {
     jobs: Vec<Job>,
 }
 
-pub(crate) async fn list<A: Api>(
-    context: &Context<'_, A>,
-    this_cluster: bool,
-) -> Result<JobList, CliError> {
+pub(crate) async fn list(context: &Context<'_>, this_cluster: bool) -> Result<JobList, CliError> {
     let directory = jobs_directory(context.api)?;
     let mut jobs = Job::all(&directory);
     if this_cluster {

@@ -49,7 +49,7 @@ impl LastChange {
     /// Waits until a node has the last change, and returns the consistency level that includes it.
     ///
     /// A receipt that cannot be confirmed is forgotten, so that an outage delays only one command.
-    pub async fn catch_up<A: Api>(&self, api: &A, wait: Duration) -> Result<At, Unconfirmed> {
+    pub async fn catch_up(&self, api: &dyn Api, wait: Duration) -> Result<At, Unconfirmed> {
         let Some(receipt) = self.recent() else { return Ok(At::Local) };
         let at = At::AtLeast(receipt);
 

@@ -14,7 +14,6 @@ use bailiwick_policy::lint::{self, CatalogueRow};
 use bailiwick_rpc::call::LintRequest;
 use serde::Serialize;
 
-use crate::api::Api;
 use crate::args::{LayoutFlags, LintVerb};
 use crate::built_ins::BuiltIns;
 use crate::context::Context;
@@ -37,8 +36,8 @@ pub(crate) struct LintView {
 }
 
 /// Checks the organisation.
-pub(crate) async fn org<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn org(
+    context: &Context<'_>,
     all: bool,
     built_in: bool,
 ) -> Result<LintView, CliError> {

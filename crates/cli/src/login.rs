@@ -65,8 +65,8 @@ struct ProfileFiles {
 }
 
 /// Exchanges the code for a credential, and saves it.
-pub(crate) async fn login<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn login(
+    context: &Context<'_>,
     args: &Login,
     place: &Place,
 ) -> Result<LoginResult, CliError> {

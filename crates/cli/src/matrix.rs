@@ -16,7 +16,6 @@ use bailiwick_rpc::api::{At, MatrixRequest};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::api::Api;
 use crate::args::MatrixVerb;
 use crate::built_ins::BuiltIns;
 use crate::context::Context;
@@ -46,8 +45,8 @@ enum Content {
 }
 
 /// Reads a matrix, and formats or saves it as the flags ask.
-pub(crate) async fn matrix<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn matrix(
+    context: &Context<'_>,
     verb: &MatrixVerb,
 ) -> Result<MatrixOutput, CliError> {
     let (flags, json) = (verb.flags(), context.common.json);
@@ -106,8 +105,8 @@ pub(crate) async fn matrix<A: Api>(
 }
 
 /// Reads all windows at the revision of the first.
-async fn read<A: Api>(
-    context: &Context<'_, A>,
+async fn read(
+    context: &Context<'_>,
     verb: &MatrixVerb,
     built_ins: BuiltIns,
 ) -> Result<Matrix, CliError> {

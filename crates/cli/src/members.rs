@@ -14,8 +14,8 @@ use crate::render::{Render, Text};
 use crate::show;
 
 /// Makes a change, or previews it. The prompt is written to `out`.
-pub(crate) async fn change<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn change(
+    context: &Context<'_>,
     change: MemberChange,
     sure: Sure,
     out: &mut Out<'_>,
@@ -41,8 +41,8 @@ pub(crate) async fn change<A: Api>(
 
 /// The change that adds a member. A name gets an unused ID, and by default the addresses in
 /// `initial_members`.
-pub(crate) async fn add<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn add(
+    context: &Context<'_>,
     member: &MemberRef,
     peer: Option<&str>,
     client: Option<&str>,
@@ -81,8 +81,8 @@ pub(crate) async fn add<A: Api>(
 }
 
 /// The change that transfers leadership.
-pub(crate) async fn transfer<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn transfer(
+    context: &Context<'_>,
     to: Option<&MemberRef>,
 ) -> Result<MemberChange, CliError> {
     let Some(member) = to else { return Ok(MemberChange::Transfer { to: None }) };
@@ -90,10 +90,7 @@ pub(crate) async fn transfer<A: Api>(
 }
 
 /// A member's current node ID. Only a name needs a lookup, which older nodes do not offer.
-pub(crate) async fn node_id<A: Api>(
-    context: &Context<'_, A>,
-    member: &MemberRef,
-) -> Result<u64, CliError> {
+pub(crate) async fn node_id(context: &Context<'_>, member: &MemberRef) -> Result<u64, CliError> {
     if let MemberRef::Id(id) = member {
         return Ok(*id);
     }
@@ -103,8 +100,8 @@ pub(crate) async fn node_id<A: Api>(
     })
 }
 
-async fn send<A: Api>(
-    context: &Context<'_, A>,
+async fn send(
+    context: &Context<'_>,
     request: MemberChangeRequest,
 ) -> Result<MembershipOutcome, CliError> {
     match context.api.change_members(request).await {

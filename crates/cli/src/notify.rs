@@ -19,7 +19,7 @@ use bailiwick_rpc::call::NoticesRequest;
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Notify;
 use crate::commands::ms;
 use crate::context::Context;
@@ -45,8 +45,8 @@ struct Digest {
     notices: Vec<Notice>,
 }
 
-struct Notifier<'a, A> {
-    context: &'a Context<'a, A>,
+struct Notifier<'a> {
+    context: &'a Context<'a>,
     ahead_ms: u64,
     channel: Channel,
     sent: Sent,
@@ -66,8 +66,8 @@ enum Round {
 }
 
 /// Runs `notify`.
-pub(crate) async fn notify<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn notify(
+    context: &Context<'_>,
     args: &Notify,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -115,7 +115,7 @@ pub(crate) async fn notify<A: Api>(
     }
 }
 
-impl<A: Api> Notifier<'_, A> {
+impl Notifier<'_> {
     /// Sends every notice that has not been sent, except to addressees who await a retry.
     async fn send_pending(&mut self, out: &mut Out<'_>) -> Result<Round, CliError> {
         let unsent = self.unsent().await?;
@@ -189,7 +189,7 @@ impl<A: Api> Notifier<'_, A> {
 }
 
 /// Returns after an audit log entry or an error.
-async fn wait_for_change<A: Api>(context: &Context<'_, A>, mut position: Receipt) {
+async fn wait_for_change(context: &Context<'_>, mut position: Receipt) {
     while let Ok((Some(next), false)) =
         feed(context, FeedStart::After(position), WATCH_WAIT_MS_MAX).await
     {
@@ -198,8 +198,8 @@ async fn wait_for_change<A: Api>(context: &Context<'_, A>, mut position: Receipt
 }
 
 /// Returns the next position in the audit feed, and whether an entry came before it.
-async fn feed<A: Api>(
-    context: &Context<'_, A>,
+async fn feed(
+    context: &Context<'_>,
     start: FeedStart,
     wait_ms: u64,
 ) -> Result<(Option<Receipt>, bool), CallError> {

@@ -1,9 +1,9 @@
 //! `--policy FILE`: answers queries from a policy file, with a node's own functions.
 
-use std::any::Any;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use bailiwick_admin::policy_file::Standalone;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{assume_at, explain_at};
@@ -16,7 +16,7 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use tokio::sync::watch;
 
-use crate::api::{Api, CallError, Health, SubmitOutcome};
+use crate::api::{Api, CallError, Health, Message, SubmitOutcome};
 use crate::args::{Cli, Subcommand, Verb};
 use crate::context::Context;
 use crate::document::read_document;
@@ -66,9 +66,6 @@ fn is_supported(subcommand: &Subcommand) -> bool {
 
 struct Offline(bailiwick_reads::Context);
 
-/// A request or a reply.
-pub type Message = Box<dyn Any + Send>;
-
 /// Serves a check or a read of the policy in this process. `None` for a read that needs a node.
 pub async fn serve(
     cx: bailiwick_reads::Context,
@@ -103,11 +100,11 @@ async fn explain(
     explain_at(&snapshot.viewer()?, check, &snapshot.read, snapshot.now, drop)
 }
 
+#[async_trait]
 impl Api for Offline {
-    async fn call<C: Call>(&self, request: C) -> Result<C::Reply, CallError> {
-        let reply = Box::pin(serve(self.0.clone(), Box::new(request))).await;
-        let reply = reply.map_err(|error| CallError::Api(error.into()))?;
-        reply.and_then(|reply| reply.downcast().ok()).map(|reply| *reply).ok_or_else(unsupported)
+    async fn call_named(&self, _: &str, request: Message) -> Result<Message, CallError> {
+        let reply = serve(self.0.clone(), request).await;
+        reply.map_err(|error| CallError::Api(error.into()))?.ok_or_else(unsupported)
     }
 
     async fn submit(&self, _: SubmitRequest) -> SubmitOutcome {

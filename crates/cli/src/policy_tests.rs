@@ -11,7 +11,6 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::counted;
 use serde::Serialize;
 
-use crate::api::Api;
 use crate::context::Context;
 use crate::document::read_document;
 use crate::exit::{CliError, Exit};
@@ -50,8 +49,8 @@ pub(crate) fn load(paths: &[PathBuf]) -> Result<Vec<TestFile>, CliError> {
 }
 
 /// Runs the tests. If the cluster can't decide one, ends as `check` does.
-pub(crate) async fn run<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn run(
+    context: &Context<'_>,
     files: &[TestFile],
     assumed: Option<Assumed>,
 ) -> Result<TestResult, CliError> {

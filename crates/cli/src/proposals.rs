@@ -37,8 +37,8 @@ pub(crate) struct Approval {
 
 /// Approves a proposal, provided that its impact is still the one shown here, or the one that
 /// `--expect` names. The impact and the prompt are written to `out`.
-pub(crate) async fn approve<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn approve(
+    context: &Context<'_>,
     args: &Approve,
     out: &mut Out<'_>,
 ) -> Result<Approval, CliError> {
@@ -108,10 +108,7 @@ pub(crate) struct ProposalView {
 }
 
 /// Reads a proposal and previews its approval.
-pub(crate) async fn show<A: Api>(
-    context: &Context<'_, A>,
-    id: RequestId,
-) -> Result<ProposalView, CliError> {
+pub(crate) async fn show(context: &Context<'_>, id: RequestId) -> Result<ProposalView, CliError> {
     let (item, revision) = context.get(ObjectId::Proposal(context.org().await?, id)).await?;
     let Item::Proposal { proposal } = &item else {
         return Err(CliError::Local(format!("`proposal:{id}` is not a proposal")));
@@ -128,15 +125,15 @@ pub(crate) async fn show<A: Api>(
     })
 }
 
-async fn describe<A: Api>(context: &Context<'_, A>, proposal: &Proposal) -> String {
+async fn describe(context: &Context<'_>, proposal: &Proposal) -> String {
     let mentioned = sentence::mentioned(&proposal.command).into_iter().collect();
     let names = sentence::look_up(context.api, mentioned, &context.at()).await;
     sentence::instruction(&proposal.command, &names, proposal.meta.created_at)
 }
 
 /// Previews the approval, or a command with the same effect if the caller may not approve.
-async fn preview_approval<A: Api>(
-    context: &Context<'_, A>,
+async fn preview_approval(
+    context: &Context<'_>,
     proposal: &Proposal,
     revision: Revision,
 ) -> Result<PreviewReply, CliError> {

@@ -7,16 +7,13 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::list::{Item, List};
 
-use crate::api::{Api, SubmitOutcome};
+use crate::api::SubmitOutcome;
 use crate::context::{Context, Proposing};
 use crate::exit::CliError;
 use crate::scheduling;
 
 /// Returns the command as it is submitted: unchanged, or wrapped in a schedule, a proposal or both.
-pub(crate) fn wrapped<A: Api>(
-    context: &Context<'_, A>,
-    command: &Command,
-) -> Result<Command, CliError> {
+pub(crate) fn wrapped(context: &Context<'_>, command: &Command) -> Result<Command, CliError> {
     let command = scheduling::wrapped(context, command)?;
     let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command) };
     if let Mutation::Expiring { command: plain, .. } = Mutation::from(&command)
@@ -37,8 +34,8 @@ pub(crate) fn wrapped<A: Api>(
 }
 
 /// The ID of the proposal that a write has created, if any.
-pub(crate) fn created<A>(
-    context: &Context<'_, A>,
+pub(crate) fn created(
+    context: &Context<'_>,
     outcome: &SubmitOutcome,
     id: RequestId,
 ) -> Option<RequestId> {
@@ -47,8 +44,8 @@ pub(crate) fn created<A>(
 }
 
 /// The pending proposals of a change of several batches, in order, given the ID of the last.
-pub(crate) async fn parts<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn parts(
+    context: &Context<'_>,
     last: RequestId,
 ) -> Result<Vec<RequestId>, CliError> {
     let org = Some(context.org().await?);

@@ -8,7 +8,6 @@ use bailiwick_policy::state::Via;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::api::Api;
 use crate::args::{CatalogueListing, Listing};
 use crate::attachments;
 use crate::built_ins::BuiltIns;
@@ -36,8 +35,8 @@ pub(crate) struct ListView {
 }
 
 /// Reads a list of the current organisation.
-pub(crate) async fn list<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn list(
+    context: &Context<'_>,
     list: List,
     listing: &Listing,
 ) -> Result<ListView, CliError> {
@@ -45,8 +44,8 @@ pub(crate) async fn list<A: Api>(
 }
 
 /// Reads a list that has built-in objects. A search and JSON output include the unused ones.
-pub(crate) async fn catalogue<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn catalogue(
+    context: &Context<'_>,
     list: List,
     CatalogueListing { listing, built_in }: &CatalogueListing,
 ) -> Result<ListView, CliError> {
@@ -55,8 +54,8 @@ pub(crate) async fn catalogue<A: Api>(
 }
 
 /// Reads a list of the given organisation, or of the whole cluster.
-pub(crate) async fn list_in<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn list_in(
+    context: &Context<'_>,
     org: Option<OrgCode>,
     list: List,
     listing: &Listing,
@@ -64,8 +63,8 @@ pub(crate) async fn list_in<A: Api>(
     read_list(context, org, list, listing, BuiltIns::All).await
 }
 
-async fn read_list<A: Api>(
-    context: &Context<'_, A>,
+async fn read_list(
+    context: &Context<'_>,
     org: Option<OrgCode>,
     list: List,
     listing: &Listing,
@@ -108,10 +107,7 @@ async fn read_list<A: Api>(
 }
 
 /// Reads one object.
-pub(crate) async fn show<A: Api>(
-    context: &Context<'_, A>,
-    id: ObjectId,
-) -> Result<ItemView, CliError> {
+pub(crate) async fn show(context: &Context<'_>, id: ObjectId) -> Result<ItemView, CliError> {
     let org = id.org().cloned();
     let (item, at_revision) = context.get(id).await?;
     let record =
@@ -120,8 +116,8 @@ pub(crate) async fn show<A: Api>(
 }
 
 /// Converts the rows of a list to records.
-async fn records<A: Api>(
-    context: &Context<'_, A>,
+async fn records(
+    context: &Context<'_>,
     org: Option<&OrgCode>,
     items: &[Item],
     revision: Revision,
@@ -134,8 +130,8 @@ async fn records<A: Api>(
 }
 
 /// Whether the default access group only observes. It is read only if a store inherits it.
-async fn default_observes<A: Api>(
-    context: &Context<'_, A>,
+async fn default_observes(
+    context: &Context<'_>,
     org: Option<&OrgCode>,
     items: &[Item],
 ) -> Result<bool, CliError> {

@@ -4,18 +4,17 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::home::{environment, state_file};
 use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
 use bailiwick_policy::ids::{RequestId, Revision};
-use bailiwick_rpc::api::{
-    At, BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
-    UpgradeReply, UpgradeRequest,
-};
-use bailiwick_rpc::call::Call;
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::*;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 
-use crate::api::{Api, CallError, Health, SubmitOutcome};
+use crate::api::{Api, CallError, Health, Message, SubmitOutcome, unpack};
 use crate::last_change::{LastChange, Unconfirmed};
 
 /// How long a command waits for a node to have the user's last change. The client gives one node two
@@ -100,9 +99,25 @@ pub(crate) fn call_error(error: ClientError) -> CallError {
     }
 }
 
+fn send<C: Call>(client: &Client, request: Message) -> BoxFuture<'_, Result<Message, CallError>> {
+    Box::pin(async move {
+        let reply = client.call::<C>(unpack(C::NAME, request)?).await.map_err(call_error)?;
+        Ok(Box::new(reply) as Message)
+    })
+}
+
+#[async_trait]
 impl Api for Remote {
-    async fn call<C: Call>(&self, request: C) -> Result<C::Reply, CallError> {
-        self.client.call(request).await.map_err(call_error)
+    async fn call_named(&self, name: &str, request: Message) -> Result<Message, CallError> {
+        macro_rules! send {
+            ($($section:ident { $($name:literal: $kind:ty => $reply:ty,)* })*) => {
+                match name {
+                    $($($name => send::<$kind>(&self.client, request),)*)*
+                    _unknown => return Err(CallError::Refused(format!("unknown read `{name}`"))),
+                }
+            };
+        }
+        bailiwick_rpc::with_calls!(send).await
     }
 
     fn is_stale(&self, staleness_ms: u64) -> bool {

@@ -34,8 +34,8 @@ pub(crate) struct Replacement {
 }
 
 /// Replaces a member, or previews that. The prompt and the progress are written to `out`.
-pub(crate) async fn replace<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn replace(
+    context: &Context<'_>,
     args: &Replace,
     is_dry_run: bool,
     out: &mut Out<'_>,
@@ -71,8 +71,8 @@ pub(crate) async fn replace<A: Api>(
 }
 
 /// Works out the remaining steps. Fails if the member is running, or cannot be removed safely.
-pub(crate) async fn plan<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn plan(
+    context: &Context<'_>,
     target: &MemberRef,
 ) -> Result<Replacement, CliError> {
     let member = context.api.call(target.clone()).await?;
@@ -127,9 +127,9 @@ impl Replacement {
         MemberChangeReply { done: false, changed: true, node, before, after, lines }
     }
 
-    async fn execute<A: Api>(
+    async fn execute(
         self,
-        context: &Context<'_, A>,
+        context: &Context<'_>,
         wait: Duration,
         out: &mut Out<'_>,
     ) -> Result<MemberChangeReply, CliError> {
@@ -168,8 +168,8 @@ impl Replacement {
 }
 
 /// Promotes a learner as soon as it has caught up, waiting up to `wait` for that.
-async fn promote<A: Api>(
-    context: &Context<'_, A>,
+async fn promote(
+    context: &Context<'_>,
     id: u64,
     wait: Duration,
 ) -> Result<MemberChangeReply, CallError> {
@@ -185,8 +185,8 @@ async fn promote<A: Api>(
     }
 }
 
-async fn send<A: Api>(
-    context: &Context<'_, A>,
+async fn send(
+    context: &Context<'_>,
     change: MemberChange,
     dry_run: bool,
 ) -> Result<MemberChangeReply, CallError> {

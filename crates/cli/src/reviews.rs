@@ -14,7 +14,7 @@ use bailiwick_rpc::api::{At, ReviewReply, ReviewRequest, ReviewsRequest};
 use serde::Serialize;
 
 use crate::action::{Action, Plan};
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{Breakdown, DecideRights, Destination, ReviewVerb, ShowReview};
 use crate::context::Context;
 use crate::escape::safe_json;
@@ -50,7 +50,7 @@ enum ReviewExport {
     },
 }
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ReviewVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ReviewVerb) -> Action<'a> {
     match verb {
         ReviewVerb::Create { id, place, name, due } => Action::command(async move {
             versions::require_version_2(context, "an access review").await?;
@@ -68,15 +68,12 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ReviewVe
     }
 }
 
-async fn list<A: Api>(context: &Context<'_, A>) -> Result<ReviewList, CliError> {
+async fn list(context: &Context<'_>) -> Result<ReviewList, CliError> {
     let request = ReviewsRequest { org: Some(context.org().await?), at: context.at() };
     Ok(context.api.call(request).await?.into())
 }
 
-async fn show_review<A: Api>(
-    context: &Context<'_, A>,
-    args: &ShowReview,
-) -> Result<ReviewView, CliError> {
+async fn show_review(context: &Context<'_>, args: &ShowReview) -> Result<ReviewView, CliError> {
     let filter = ItemFilter { status: args.decision, ..args.rights.filter() };
     let limit = if args.by.is_some() { 0 } else { args.limit.unwrap_or(usize::MAX) };
     let mut report =
@@ -86,8 +83,8 @@ async fn show_review<A: Api>(
     Ok(ReviewView { report, by: args.by })
 }
 
-async fn decide<A: Api>(
-    context: &Context<'_, A>,
+async fn decide(
+    context: &Context<'_>,
     args: &DecideRights,
     verdict: Verdict,
 ) -> Result<Plan, CliError> {
@@ -113,19 +110,19 @@ async fn decide<A: Api>(
     Ok(Plan { warnings, ..Plan::from(commands) })
 }
 
-async fn close<A: Api>(context: &Context<'_, A>, id: &ReviewId) -> Result<Vec<Command>, CliError> {
+async fn close(context: &Context<'_>, id: &ReviewId) -> Result<Vec<Command>, CliError> {
     let at = context.at_for_change();
     let all = read(context, id, ItemFilter::default(), usize::MAX, at).await?;
     Ok(reviews::close(&context.org().await?, id, &all.page.items))
 }
 
-async fn delete<A: Api>(context: &Context<'_, A>, id: &ReviewId) -> Result<Vec<Command>, CliError> {
+async fn delete(context: &Context<'_>, id: &ReviewId) -> Result<Vec<Command>, CliError> {
     let first = read(context, id, ItemFilter::default(), 0, context.at_for_change()).await?;
     Ok(reviews::delete(&context.org().await?, id, &first))
 }
 
-async fn export<A: Api>(
-    context: &Context<'_, A>,
+async fn export(
+    context: &Context<'_>,
     id: &ReviewId,
     to: &Destination,
 ) -> Result<ReviewExport, CliError> {
@@ -155,8 +152,8 @@ async fn export<A: Api>(
     Ok(ReviewExport::Saved { file: path.to_owned(), rights: report.rights.len(), report })
 }
 
-async fn read<A: Api>(
-    context: &Context<'_, A>,
+async fn read(
+    context: &Context<'_>,
     id: &ReviewId,
     filter: ItemFilter,
     limit: usize,

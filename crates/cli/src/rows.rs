@@ -22,7 +22,7 @@ pub(crate) struct RowsView<List> {
 
 /// Reads a list of the current organisation.
 pub(crate) async fn list<List: From<RowsReply<Row>>, Filter: Clone, Row>(
-    context: &Context<'_, impl Api>,
+    context: &Context<'_>,
     filter: Filter,
 ) -> Result<RowsView<List>, CliError>
 where
@@ -35,7 +35,7 @@ where
 
 /// Reads all rows that match a filter, at one revision.
 pub async fn read_all<Filter: Clone, Row>(
-    api: &impl Api,
+    api: &dyn Api,
     org: &OrgCode,
     filter: Filter,
     at: At,
@@ -56,7 +56,7 @@ where
 
 /// Reads the rows that belong to an earlier read. Nodes that predate the request have none.
 pub(crate) async fn read_at_revision<Filter: Clone, Row>(
-    api: &impl Api,
+    api: &dyn Api,
     org: &OrgCode,
     filter: Filter,
     revision: Revision,

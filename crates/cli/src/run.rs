@@ -15,8 +15,8 @@ use crate::{
 };
 
 /// Runs a subcommand.
-pub(crate) async fn subcommand<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn subcommand(
+    context: &Context<'_>,
     subcommand: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -65,8 +65,8 @@ pub(crate) async fn subcommand<A: Api>(
 }
 
 /// Shows what a subcommand would do.
-pub(crate) async fn preview<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn preview(
+    context: &Context<'_>,
     subcommand: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -104,8 +104,8 @@ pub(crate) async fn preview<A: Api>(
 }
 
 /// Proposes the change of a subcommand, or previews the proposal.
-pub(crate) async fn propose<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn propose(
+    context: &Context<'_>,
     args: &Propose,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -133,8 +133,8 @@ pub(crate) async fn propose<A: Api>(
 }
 
 /// Writes an export or a backup.
-pub(crate) async fn download<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn download(
+    context: &Context<'_>,
     what: Download<'_>,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -154,8 +154,8 @@ pub(crate) fn nested_login() -> CliError {
     )
 }
 
-async fn submit<A: Api>(
-    context: &Context<'_, A>,
+async fn submit(
+    context: &Context<'_>,
     change: Change<'_>,
     retry_key: Option<&str>,
     out: &mut Out<'_>,

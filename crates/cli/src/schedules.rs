@@ -14,7 +14,7 @@ use bailiwick_rpc::call::{ScheduleObjectsReply, ScheduleObjectsRequest};
 use serde::Serialize;
 
 use crate::action::Action;
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::ScheduleVerb;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -22,10 +22,7 @@ use crate::render::{Render, Text};
 use crate::versions;
 use crate::write::{self, PreviewResult};
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ScheduleVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ScheduleVerb) -> Action<'a> {
     match verb {
         ScheduleVerb::List { status } => Action::query(list(context, *status)),
         ScheduleVerb::Show { id } => Action::query(show(context, *id)),
@@ -55,13 +52,13 @@ pub fn details(schedule: &ScheduleRecord, now: Tick) -> Vec<(&'static str, Strin
     lines.into_iter().filter_map(|(label, value)| Some((label, value?))).collect()
 }
 
-async fn cancel<A: Api>(context: &Context<'_, A>, id: ScheduleId) -> Result<Command, CliError> {
+async fn cancel(context: &Context<'_>, id: ScheduleId) -> Result<Command, CliError> {
     versions::require_version_2(context, "a scheduled change").await?;
     Ok(ScheduleCommand::Cancel { id }.into_command(&context.org().await?))
 }
 
-async fn read<A: Api>(
-    context: &Context<'_, A>,
+async fn read(
+    context: &Context<'_>,
     id: Option<ScheduleId>,
 ) -> Result<ScheduleObjectsReply, CliError> {
     let request = SchedulesRequest { org: Some(context.org().await?), id, at: context.at() };
@@ -82,8 +79,8 @@ struct ScheduleList {
     now: Tick,
 }
 
-async fn list<A: Api>(
-    context: &Context<'_, A>,
+async fn list(
+    context: &Context<'_>,
     status: Option<ScheduleStatus>,
 ) -> Result<ScheduleList, CliError> {
     let reply = read(context, None).await?;
@@ -129,7 +126,7 @@ struct ScheduleView {
     now: Tick,
 }
 
-async fn show<A: Api>(context: &Context<'_, A>, id: ScheduleId) -> Result<ScheduleView, CliError> {
+async fn show(context: &Context<'_>, id: ScheduleId) -> Result<ScheduleView, CliError> {
     let reply = read(context, Some(id)).await?;
     let SchedulesReply { schedules, command, revision, .. } = reply.schedules;
     let is_pending = schedules.iter().any(|schedule| schedule.status == ScheduleStatus::Pending);
@@ -147,8 +144,8 @@ async fn show<A: Api>(context: &Context<'_, A>, id: ScheduleId) -> Result<Schedu
     Ok(ScheduleView { record, asked: command, at_revision: revision, preview, now })
 }
 
-async fn preview<A: Api>(
-    context: &Context<'_, A>,
+async fn preview(
+    context: &Context<'_>,
     org: &OrgCode,
     command: &Command,
     revision: Revision,

@@ -6,7 +6,6 @@ use bailiwick_admin::schedule::{Due, DueError};
 use bailiwick_policy::command::Command;
 
 use crate::action::{Action, Change};
-use crate::api::Api;
 use crate::args::{Common, Import, Schedule, ScheduleTarget, ScheduleVerb, Subcommand};
 use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
@@ -14,8 +13,8 @@ use crate::out::Out;
 use crate::{as_of, dispatch, run, versions};
 
 /// Runs `schedule`.
-pub(crate) async fn run<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn run(
+    context: &Context<'_>,
     args: &Schedule,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -44,7 +43,7 @@ pub(crate) async fn run<A: Api>(
 }
 
 /// Returns the command unchanged, or wrapped in a schedule if the context asks for that.
-pub(crate) fn wrapped<A>(context: &Context<'_, A>, command: &Command) -> Result<Command, CliError> {
+pub(crate) fn wrapped(context: &Context<'_>, command: &Command) -> Result<Command, CliError> {
     let Some(due) = context.scheduling else { return Ok(command.clone()) };
     let org = command.org().or(context.org.as_ref());
     let Some(org) = org.filter(|_| !matches!(command, Command::CreateOrg { .. })) else {
@@ -64,8 +63,8 @@ pub fn machine_zone() -> Option<String> {
     zone_of(std::env::var("TZ").ok().as_deref(), Path::new("/etc"))
 }
 
-async fn schedule<A: Api>(
-    context: &Context<'_, A>,
+async fn schedule(
+    context: &Context<'_>,
     args: &Schedule,
     when: &str,
     subcommand: &Subcommand,
@@ -114,10 +113,7 @@ async fn schedule<A: Api>(
     Ok(exit)
 }
 
-fn check_schedulable<A: Api>(
-    context: &Context<'_, A>,
-    subcommand: &Subcommand,
-) -> Result<(), CliError> {
+fn check_schedulable(context: &Context<'_>, subcommand: &Subcommand) -> Result<(), CliError> {
     let message = match dispatch::action(context, subcommand) {
         Action::Change(Change::Secret(_) | Change::Enrol(_)) => {
             "this command cannot be scheduled, because it creates a secret: run it directly"

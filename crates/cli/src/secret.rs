@@ -12,7 +12,7 @@ use bailiwick_policy::object::Secret;
 use bailiwick_rpc::token::Token;
 use serde::Serialize;
 
-use crate::api::{Api, SubmitOutcome};
+use crate::api::SubmitOutcome;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::invitation::Invitation;
@@ -149,8 +149,8 @@ pub fn id(
 }
 
 /// Submits the command that registers a secret.
-pub(crate) async fn register<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn register(
+    context: &Context<'_>,
     command: &Command,
     secret: NewSecret,
 ) -> Result<SecretResult, CliError> {
@@ -256,7 +256,7 @@ fn render_provider_settings(scim_url: Option<&str>, file: Option<&Path>, text: &
 
 /// A new request ID. `--request-id` is refused: the cluster would treat a second attempt as a retry
 /// of the first, whose secret was different.
-pub async fn request_id<A: Api>(context: &Context<'_, A>) -> Result<RequestId, CliError> {
+pub async fn request_id(context: &Context<'_>) -> Result<RequestId, CliError> {
     if context.common.request_id.is_some() {
         return Err(CliError::Usage(
             "--request-id cannot be used with this command, because each run generates a new \
@@ -272,8 +272,8 @@ pub async fn request_id<A: Api>(context: &Context<'_, A>) -> Result<RequestId, C
 /// Each file is written first, so that a secret that cannot be saved is never registered, and is
 /// removed if the command certainly failed. A termination signal only ends the wait, because the
 /// command may still be applied and the secret must then be handed over.
-pub async fn submit<A: Api>(
-    context: &Context<'_, A>,
+pub async fn submit(
+    context: &Context<'_>,
     command: &Command,
     id: RequestId,
     files: &[(&Path, &Token)],

@@ -6,13 +6,12 @@ use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::selector::Selector;
 
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 
 /// The codes of the stores in a list, at the newest revision.
-pub(crate) async fn codes<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn codes(
+    context: &Context<'_>,
     org: &OrgCode,
     list: List,
 ) -> Result<Vec<StoreCode>, CliError> {
@@ -26,8 +25,8 @@ pub(crate) async fn codes<A: Api>(
 }
 
 /// The stores that match a selector. Fails if none does.
-pub(crate) async fn matching<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn matching(
+    context: &Context<'_>,
     org: &OrgCode,
     selector: &Selector,
 ) -> Result<Vec<StoreCode>, CliError> {
@@ -40,8 +39,8 @@ pub(crate) async fn matching<A: Api>(
 }
 
 /// One command for each batch of the matching stores. Fails if none matches.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn commands(
+    context: &Context<'_>,
     selector: &Selector,
     command: impl Fn(OrgCode, Vec<StoreCode>) -> Command,
 ) -> Result<Vec<Command>, CliError> {

@@ -43,7 +43,7 @@ pub(crate) fn mentioned(command: &Command) -> Vec<ObjectId> {
 }
 
 /// Looks up names. An object that can't be read keeps its ID. A proposal is named by its change.
-pub async fn look_up<A: Api>(api: &A, ids: BTreeSet<ObjectId>, at: &At) -> Names {
+pub async fn look_up(api: &dyn Api, ids: BTreeSet<ObjectId>, at: &At) -> Names {
     let mut items = get_all(api, ids, at).await;
     let proposed = items.iter().flat_map(|(_, item)| match item {
         Item::Proposal { proposal } => mentioned(&proposal.command),
@@ -64,7 +64,7 @@ pub async fn look_up<A: Api>(api: &A, ids: BTreeSet<ObjectId>, at: &At) -> Names
     names
 }
 
-async fn get_all<A: Api>(api: &A, ids: BTreeSet<ObjectId>, at: &At) -> Vec<(ObjectId, Item)> {
+async fn get_all(api: &dyn Api, ids: BTreeSet<ObjectId>, at: &At) -> Vec<(ObjectId, Item)> {
     let get = async |id: ObjectId| {
         let reply = api.call(GetRequest::new(id.clone(), at.clone())).await.ok()?;
         Some((id, reply.item))

@@ -10,7 +10,6 @@ use bailiwick_rpc::api::{SUGGEST_CALLS_MAX, SuggestReply, SuggestRequest};
 use serde::Serialize;
 
 use crate::action::{Action, Plan};
-use crate::api::Api;
 use crate::args::SuggestVerb;
 use crate::build;
 use crate::context::Context;
@@ -40,7 +39,7 @@ struct SuggestionView {
     command: String,
 }
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SuggestVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SuggestVerb) -> Action<'a> {
     match verb {
         SuggestVerb::AccessGroup { create: true, name: Some(name), .. } => {
             Action::plan(create(context, verb, name))
@@ -55,11 +54,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SuggestV
 }
 
 /// Builds the command that creates the group, and warns of calls that it won't permit.
-async fn create<A: Api>(
-    context: &Context<'_, A>,
-    verb: &SuggestVerb,
-    name: &str,
-) -> Result<Plan, CliError> {
+async fn create(context: &Context<'_>, verb: &SuggestVerb, name: &str) -> Result<Plan, CliError> {
     let SuggestVerb::AccessGroup { log, .. } = verb;
     let Suggested { reply, unasked, .. } = ask_cluster(context, verb).await?;
     if unasked > 0 {
@@ -95,10 +90,7 @@ async fn create<A: Api>(
     Ok(Plan { commands: vec![command], warnings, reads: Vec::new() })
 }
 
-async fn ask_cluster<A: Api>(
-    context: &Context<'_, A>,
-    verb: &SuggestVerb,
-) -> Result<Suggested, CliError> {
+async fn ask_cluster(context: &Context<'_>, verb: &SuggestVerb) -> Result<Suggested, CliError> {
     let SuggestVerb::AccessGroup { log, layout, narrow, .. } = verb;
     let CallLog { calls, different, unasked } =
         read_log(&read_table_file(log)?, &layout.into()).map_err(|error| csv_error(log, error))?;

@@ -3,15 +3,14 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 
-use crate::api::Api;
 use crate::args::Target;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::{build, selection};
 
 /// The commands that suspend, or resume.
-pub(crate) async fn commands<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn commands(
+    context: &Context<'_>,
     target: &Target,
     active: bool,
 ) -> Result<Vec<Command>, CliError> {

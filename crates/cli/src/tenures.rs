@@ -38,8 +38,8 @@ pub(crate) enum TenuresView {
     },
 }
 
-pub(crate) async fn who_could<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn who_could(
+    context: &Context<'_>,
     args: &WhoCan,
 ) -> Result<TenuresView, CliError> {
     let request = holders::request(context, args).await?;
@@ -64,7 +64,7 @@ pub(crate) async fn who_could<A: Api>(
 
 /// Reads pages until there are at least `limit` rows.
 pub async fn read(
-    api: &impl Api,
+    api: &dyn Api,
     holders: HoldersRequest,
     period: Range<Tick>,
     limit: usize,

@@ -11,7 +11,6 @@ use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{ApiError, At, UsageRequest};
 use bailiwick_rpc::call::FollowersRequest;
 
-use crate::api::Api;
 use crate::args::Usage;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -21,10 +20,7 @@ use crate::show::node_list;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Reads all pages of the report, or as many rows as `--limit` allows.
-pub(crate) async fn usage<A: Api>(
-    context: &Context<'_, A>,
-    args: &Usage,
-) -> Result<UsageReport, CliError> {
+pub(crate) async fn usage(context: &Context<'_>, args: &Usage) -> Result<UsageReport, CliError> {
     let mut request = UsageRequest {
         org: Some(context.org().await?),
         of: args.of.clone(),

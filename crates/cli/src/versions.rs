@@ -25,13 +25,13 @@ pub fn cluster_version(report: Result<&VersionReport, &CallError>) -> Option<Clu
 }
 
 /// Whether the cluster can store attachments, and the lifetimes, names and roles of credentials.
-pub(crate) async fn has_version_2<A: Api>(context: &Context<'_, A>) -> Result<bool, CliError> {
+pub(crate) async fn has_version_2(context: &Context<'_>) -> Result<bool, CliError> {
     has_version(context, ClusterVersion::V2).await
 }
 
 /// Whether the cluster is at a version after the first, or at a later one.
-pub(crate) async fn has_version<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn has_version(
+    context: &Context<'_>,
     version: ClusterVersion,
 ) -> Result<bool, CliError> {
     match context.api.call(VersionsRequest::new()).await {
@@ -44,16 +44,16 @@ pub(crate) async fn has_version<A: Api>(
 }
 
 /// Fails below cluster version 2, naming the feature that needs it.
-pub(crate) async fn require_version_2<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn require_version_2(
+    context: &Context<'_>,
     feature: &str,
 ) -> Result<(), CliError> {
     require_version(context, ClusterVersion::V2, feature).await
 }
 
 /// Fails below a cluster version with advice, which nodes that predate the feature cannot give.
-pub(crate) async fn require_version<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn require_version(
+    context: &Context<'_>,
     version: ClusterVersion,
     feature: &str,
 ) -> Result<(), CliError> {
@@ -133,8 +133,8 @@ fn builds(report: &VersionReport) -> Vec<(&Build, Vec<String>)> {
 }
 
 /// Raises the cluster version, or previews that. The prompt is written to `out`.
-pub(crate) async fn upgrade<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn upgrade(
+    context: &Context<'_>,
     sure: Sure,
     out: &mut Out<'_>,
 ) -> Result<UpgradeOutcome, CliError> {
@@ -155,12 +155,12 @@ pub(crate) async fn upgrade<A: Api>(
 }
 
 /// The request for a preview.
-pub(crate) fn dry_run<A>(context: &Context<'_, A>) -> UpgradeRequest {
+pub(crate) fn dry_run(context: &Context<'_>) -> UpgradeRequest {
     UpgradeRequest { up_to: None, dry_run: true, reason: context.common.reason.clone() }
 }
 
-pub(crate) async fn send<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn send(
+    context: &Context<'_>,
     request: UpgradeRequest,
 ) -> Result<UpgradeOutcome, CliError> {
     let is_dry_run = request.dry_run;

@@ -10,7 +10,7 @@ use tokio::io::Interest;
 use tokio::net::unix::pipe;
 use tokio::time::{Duration, sleep};
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Watch;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
@@ -25,8 +25,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 const ASK_AGAIN: Duration = Duration::from_millis(250);
 
 /// Prints changes as they come into force.
-pub(crate) async fn watch<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn watch(
+    context: &Context<'_>,
     args: &Watch,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {

@@ -38,8 +38,8 @@ pub(crate) struct WhatCanView {
 }
 
 /// Finds what a subject may do. The default subject is the caller.
-pub(crate) async fn what_can<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn what_can(
+    context: &Context<'_>,
     args: &WhatCan,
 ) -> Result<WhatCanView, CliError> {
     if let Some(subject) = &args.subject {
@@ -66,8 +66,8 @@ pub(crate) async fn what_can<A: Api>(
 }
 
 /// Reads the actions of a subject. A node that does not offer them has none.
-pub(crate) async fn read_actions<A: Api>(
-    api: &A,
+pub(crate) async fn read_actions(
+    api: &dyn Api,
     request: ActionsRequest,
 ) -> Result<ActionsReply, CliError> {
     match api.call(request).await {
@@ -93,8 +93,8 @@ pub(crate) fn render_actions(actions: &[ConditionalAction], text: &mut Text) {
 }
 
 /// Reads the user groups through which the report's permissions are held.
-async fn inherited_sets<A: Api>(
-    context: &Context<'_, A>,
+async fn inherited_sets(
+    context: &Context<'_>,
     mut subject: String,
     report: &WhatCanReport,
 ) -> Result<Vec<GroupSet>, CliError> {
@@ -168,8 +168,8 @@ impl Render for WhatCanView {
 }
 
 /// Reads the scopes that a subject holds.
-pub(crate) async fn scopes<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn scopes(
+    context: &Context<'_>,
     subject: String,
 ) -> Result<EffectiveScopes, CliError> {
     let mut request = ScopesRequest {

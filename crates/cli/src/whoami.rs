@@ -25,7 +25,7 @@ use crate::{group_sets, rows};
 const PLACED_COLUMNS: [&str; 4] = ["group", "place", "from", "until"];
 
 /// Reads the caller's identity and, for a user or an application, its rights.
-pub(crate) async fn whoami<A: Api>(context: &Context<'_, A>) -> Result<Identity, CliError> {
+pub(crate) async fn whoami(context: &Context<'_>) -> Result<Identity, CliError> {
     let caller = context.api.call(WhoAmIRequest::new()).await?;
     let mut holds = None;
     if matches!(caller.kind.as_str(), "user" | "application") {
@@ -49,7 +49,7 @@ pub(crate) async fn whoami<A: Api>(context: &Context<'_, A>) -> Result<Identity,
 }
 
 async fn placed_memberships(
-    api: &impl Api,
+    api: &dyn Api,
     held: &Holdings,
     user: &UserId,
 ) -> Result<Vec<PlacedMembershipRecord>, CliError> {
@@ -59,7 +59,7 @@ async fn placed_memberships(
 }
 
 async fn rules(
-    api: &impl Api,
+    api: &dyn Api,
     held: &Holdings,
     subject: String,
 ) -> Result<Vec<ConditionalAction>, CliError> {

@@ -4,7 +4,6 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::temporary_places::{Widening, suggests_widening};
 
-use crate::api::Api;
 use crate::args::WidenWhen;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -13,8 +12,8 @@ use crate::show::warnings::grouped;
 use crate::{versions, write};
 
 /// Applies `--widen-places` to a command that adds permission sets.
-pub(crate) async fn to_own_places<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn to_own_places(
+    context: &Context<'_>,
     command: Command,
     when: Option<WidenWhen>,
 ) -> Result<Command, CliError> {
@@ -27,8 +26,8 @@ pub(crate) async fn to_own_places<A: Api>(
 }
 
 /// Applies `--widen-to` to a command that adds roles or members.
-pub(crate) async fn to_places<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn to_places(
+    context: &Context<'_>,
     command: Command,
     places: &[Place],
 ) -> Result<Command, CliError> {
@@ -49,18 +48,15 @@ pub(crate) fn note_warnings(text: &mut Text, warnings: &[String]) {
 }
 
 /// Asks the cluster, which knows the hierarchy of places.
-async fn lies_outside<A: Api>(
-    context: &Context<'_, A>,
-    command: &Command,
-) -> Result<bool, CliError> {
+async fn lies_outside(context: &Context<'_>, command: &Command) -> Result<bool, CliError> {
     let (commands, newest) = (std::slice::from_ref(command), context.newest().await);
     let preview = write::ask_preview(context, commands, true, newest).await?;
     let is_outside = preview.warnings.iter().any(|warning| suggests_widening(warning));
     Ok(is_outside && versions::has_version_2(context).await?)
 }
 
-async fn widened<A: Api>(
-    context: &Context<'_, A>,
+async fn widened(
+    context: &Context<'_>,
     command: Command,
     places: &[Place],
 ) -> Result<Command, CliError> {

@@ -46,8 +46,8 @@ pub(crate) struct WriteOptions<'a> {
 
 /// Submits or proposes the commands, after a confirmation if one is needed. Only the impact, the
 /// prompt and the progress are written to `out`.
-pub(crate) async fn execute<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn execute(
+    context: &Context<'_>,
     commands: &[Command],
     options: WriteOptions<'_>,
     out: &mut Out<'_>,
@@ -110,8 +110,8 @@ pub(crate) async fn execute<A: Api>(
 }
 
 /// Looks up the outcome that the same request already has under the ID from `--request-id`.
-pub(crate) async fn find_earlier<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn find_earlier(
+    context: &Context<'_>,
     options: WriteOptions<'_>,
 ) -> Result<Option<WriteResult>, CliError> {
     let Some((base, fingerprint)) = context.common.request_id.zip(options.fingerprint) else {
@@ -143,8 +143,8 @@ pub(crate) async fn find_earlier<A: Api>(
 }
 
 /// Submits or proposes one command under the given ID, without a preview.
-pub(crate) async fn submit<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn submit(
+    context: &Context<'_>,
     command: &Command,
     request_id: RequestId,
     job: Option<RequestId>,
@@ -157,8 +157,8 @@ pub(crate) async fn submit<A: Api>(
 }
 
 /// Previews commands for the `preview` subcommand.
-pub(crate) async fn dry_run<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn dry_run(
+    context: &Context<'_>,
     commands: &[Command],
 ) -> Result<PreviewResult, CliError> {
     let newest = match &context.common.at {
@@ -172,8 +172,8 @@ pub(crate) async fn dry_run<A: Api>(
 }
 
 /// Previews commands, or their proposals, on a state that is no older than `newest`.
-pub(crate) async fn ask_preview<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn ask_preview(
+    context: &Context<'_>,
     commands: &[Command],
     without_impact: bool,
     newest: Revision,
@@ -192,8 +192,8 @@ impl From<SubmitError> for CliError {
     }
 }
 
-async fn submit_showing_progress<A: Api>(
-    context: &Context<'_, A>,
+async fn submit_showing_progress(
+    context: &Context<'_>,
     submission: Submission<'_>,
     out: &mut Out<'_>,
 ) -> Result<Submitted, SubmitError> {
@@ -208,10 +208,7 @@ async fn submit_showing_progress<A: Api>(
     submitted
 }
 
-fn wrap_all<A: Api>(
-    context: &Context<'_, A>,
-    commands: &[Command],
-) -> Result<Vec<Command>, CliError> {
+fn wrap_all(context: &Context<'_>, commands: &[Command]) -> Result<Vec<Command>, CliError> {
     commands.iter().map(|command| proposing::wrapped(context, command)).collect()
 }
 
@@ -237,8 +234,8 @@ fn progress(submitted: &Submitted, expects_digest: bool) -> Option<BatchProgress
 }
 
 /// Explains why a later batch of a proposed or scheduled change may be invalid.
-fn note_dependent_proposal<A>(
-    context: &Context<'_, A>,
+fn note_dependent_proposal(
+    context: &Context<'_>,
     index: usize,
     batches: usize,
     out: &mut Out<'_>,

@@ -69,10 +69,10 @@ pub trait Host {
     fn suspend(&mut self) -> Result<(), &'static str>;
 }
 
-struct Runtime<'a, B: Backend, A, H> {
+struct Runtime<'a, B: Backend, H> {
     terminal: &'a mut Terminal<B>,
     model: &'a mut Model,
-    api: Arc<A>,
+    api: Arc<dyn Api>,
     host: &'a mut H,
     /// Each query has one read at a time, and there are few writes, so few answers wait here.
     answers: UnboundedSender<Msg>,
@@ -83,11 +83,11 @@ struct Runtime<'a, B: Backend, A, H> {
 
 /// Runs the console until the operator quits, `events` ends, or a signal other than `SUSPEND`
 /// comes. The caller can read the model afterwards.
-pub async fn run<B: Backend, A: Api, H: Host>(
+pub async fn run<B: Backend, H: Host>(
     terminal: &mut Terminal<B>,
     events: impl Stream<Item = Event>,
     signals: impl Stream<Item = SignalKind>,
-    api: Arc<A>,
+    api: Arc<dyn Api>,
     host: &mut H,
     model: &mut Model,
 ) -> Result<(), B::Error> {
@@ -169,7 +169,7 @@ fn clock_interval(model: &Model) -> Duration {
     if has_begun_waiting { CLOCK_WAITING } else { CLOCK }
 }
 
-impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
+impl<B: Backend, H: Host> Runtime<'_, B, H> {
     fn clock(&mut self) -> Result<(), B::Error> {
         let wall_ms = SystemTime::now()
             .duration_since(UNIX_EPOCH)
@@ -334,10 +334,7 @@ async fn send_result(answers: UnboundedSender<Msg>, task: impl Future<Output = M
 }
 
 /// Answers a command line on a blocking thread, because its output can't move between threads.
-async fn answer_on_own_thread<A: Api>(
-    api: Arc<A>,
-    command: Request,
-) -> Result<Response, CallError> {
+async fn answer_on_own_thread(api: Arc<dyn Api>, command: Request) -> Result<Response, CallError> {
     let joined = spawn_blocking(move || Handle::current().block_on(answer(&*api, &command))).await;
     joined.unwrap_or_else(|error| Err(CallError::Refused(error.to_string()))).map(Response::Answer)
 }
@@ -355,7 +352,7 @@ pub fn text_of(buffer: &Buffer) -> String {
 }
 
 /// Sends a read to the cluster.
-pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError> {
+pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
     let (read, built_ins) = match read {
         Read::InUse(read) => (*read, BuiltIns::InUse),
         read => (read, BuiltIns::All),
@@ -466,7 +463,7 @@ fn list_directory(path: &str) -> Vec<String> {
 
 /// Reads pages of usage until there are enough rows. A page can be empty and still have a
 /// successor.
-async fn read_usage<A: Api>(api: &A, request: UsageRequest) -> Result<UsageReply, CallError> {
+async fn read_usage(api: &dyn Api, request: UsageRequest) -> Result<UsageReply, CallError> {
     let mut all = api.call(request.clone()).await?;
     while all.next.is_some() && all.rows.len() < PAGE_ROWS_MAX {
         let page = api.call(UsageRequest { cursor: all.next.take(), ..request.clone() }).await?;

@@ -32,7 +32,7 @@ const FRAME_BYTES: usize = 64 * 1024;
 const HANGUP_GRACE: Duration = Duration::from_secs(1);
 
 /// Runs the console until the user quits, or submits a sign-in, which is then returned.
-pub async fn start<A: Api>(api: A, opening: Opening) -> Result<Option<SignIn>, CliError> {
+pub async fn start(api: impl Api, opening: Opening) -> Result<Option<SignIn>, CliError> {
     let Opening { org, environment, flags, read_only, tour, needs_sign_in, failed_sign_in } =
         opening;
     let (theme, background, keymap) = configured(&home::environment)?;
@@ -54,7 +54,7 @@ pub async fn start<A: Api>(api: A, opening: Opening) -> Result<Option<SignIn>, C
     Ok(model.sign_in.submitted)
 }
 
-async fn run_in_terminal<A: Api>(api: A, model: &mut Model) -> std::io::Result<()> {
+async fn run_in_terminal(api: impl Api, model: &mut Model) -> std::io::Result<()> {
     // crossterm drops reverse video and bold along with colours under NO_COLOR. Our monochrome
     // theme has no colours.
     crossterm::style::force_color_output(true);

@@ -46,7 +46,7 @@ impl Feed {
     /// Reads at most `max` entries. With `should_wait`, waits a while if there is none.
     pub async fn next_page(
         &mut self,
-        api: &impl Api,
+        api: &dyn Api,
         max: usize,
         should_wait: bool,
     ) -> Result<Page, CallError> {

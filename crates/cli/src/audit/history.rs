@@ -12,7 +12,7 @@ pub const OWN_CHANGES_ONLY: &str = "the nodes' version lists only changes to the
 const REQUESTS_MAX: usize = 8;
 
 /// Reads a page. The reply has no `object` if it lacks the relations.
-pub async fn read(api: &impl Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
+pub async fn read(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
     let mut reply = read_once(api, query.clone()).await?;
     for _ in 1..REQUESTS_MAX {
         if reply.page.next.is_none() || !reply.page.entries.is_empty() || reply.object.is_none() {
@@ -23,7 +23,7 @@ pub async fn read(api: &impl Api, query: AuditQuery) -> Result<HistoryReply, Cal
     Ok(reply)
 }
 
-async fn read_once(api: &impl Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
+async fn read_once(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
     if query.object.is_some() {
         match api.call(HistoryRequest::new(query.clone())).await {
             Err(error) if error.code() == ApiError::UNSUPPORTED => {}

@@ -28,7 +28,7 @@ impl LegacyFeed {
     /// Reads the next page. With `should_wait`, only waits until there is one.
     pub async fn next_page(
         &mut self,
-        api: &impl Api,
+        api: &dyn Api,
         query: &AuditQuery,
         should_wait: bool,
     ) -> Result<Page, CallError> {
@@ -60,7 +60,7 @@ impl LegacyFeed {
         Ok(page)
     }
 
-    async fn wait(&mut self, api: &impl Api, query: &AuditQuery) -> Result<Page, CallError> {
+    async fn wait(&mut self, api: &dyn Api, query: &AuditQuery) -> Result<Page, CallError> {
         let request = WatchRequest {
             org: query.org.clone(),
             from: self.cursor,
@@ -87,7 +87,7 @@ impl LegacyFeed {
 /// Completes an entry, because a page omits long lists of changes, and limits it to the changes
 /// that concern `org`.
 async fn with_all_changes(
-    api: &impl Api,
+    api: &dyn Api,
     org: Option<&OrgCode>,
     entry: AuditEntry,
 ) -> Result<AuditEntry, CallError> {

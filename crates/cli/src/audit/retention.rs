@@ -6,7 +6,6 @@ use bailiwick_policy::impact::counted;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_rpc::call::{RetentionRequest, WhoAmIRequest};
 
-use crate::api::Api;
 use crate::confirm::TypedConfirmation;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -14,7 +13,7 @@ use crate::out::Out;
 use crate::render::{Render, Text};
 use crate::write;
 
-pub(super) async fn show<A: Api>(context: &Context<'_, A>) -> Result<RetentionRecord, CliError> {
+pub(super) async fn show(context: &Context<'_>) -> Result<RetentionRecord, CliError> {
     let reply = context.api.call(RetentionRequest::new()).await?;
     Ok(RetentionRecord { days: reply.days, pruned_before: reply.pruned_before })
 }
@@ -24,8 +23,8 @@ pub(super) fn command(days: Option<u32>) -> Command {
 }
 
 /// Has the user type the cluster's name, if the commands limit the retention.
-pub(crate) async fn confirm<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn confirm(
+    context: &Context<'_>,
     commands: &[Command],
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {

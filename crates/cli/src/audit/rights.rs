@@ -21,7 +21,7 @@ const CONCURRENT_READS: usize = 2;
 /// Reads a page of entries, each with events that say who got or lost the right. Of the query's
 /// filters, only the organisation and the period apply.
 pub async fn read(
-    api: &impl Api,
+    api: &dyn Api,
     right: &str,
     query: AuditQuery,
 ) -> Result<HistoryReply, CallError> {
@@ -78,7 +78,7 @@ pub async fn read(
 }
 
 /// The time from which the history is retained, unless it is complete. `oldest` is its first page.
-async fn history_start(api: &impl Api, oldest: &AuditReply) -> Result<Option<Tick>, CallError> {
+async fn history_start(api: &dyn Api, oldest: &AuditReply) -> Result<Option<Tick>, CallError> {
     if oldest.floor <= Revision(1) {
         return Ok(None);
     }

@@ -10,7 +10,6 @@ use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::feed::{Feed, Line};
 use super::{query, table_rows};
-use crate::api::Api;
 use crate::args::AuditFilter;
 use crate::context::Context;
 use crate::escape::safe_json;
@@ -33,8 +32,8 @@ pub(crate) struct Stream<'a> {
 }
 
 /// Prints entries, oldest first.
-pub(crate) async fn stream<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn stream(
+    context: &Context<'_>,
     args: Stream<'_>,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
@@ -83,8 +82,8 @@ pub(crate) async fn stream<A: Api>(
 
 /// Writes all entries with all their changes. An existing file is never replaced, because a new
 /// node may have fewer entries than an earlier export.
-pub(crate) async fn export<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn export(
+    context: &Context<'_>,
     filter: &AuditFilter,
     file: &Path,
     out: &mut Out<'_>,

@@ -10,14 +10,13 @@ use bailiwick_rpc::call::ZoneGroupsRequest;
 
 use super::bundle;
 use crate::action::{Action, Download, Plan};
-use crate::api::Api;
 use crate::args::{DefaultVerb, Destination, Export, GroupVerb};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::render::{Render, Text};
 use crate::{build, narrow, read};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a GroupVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Action<'a> {
     match verb {
         GroupVerb::Create { name, description, grants, narrowings } => Action::command(async {
             let org = context.org().await?;
@@ -65,10 +64,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a GroupVer
     }
 }
 
-pub(crate) fn default_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a DefaultVerb,
-) -> Action<'a> {
+pub(crate) fn default_action<'a>(context: &'a Context<'_>, verb: &'a DefaultVerb) -> Action<'a> {
     let (group, observe) = match verb {
         DefaultVerb::Set { group, observe } => (Some(GroupRef::from(group.as_str())), *observe),
         DefaultVerb::Clear => (None, false),
@@ -80,8 +76,8 @@ pub(crate) fn default_action<'a, A: Api>(
 }
 
 /// Reads a group's cells, and the revision that a command with copies of them depends on.
-async fn current_grants<A: Api>(
-    context: &Context<'_, A>,
+async fn current_grants(
+    context: &Context<'_>,
     org: &OrgCode,
     group: &str,
 ) -> Result<(Vec<Grant>, Vec<(ObjectId, Revision)>), CliError> {
@@ -95,7 +91,7 @@ async fn current_grants<A: Api>(
     }
 }
 
-async fn show_default<A: Api>(context: &Context<'_, A>) -> Result<DefaultGroup, CliError> {
+async fn show_default(context: &Context<'_>) -> Result<DefaultGroup, CliError> {
     let (item, revision) = context.get(ObjectId::Org(context.org().await?)).await?;
     let (default_group, default_observe) = match &item {
         Item::Org { org, .. } => (org.default_group.clone(), org.default_observe),

@@ -12,7 +12,6 @@ use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, Attac
 
 use super::scopes::entity_id;
 use crate::action::{Action, Plan};
-use crate::api::Api;
 use crate::args::ActionsVerb;
 use crate::attachments::{self, Edits};
 use crate::context::Context;
@@ -22,7 +21,7 @@ use crate::input::file_error;
 use crate::render::{Render, Text};
 use crate::{build, read};
 
-pub(super) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ActionsVerb) -> Action<'a> {
+pub(super) fn action<'a>(context: &'a Context<'_>, verb: &'a ActionsVerb) -> Action<'a> {
     match verb {
         ActionsVerb::Set { entity, rows, creator_property, file } => Action::command(async move {
             let table = match file {
@@ -52,8 +51,8 @@ pub(super) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ActionsV
     }
 }
 
-async fn edit<A: Api>(
-    context: &Context<'_, A>,
+async fn edit(
+    context: &Context<'_>,
     entity: &str,
     number: usize,
     tests: &[String],
@@ -74,11 +73,7 @@ async fn edit<A: Api>(
 }
 
 /// Reads the file that replaces an entity's table.
-async fn load<A: Api>(
-    context: &Context<'_, A>,
-    entity: &str,
-    file: &Path,
-) -> Result<Table, CliError> {
+async fn load(context: &Context<'_>, entity: &str, file: &Path) -> Result<Table, CliError> {
     let written = action_table::load(&read_document(file)?, Budget::LOCAL)
         .map_err(|error| file_error(file, error))?;
 
@@ -93,7 +88,7 @@ async fn load<A: Api>(
     Ok(written.into())
 }
 
-async fn show<A: Api>(context: &Context<'_, A>, entity: &str) -> Result<ActionTableView, CliError> {
+async fn show(context: &Context<'_>, entity: &str) -> Result<ActionTableView, CliError> {
     let view = read::show(context, entity_id(context, entity).await?).await?;
     Ok(ActionTableView {
         entity: build::value("entity", entity)?,

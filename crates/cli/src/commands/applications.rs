@@ -17,7 +17,6 @@ use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names, values};
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{ApplicationRoles, ApplicationVerb, Bundles, KeyFlags};
 use crate::attachments::Edits;
 use crate::build::{self, text_field};
@@ -26,10 +25,7 @@ use crate::exit::CliError;
 use crate::read;
 use crate::secret::{self, NewSecret, Purpose};
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ApplicationVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ApplicationVerb) -> Action<'a> {
     match verb {
         ApplicationVerb::Register {
             id,
@@ -125,10 +121,7 @@ pub(crate) fn action<'a, A: Api>(
 
 /// If a committed command registered an application with the default role, says how much that
 /// permits. Returns `None` as well if the rights cannot be read now.
-pub(crate) async fn default_role_note<A: Api>(
-    context: &Context<'_, A>,
-    command: &Command,
-) -> Option<String> {
+pub(crate) async fn default_role_note(context: &Context<'_>, command: &Command) -> Option<String> {
     let mutation = Mutation::from(command);
     let first =
         if let Mutation::Compound { parts, .. } = &mutation { parts.first()? } else { &mutation };
@@ -164,8 +157,8 @@ fn group_field(flag: Option<&str>) -> Field<GroupRef> {
     }
 }
 
-async fn rotate_key<A: Api>(
-    context: &Context<'_, A>,
+async fn rotate_key(
+    context: &Context<'_>,
     id: &str,
     overlap: Option<Duration>,
     flags: &KeyFlags,
@@ -198,8 +191,8 @@ fn generate_key(application: &str, flags: &KeyFlags) -> Result<(NewKey, NewSecre
     Ok((key, NewSecret { token, purpose, file: flags.key_out.clone() }))
 }
 
-async fn assign_roles<A: Api>(
-    context: &Context<'_, A>,
+async fn assign_roles(
+    context: &Context<'_>,
     verb: Verb,
     args: &Bundles,
 ) -> Result<Command, CliError> {
@@ -210,7 +203,7 @@ async fn assign_roles<A: Api>(
 }
 
 /// Reads an application with its keys.
-async fn show<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ItemView, CliError> {
+async fn show(context: &Context<'_>, id: &str) -> Result<ItemView, CliError> {
     let (org, id) = (context.org().await?, application_id(id)?);
     let subject = format!("application:{id}");
     let request = HoldingsRequest { org: Some(org.clone()), subject, at: context.at() };

@@ -6,7 +6,7 @@ use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::call::GetRequest;
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::build::object_id;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -41,8 +41,8 @@ impl Kind {
 }
 
 /// Finds an access group in a given state.
-pub(crate) async fn group_id<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn group_id(
+    context: &Context<'_>,
     org: &OrgCode,
     text: &str,
     at: At,
@@ -54,8 +54,8 @@ pub(crate) async fn group_id<A: Api>(
 }
 
 /// Finds a user group for a query.
-pub(super) async fn user_group_id<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn user_group_id(
+    context: &Context<'_>,
     org: &OrgCode,
     text: &str,
 ) -> Result<UserGroupId, CliError> {
@@ -66,8 +66,8 @@ pub(super) async fn user_group_id<A: Api>(
 }
 
 /// Finds a bundle in a given state.
-pub(crate) async fn find<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn find(
+    context: &Context<'_>,
     org: &OrgCode,
     kind: Kind,
     text: &str,

@@ -16,7 +16,7 @@ use bailiwick_rpc::token::Token;
 
 use super::{ms, nothing_to_change};
 use crate::action::Action;
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{DirectoryKeyFlags, DirectoryVerb};
 use crate::context::Context;
 use crate::exit::CliError;
@@ -27,10 +27,7 @@ use crate::{attachments, build};
 /// How an error about the cluster version names these commands.
 const FEATURE: &str = "a directory";
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a DirectoryVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a DirectoryVerb) -> Action<'a> {
     match verb {
         DirectoryVerb::Create { id, name, places, key } => {
             Action::secret(create(context, id, name.as_deref(), places, key))
@@ -55,8 +52,8 @@ pub(crate) fn action<'a, A: Api>(
     }
 }
 
-async fn create<A: Api>(
-    context: &Context<'_, A>,
+async fn create(
+    context: &Context<'_>,
     id: &str,
     name: Option<&str>,
     places: &[Place],
@@ -68,8 +65,8 @@ async fn create<A: Api>(
     Ok((directory.create(name, places.to_vec(), key), secret))
 }
 
-async fn edit<A: Api>(
-    context: &Context<'_, A>,
+async fn edit(
+    context: &Context<'_>,
     id: &str,
     name: Option<&str>,
     places: &[Place],
@@ -81,8 +78,8 @@ async fn edit<A: Api>(
     Ok(existing(context, id).await?.edit(build::optional("--name", name)?, places))
 }
 
-async fn rotate_key<A: Api>(
-    context: &Context<'_, A>,
+async fn rotate_key(
+    context: &Context<'_>,
     id: &str,
     overlap: Option<Duration>,
     key: &DirectoryKeyFlags,
@@ -101,19 +98,15 @@ async fn rotate_key<A: Api>(
     Ok((keys::rotate(context, rotation).await?, new_secret))
 }
 
-async fn remove<A: Api>(
-    context: &Context<'_, A>,
-    id: &str,
-    unlinks: bool,
-) -> Result<Vec<Command>, CliError> {
+async fn remove(context: &Context<'_>, id: &str, unlinks: bool) -> Result<Vec<Command>, CliError> {
     let directory = existing(context, id).await?;
     let linked = if unlinks { links::linked_to(context, &directory).await? } else { Vec::new() };
     Ok(directory.remove(&linked))
 }
 
 /// Generates a key. Returns its hash for the command, and the secret for the caller.
-async fn generate_key<A: Api>(
-    context: &Context<'_, A>,
+async fn generate_key(
+    context: &Context<'_>,
     directory: &DirectoryRef,
     flags: &DirectoryKeyFlags,
 ) -> Result<(NewKey, NewSecret), CliError> {
@@ -129,7 +122,7 @@ async fn generate_key<A: Api>(
 }
 
 /// The directory that an argument names, which need not exist.
-async fn named<A: Api>(context: &Context<'_, A>, id: &str) -> Result<DirectoryRef, CliError> {
+async fn named(context: &Context<'_>, id: &str) -> Result<DirectoryRef, CliError> {
     let id = build::value("directory", id.trim_start_matches("directory:"))?;
     require_version_2(context, FEATURE).await?;
     Ok(DirectoryRef { org: context.org().await?, id })
@@ -137,7 +130,7 @@ async fn named<A: Api>(context: &Context<'_, A>, id: &str) -> Result<DirectoryRe
 
 /// Like [`named`], but fails unless the directory exists, so that no command reaches an ordinary
 /// application of that ID.
-async fn existing<A: Api>(context: &Context<'_, A>, id: &str) -> Result<DirectoryRef, CliError> {
+async fn existing(context: &Context<'_>, id: &str) -> Result<DirectoryRef, CliError> {
     let directory = named(context, id).await?;
     let attached = read_attachments(context, &directory, vec![directory.object_id()]).await?;
     if attached.iter().any(|attachment| attachment.value.kind() == AttachmentKind::Directory) {
@@ -152,8 +145,8 @@ fn not_found(id: &str) -> CliError {
 }
 
 /// Reads the attachments of some objects in the directory's organisation; no targets select all.
-async fn read_attachments<A: Api>(
-    context: &Context<'_, A>,
+async fn read_attachments(
+    context: &Context<'_>,
     directory: &DirectoryRef,
     targets: Vec<ObjectId>,
 ) -> Result<Vec<Attachment>, CliError> {

@@ -7,16 +7,12 @@ use bailiwick_policy::ids::{ObjectId, ResourceId};
 use bailiwick_policy::report::list::List;
 
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{EndpointVerb, ResourceVerb};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::{build, read};
 
-pub(crate) fn resource_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ResourceVerb,
-) -> Action<'a> {
+pub(crate) fn resource_action<'a>(context: &'a Context<'_>, verb: &'a ResourceVerb) -> Action<'a> {
     match verb {
         ResourceVerb::Create { name, description } => Action::command(async {
             build::create_resource(context.org().await?, name, description)
@@ -30,10 +26,7 @@ pub(crate) fn resource_action<'a, A: Api>(
     }
 }
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a EndpointVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a EndpointVerb) -> Action<'a> {
     match verb {
         EndpointVerb::Create { method, path, fields } => Action::command(async {
             build::put_endpoint(context.org().await?, PutMode::Create, method, path, fields)
@@ -55,7 +48,7 @@ pub(crate) fn action<'a, A: Api>(
 }
 
 /// Reads a resource with its endpoints (AG-8).
-async fn show_resource<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, CliError> {
+async fn show_resource(context: &Context<'_>, name: &str) -> Result<ItemView, CliError> {
     let org = context.org().await?;
     let id: ResourceId = build::value("resource", name)?;
     let view = read::show(context, ObjectId::Resource(org.clone(), id.clone())).await?;
@@ -68,8 +61,8 @@ async fn show_resource<A: Api>(context: &Context<'_, A>, name: &str) -> Result<I
     Ok(ItemView { related: Some(Related::Endpoints { endpoints }), ..view })
 }
 
-async fn endpoint_id<A: Api>(
-    context: &Context<'_, A>,
+async fn endpoint_id(
+    context: &Context<'_>,
     method: &str,
     path: &str,
 ) -> Result<ObjectId, CliError> {

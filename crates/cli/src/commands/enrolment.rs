@@ -61,10 +61,7 @@ pub(crate) struct EnrolmentResult {
 }
 
 /// Finds the stores without a follower, and builds their files and commands in memory.
-pub(crate) async fn prepare<A: Api>(
-    context: &Context<'_, A>,
-    args: &Enrol,
-) -> Result<Enrolment, CliError> {
+pub(crate) async fn prepare(context: &Context<'_>, args: &Enrol) -> Result<Enrolment, CliError> {
     let org = context.org().await?;
     let mut directories = Directories::open(&args.out, config::files(args, &context.api.ca())?)?;
 
@@ -102,9 +99,9 @@ pub(crate) async fn prepare<A: Api>(
 
 impl Enrolment {
     /// Writes the directories, and then registers their keys.
-    pub async fn submit<A: Api>(
+    pub async fn submit(
         self,
-        context: &Context<'_, A>,
+        context: &Context<'_>,
         out: &mut Out<'_>,
     ) -> Result<EnrolmentResult, CliError> {
         let Self { plan, shops, directories, already_enrolled } = self;
@@ -146,8 +143,8 @@ impl Render for EnrolmentResult {
     }
 }
 
-async fn selected_stores<A: Api>(
-    context: &Context<'_, A>,
+async fn selected_stores(
+    context: &Context<'_>,
     org: &OrgCode,
     args: &Enrol,
 ) -> Result<Vec<StoreCode>, CliError> {
@@ -167,8 +164,8 @@ async fn selected_stores<A: Api>(
 }
 
 /// Includes revoked credentials, whose IDs are never reused.
-async fn credential_ids<A: Api>(
-    context: &Context<'_, A>,
+async fn credential_ids(
+    context: &Context<'_>,
     org: &OrgCode,
 ) -> Result<BTreeSet<CredentialId>, CliError> {
     let at = context.at_for_change();

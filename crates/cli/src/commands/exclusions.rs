@@ -8,17 +8,13 @@ use bailiwick_policy::stored::AttachmentEdit;
 
 use super::bundle::{self, Kind};
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::ExclusionVerb;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::render::{Render, Text};
 use crate::{attachments, build};
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ExclusionVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ExclusionVerb) -> Action<'a> {
     match verb {
         ExclusionVerb::Set { id, sets, groups, roles, overlapping_places_only } => {
             Action::command(async move {

@@ -5,16 +5,12 @@ use bailiwick_admin::results::overview::RecentChange;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::call::FollowerRequest;
 
-use crate::api::Api;
 use crate::build;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::render::{Render, Text};
 
-pub(super) async fn show<A: Api>(
-    context: &Context<'_, A>,
-    id: &str,
-) -> Result<FollowerDetails, CliError> {
+pub(super) async fn show(context: &Context<'_>, id: &str) -> Result<FollowerDetails, CliError> {
     let org = context.org().await?;
     let request = FollowerRequest::new(Some(org), build::value("ID", id)?, context.at());
     Ok(context.api.call(request).await?.into())

@@ -11,7 +11,6 @@ use bailiwick_rpc::token::Token;
 
 use super::followers::find;
 use crate::action::Plan;
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::secret::{self, NewSecret, Purpose};
@@ -20,8 +19,8 @@ use crate::secret::{self, NewSecret, Purpose};
 pub(super) const KEY_FILE: &str = "follower.token";
 
 /// Adds a key to the one follower in `ids`, or to all followers if it is empty.
-pub(super) async fn rotate<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn rotate(
+    context: &Context<'_>,
     ids: &[String],
     token_out: Option<&Path>,
 ) -> Result<(Command, NewSecret), CliError> {
@@ -54,8 +53,8 @@ pub(super) async fn rotate<A: Api>(
 }
 
 /// Retires all but the newest key of each follower whose last contact used that key.
-pub(super) async fn retire<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn retire(
+    context: &Context<'_>,
     ids: &[String],
     force: bool,
 ) -> Result<Plan, CliError> {

@@ -18,7 +18,6 @@ use bailiwick_rpc::token::Token;
 
 use super::follower_keys;
 use crate::action::{Action, Change, Plan};
-use crate::api::Api;
 use crate::args::{FollowerFlags, FollowerVerb};
 use crate::context::Context;
 use crate::exit::CliError;
@@ -26,10 +25,7 @@ use crate::render::{Render, Text};
 use crate::secret::{self, NewSecret, Purpose};
 use crate::{build, selection};
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a FollowerVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a FollowerVerb) -> Action<'a> {
     match verb {
         FollowerVerb::Enrol(args) => Action::Change(Change::Enrol(args)),
         FollowerVerb::Create {
@@ -87,8 +83,8 @@ pub(crate) fn no_callers_note(command: &Command) -> Option<&'static str> {
 }
 
 /// Skips the stores that already have their follower, so that it can be repeated for new stores.
-async fn create_many<A: Api>(
-    context: &Context<'_, A>,
+async fn create_many(
+    context: &Context<'_>,
     prefix: &str,
     selector: &Selector,
     flags: &FollowerFlags,
@@ -114,8 +110,8 @@ async fn create_many<A: Api>(
     ))
 }
 
-async fn edit<A: Api>(
-    context: &Context<'_, A>,
+async fn edit(
+    context: &Context<'_>,
     ids: &[String],
     flags: &FollowerFlags,
 ) -> Result<Plan, CliError> {
@@ -146,8 +142,8 @@ async fn edit<A: Api>(
 }
 
 /// The followers with these IDs, or all if none is given.
-pub(super) async fn find<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn find(
+    context: &Context<'_>,
     ids: &[String],
 ) -> Result<Vec<FollowerRow>, CliError> {
     let request = FollowersRequest::new(Some(context.org().await?), context.at_for_change());

@@ -18,16 +18,12 @@ use super::{
     rules, transfer,
 };
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{Bundles, ControlsVerb, GroupSetsVerb, MembersVerb, Placed, UserGroupVerb};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::{build, read, rows, versions, widening};
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a UserGroupVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> Action<'a> {
     match verb {
         UserGroupVerb::Create { name, description, audience } => Action::command(async {
             Ok(Command::CreateUserGroup {
@@ -84,8 +80,8 @@ pub(crate) fn action<'a, A: Api>(
     }
 }
 
-async fn assign_controls<A: Api>(
-    context: &Context<'_, A>,
+async fn assign_controls(
+    context: &Context<'_>,
     verb: Verb,
     args: &Placed,
 ) -> Result<Command, CliError> {
@@ -100,8 +96,8 @@ async fn assign_controls<A: Api>(
     })
 }
 
-async fn assign_sets<A: Api>(
-    context: &Context<'_, A>,
+async fn assign_sets(
+    context: &Context<'_>,
     verb: Verb,
     args: &Placed,
 ) -> Result<Command, CliError> {
@@ -118,8 +114,8 @@ async fn assign_sets<A: Api>(
 }
 
 /// Applications cannot be members. They are passed on so that the cluster explains why (AC-6).
-async fn assign_members<A: Api>(
-    context: &Context<'_, A>,
+async fn assign_members(
+    context: &Context<'_>,
     verb: Verb,
     args: &Bundles,
 ) -> Result<Command, CliError> {
@@ -137,8 +133,8 @@ async fn assign_members<A: Api>(
 }
 
 /// Applies `--place` to a command that adds or removes members.
-async fn at_places<A: Api>(
-    context: &Context<'_, A>,
+async fn at_places(
+    context: &Context<'_>,
     command: Command,
     places: &[Place],
 ) -> Result<Command, CliError> {
@@ -162,7 +158,7 @@ async fn at_places<A: Api>(
 }
 
 /// Reads a group with its rules, and with its members, which are stored with the users.
-async fn show<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, CliError> {
+async fn show(context: &Context<'_>, name: &str) -> Result<ItemView, CliError> {
     let org = context.org().await?;
     let group = bundle::user_group_id(context, &org, name).await?;
     let members = ordinary_members(context, &org, &group).await?;
@@ -177,8 +173,8 @@ async fn show<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, 
     Ok(ItemView { related: Some(Related::Members { members, placed_members, rules }), ..view })
 }
 
-async fn ordinary_members<A: Api>(
-    context: &Context<'_, A>,
+async fn ordinary_members(
+    context: &Context<'_>,
     org: &OrgCode,
     group: &UserGroupId,
 ) -> Result<Vec<Member>, CliError> {

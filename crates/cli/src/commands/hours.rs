@@ -10,14 +10,13 @@ use bailiwick_rpc::api::{ClusterVersion, HoursFilter};
 
 use super::values;
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::HoursVerb;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::render::{Render, Text};
 use crate::{read, rows, versions};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a HoursVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a HoursVerb) -> Action<'a> {
     match verb {
         // `--closed` stands for no windows.
         HoursVerb::Set { place, date, open, closed: _ } => Action::command(async move {
@@ -42,10 +41,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a HoursVer
 }
 
 /// Reads a store or a zone with the hours in effect there.
-pub(super) async fn show_place<A: Api>(
-    context: &Context<'_, A>,
-    place: Place,
-) -> Result<ItemView, CliError> {
+pub(super) async fn show_place(context: &Context<'_>, place: Place) -> Result<ItemView, CliError> {
     let org = context.org().await?;
     let view = read::show(context, place.id(&org)).await?;
 
@@ -54,8 +50,8 @@ pub(super) async fn show_place<A: Api>(
     Ok(ItemView { related: Some(Related::Hours { hours: HoursList::from(reply).hours }), ..view })
 }
 
-async fn command<A: Api>(
-    context: &Context<'_, A>,
+async fn command(
+    context: &Context<'_>,
     place: &Place,
     request: HoursCommand,
 ) -> Result<Command, CliError> {

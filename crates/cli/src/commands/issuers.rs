@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::action::Action;
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{IssuerFlags, IssuerVerb, SubjectClaims};
 use crate::context::Context;
 use crate::document::read_named_document;
@@ -27,7 +27,7 @@ use crate::render::{Render, Text};
 use crate::show;
 use crate::{attachments, build, versions};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a IssuerVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a IssuerVerb) -> Action<'a> {
     match verb {
         IssuerVerb::Set(flags) => Action::command(set(context, flags)),
         IssuerVerb::Remove { id } => Action::command(async {
@@ -39,7 +39,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a IssuerVe
     }
 }
 
-async fn set<A: Api>(context: &Context<'_, A>, flags: &IssuerFlags) -> Result<Command, CliError> {
+async fn set(context: &Context<'_>, flags: &IssuerFlags) -> Result<Command, CliError> {
     let (issuer, options) = (issuer(flags)?, options(flags)?);
     if issuer.gateway_audiences().next().is_none() && options.sign_in == Field::Clear {
         let message = "without sign-in, the issuer needs --audience; or use `issuer remove`";
@@ -188,7 +188,7 @@ fn note_assumption(view: &IssuerView, text: &mut Text) {
     }
 }
 
-async fn show_one<A: Api>(context: &Context<'_, A>, id: &str) -> Result<IssuerView, CliError> {
+async fn show_one(context: &Context<'_>, id: &str) -> Result<IssuerView, CliError> {
     let id: IssuerId = build::value("issuer", id.trim_start_matches("issuer:"))?;
     let found = list(context).await?.items.into_iter().find(|view| view.issuer.id == id.as_str());
     found.ok_or_else(|| {
@@ -198,7 +198,7 @@ async fn show_one<A: Api>(context: &Context<'_, A>, id: &str) -> Result<IssuerVi
 }
 
 /// Lists the issuers of the organisation.
-async fn list<A: Api>(context: &Context<'_, A>) -> Result<IssuerList, CliError> {
+async fn list(context: &Context<'_>) -> Result<IssuerList, CliError> {
     let org = context.org().await?;
     let target = ObjectId::Settings(org.clone());
     let (settings, revision) = match context.get(target.clone()).await {

@@ -8,7 +8,6 @@ use bailiwick_rpc::api::{ClusterVersion, MayAssignFilter};
 
 use super::{bundle, require_names};
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{AssignableGroups, MayAssignVerb};
 use crate::context::Context;
 use crate::exit::CliError;
@@ -16,10 +15,7 @@ use crate::render::{Render, Text};
 use crate::rows::{self, RowsView};
 use crate::versions;
 
-pub(super) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a MayAssignVerb,
-) -> Action<'a> {
+pub(super) fn action<'a>(context: &'a Context<'_>, verb: &'a MayAssignVerb) -> Action<'a> {
     match verb {
         MayAssignVerb::Set(args) => Action::command(edit(context, Verb::Set, args)),
         MayAssignVerb::Add(args) => Action::command(edit(context, Verb::Add, args)),
@@ -28,8 +24,8 @@ pub(super) fn action<'a, A: Api>(
     }
 }
 
-async fn edit<A: Api>(
-    context: &Context<'_, A>,
+async fn edit(
+    context: &Context<'_>,
     verb: Verb,
     args: &AssignableGroups,
 ) -> Result<Command, CliError> {
@@ -41,8 +37,8 @@ async fn edit<A: Api>(
     Ok(Mutation::MayAssign { org: context.org().await?, request }.into_command())
 }
 
-async fn list<A: Api>(
-    context: &Context<'_, A>,
+async fn list(
+    context: &Context<'_>,
     group: Option<&str>,
 ) -> Result<RowsView<MayAssignList>, CliError> {
     let group = match group {

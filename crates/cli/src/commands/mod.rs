@@ -36,7 +36,6 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::reassignment::{Reassignment, Transferable};
 
 use self::bundle::Kind;
-use crate::api::Api;
 use crate::args::Transfer;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -48,18 +47,14 @@ pub fn ms(duration: Duration) -> u64 {
 }
 
 /// Reads a bundle that is given by ID or name.
-async fn show_bundle<A: Api>(
-    context: &Context<'_, A>,
-    kind: Kind,
-    name: &str,
-) -> Result<ItemView, CliError> {
+async fn show_bundle(context: &Context<'_>, kind: Kind, name: &str) -> Result<ItemView, CliError> {
     let org = context.org().await?;
     read::show(context, bundle::find(context, &org, kind, name, context.at()).await?).await
 }
 
 /// Builds the command that removes a bundle that is given by ID or name.
-async fn remove_bundle<A: Api>(
-    context: &Context<'_, A>,
+async fn remove_bundle(
+    context: &Context<'_>,
     kind: Kind,
     name: &str,
     force: bool,
@@ -70,8 +65,8 @@ async fn remove_bundle<A: Api>(
 }
 
 /// Builds the command that transfers the holders of a bundle.
-async fn transfer<A: Api>(
-    context: &Context<'_, A>,
+async fn transfer(
+    context: &Context<'_>,
     kind: Transferable,
     args: &Transfer,
 ) -> Result<Command, CliError> {

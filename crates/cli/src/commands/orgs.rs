@@ -6,12 +6,11 @@ use bailiwick_policy::report::list::List;
 
 use super::platform;
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::OrgVerb;
 use crate::context::Context;
 use crate::{build, read};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a OrgVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a OrgVerb) -> Action<'a> {
     match verb {
         OrgVerb::Create { code, name, owner, owner_name } => {
             Action::command(async { build::create_org(code, name, owner, owner_name.as_deref()) })

@@ -8,7 +8,6 @@ use bailiwick_policy::report::list::{GroupFilter, List};
 
 use super::{bundle, hours};
 use crate::action::{Action, Plan};
-use crate::api::Api;
 use crate::args::{PlaceVerb, StoreFields, StoreVerb, TillVerb};
 use crate::attachments::Edits;
 use crate::context::Context;
@@ -22,8 +21,8 @@ pub(crate) enum Tree {
     Concepts,
 }
 
-pub(crate) fn tree_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
+pub(crate) fn tree_action<'a>(
+    context: &'a Context<'_>,
     tree: Tree,
     verb: &'a PlaceVerb,
 ) -> Action<'a> {
@@ -54,10 +53,7 @@ pub(crate) fn tree_action<'a, A: Api>(
     }
 }
 
-pub(crate) fn store_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a StoreVerb,
-) -> Action<'a> {
+pub(crate) fn store_action<'a>(context: &'a Context<'_>, verb: &'a StoreVerb) -> Action<'a> {
     match verb {
         StoreVerb::Create { code, name, fields } => {
             Action::plan(put_store(context, PutMode::Create, code, Some(name), fields))
@@ -106,10 +102,7 @@ pub(crate) fn store_action<'a, A: Api>(
     }
 }
 
-pub(crate) fn till_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a TillVerb,
-) -> Action<'a> {
+pub(crate) fn till_action<'a>(context: &'a Context<'_>, verb: &'a TillVerb) -> Action<'a> {
     match verb {
         TillVerb::Create { id, name } => Action::command(async {
             build::put_till(context.org().await?, PutMode::Create, id, name.as_deref())
@@ -136,8 +129,8 @@ pub(crate) fn till_action<'a, A: Api>(
 }
 
 /// Creates or edits a store and its labels, as one change.
-async fn put_store<A: Api>(
-    context: &Context<'_, A>,
+async fn put_store(
+    context: &Context<'_>,
     mode: PutMode,
     code: &str,
     name: Option<&str>,
@@ -154,11 +147,11 @@ async fn put_store<A: Api>(
     Ok(Plan { warnings, ..Plan::from(vec![command]) })
 }
 
-async fn store_id<A: Api>(context: &Context<'_, A>, code: &str) -> Result<ObjectId, CliError> {
+async fn store_id(context: &Context<'_>, code: &str) -> Result<ObjectId, CliError> {
     Ok(ObjectId::Store(context.org().await?, build::value("store", code)?))
 }
 
-async fn till_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
+async fn till_id(context: &Context<'_>, id: &str) -> Result<ObjectId, CliError> {
     let (store, till) = build::till(id)?;
     Ok(ObjectId::Till(context.org().await?, store, till))
 }

@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::{ms, values};
 use crate::action::Action;
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{BreakGlass, CatalogueVerb};
 use crate::context::Context;
 use crate::document::read_document;
@@ -25,8 +25,8 @@ use crate::render::{Render, Text};
 use crate::{read, selection};
 
 /// The command for an allocation that ends by itself. It needs a reason.
-pub(crate) async fn break_glass<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn break_glass(
+    context: &Context<'_>,
     args: &BreakGlass,
 ) -> Result<Vec<Command>, CliError> {
     if context.common.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
@@ -49,10 +49,7 @@ pub(crate) async fn break_glass<A: Api>(
     }
 }
 
-pub(crate) fn action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a CatalogueVerb,
-) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a CatalogueVerb) -> Action<'a> {
     match verb {
         CatalogueVerb::Show => Action::query(fetch_catalogue(context, context.at())),
         CatalogueVerb::Apply { file } => Action::command(async {
@@ -89,7 +86,7 @@ fn refused(file: &Path, error: &CatalogueError) -> CliError {
     file_error(file, format!("{error}{hint}"))
 }
 
-async fn fetch_catalogue<A: Api>(context: &Context<'_, A>, at: At) -> Result<Platform, CliError> {
+async fn fetch_catalogue(context: &Context<'_>, at: At) -> Result<Platform, CliError> {
     match context.get_at(ObjectId::Platform, at).await?.0 {
         Item::Platform { platform } => Ok((*platform).clone()),
         _ => Err(CliError::Local("the cluster did not return a catalogue".to_owned())),
@@ -131,9 +128,7 @@ impl Render for SettingsView {
 }
 
 /// Reads the settings of the organisation, or the defaults if it has none.
-pub(crate) async fn show_settings<A: Api>(
-    context: &Context<'_, A>,
-) -> Result<SettingsView, CliError> {
+pub(crate) async fn show_settings(context: &Context<'_>) -> Result<SettingsView, CliError> {
     let org = context.org().await?;
     match read::show(context, ObjectId::Settings(org.clone())).await {
         Err(CliError::Call(CallError::Api(error))) if error.code == ApiError::NOT_FOUND => {

@@ -10,12 +10,11 @@ use super::{
     values,
 };
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{EndpointPrivilegeVerb, Listing, RoleVerb};
 use crate::context::Context;
 use crate::{build, read};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RoleVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RoleVerb) -> Action<'a> {
     match verb {
         RoleVerb::Create { id, name, description, rights } => Action::command(async {
             Ok(Command::CreateRole {
@@ -58,8 +57,8 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RoleVerb
     }
 }
 
-pub(crate) fn endpoint_privilege_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
+pub(crate) fn endpoint_privilege_action<'a>(
+    context: &'a Context<'_>,
     verb: &'a EndpointPrivilegeVerb,
 ) -> Action<'a> {
     match verb {

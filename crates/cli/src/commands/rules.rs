@@ -18,7 +18,7 @@ use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
 use super::users::user_id;
 use super::{bundle, nothing_to_change};
 use crate::action::{Action, Plan};
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{EditRule, ListRules, RuleLimits, RuleVerb, When};
 use crate::context::Context;
 use crate::exit::CliError;
@@ -26,7 +26,7 @@ use crate::render::{Render, Text};
 use crate::rows::{self, RowsView};
 use crate::versions;
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RuleVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action<'a> {
     match verb {
         RuleVerb::Set { id, group, allow, limits } => Action::command(async {
             let RuleLimits { tests, places, except, from, until } = limits.clone();
@@ -48,8 +48,8 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RuleVerb
 }
 
 /// Reads the rules that are shown with another object, at its revision.
-pub(super) async fn related<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn related(
+    context: &Context<'_>,
     filter: RuleFilter,
     revision: Revision,
 ) -> Result<Vec<RuleRecord>, CliError> {
@@ -57,8 +57,8 @@ pub(super) async fn related<A: Api>(
     Ok(RuleList::from(rows::read_at_revision(context.api, &org, filter, revision).await?).rules)
 }
 
-async fn command<A: Api>(
-    context: &Context<'_, A>,
+async fn command(
+    context: &Context<'_>,
     id: &RuleId,
     request: RuleCommand,
 ) -> Result<Command, CliError> {
@@ -66,7 +66,7 @@ async fn command<A: Api>(
     Ok(Mutation::Rule { org: context.org().await?, id: id.clone(), request }.into_command())
 }
 
-async fn edit<A: Api>(context: &Context<'_, A>, args: &EditRule) -> Result<Plan, CliError> {
+async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> {
     let limits = &args.limits;
     let [from, until] = context.moments([limits.from, limits.until]).await?;
     let edit = RuleEdit {
@@ -122,10 +122,7 @@ fn dropped_values<T: PartialEq + Display>(
     Some(format!("{flag} replaces the whole list, so the rule loses {}", dropped.join(", ")))
 }
 
-async fn list<A: Api>(
-    context: &Context<'_, A>,
-    args: &ListRules,
-) -> Result<RowsView<RuleList>, CliError> {
+async fn list(context: &Context<'_>, args: &ListRules) -> Result<RowsView<RuleList>, CliError> {
     let org = context.org().await?;
     let mut filter = RuleFilter {
         allow: args.allow.clone(),
@@ -140,7 +137,7 @@ async fn list<A: Api>(
     rows::list(context, filter).await
 }
 
-async fn show<A: Api>(context: &Context<'_, A>, id: &RuleId) -> Result<ItemView, CliError> {
+async fn show(context: &Context<'_>, id: &RuleId) -> Result<ItemView, CliError> {
     let Some((rule, at_revision)) = find(context, id, context.at()).await? else {
         let message = format!("`rule:{id}` not found: see `bailiwick rule list`");
         return Err(CallError::new(ApiError::NOT_FOUND, message).into());
@@ -152,8 +149,8 @@ async fn show<A: Api>(context: &Context<'_, A>, id: &RuleId) -> Result<ItemView,
 }
 
 /// Reads a rule, and returns it with the revision of the read.
-async fn find<A: Api>(
-    context: &Context<'_, A>,
+async fn find(
+    context: &Context<'_>,
     id: &RuleId,
     at: At,
 ) -> Result<Option<(Arc<AccessRule>, Revision)>, CliError> {

@@ -10,16 +10,12 @@ use super::{
     values,
 };
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{ControlVerb, EntityVerb, ScopeVerb};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::{build, read};
 
-pub(crate) fn scope_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ScopeVerb,
-) -> Action<'a> {
+pub(crate) fn scope_action<'a>(context: &'a Context<'_>, verb: &'a ScopeVerb) -> Action<'a> {
     match verb {
         ScopeVerb::Create { id, description, own } => Action::command(async {
             Ok(Command::CreateScope {
@@ -39,10 +35,7 @@ pub(crate) fn scope_action<'a, A: Api>(
     }
 }
 
-pub(crate) fn entity_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a EntityVerb,
-) -> Action<'a> {
+pub(crate) fn entity_action<'a>(context: &'a Context<'_>, verb: &'a EntityVerb) -> Action<'a> {
     match verb {
         EntityVerb::Create { id, name } => Action::command(async {
             Ok(Command::CreateEntity {
@@ -62,10 +55,7 @@ pub(crate) fn entity_action<'a, A: Api>(
     }
 }
 
-pub(crate) fn control_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ControlVerb,
-) -> Action<'a> {
+pub(crate) fn control_action<'a>(context: &'a Context<'_>, verb: &'a ControlVerb) -> Action<'a> {
     match verb {
         ControlVerb::Create { name, description, audience, scopes } => Action::command(async {
             Ok(Command::CreateControl {
@@ -109,13 +99,10 @@ pub(crate) fn control_action<'a, A: Api>(
     }
 }
 
-async fn scope_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
+async fn scope_id(context: &Context<'_>, id: &str) -> Result<ObjectId, CliError> {
     Ok(ObjectId::Scope(context.org().await?, build::value("scope", id)?))
 }
 
-pub(super) async fn entity_id<A: Api>(
-    context: &Context<'_, A>,
-    id: &str,
-) -> Result<ObjectId, CliError> {
+pub(super) async fn entity_id(context: &Context<'_>, id: &str) -> Result<ObjectId, CliError> {
     Ok(ObjectId::Entity(context.org().await?, build::value("entity", id)?))
 }

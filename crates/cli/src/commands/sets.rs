@@ -12,13 +12,12 @@ use bailiwick_rpc::api::At;
 use super::bundle::{self, Kind};
 use super::{nothing_to_change, optional_description, remove_bundle, transfer};
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{ModuleVerb, SetVerb};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::{attachments, build, group_sets, read};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SetVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SetVerb) -> Action<'a> {
     match verb {
         SetVerb::Create { name, description, grants, clone_of } => Action::command(async {
             Ok(Command::CreateSet {
@@ -53,10 +52,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SetVerb)
     }
 }
 
-pub(crate) fn module_action<'a, A: Api>(
-    context: &'a Context<'_, A>,
-    verb: &'a ModuleVerb,
-) -> Action<'a> {
+pub(crate) fn module_action<'a>(context: &'a Context<'_>, verb: &'a ModuleVerb) -> Action<'a> {
     let (id, offered) = match verb {
         ModuleVerb::List(listing) => {
             return Action::query(read::catalogue(context, List::Modules, listing));
@@ -72,7 +68,7 @@ pub(crate) fn module_action<'a, A: Api>(
 }
 
 /// Reads a set with the user groups that have it.
-async fn show<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, CliError> {
+async fn show(context: &Context<'_>, name: &str) -> Result<ItemView, CliError> {
     let org = context.org().await?;
     let id = bundle::find(context, &org, Kind::Set, name, context.at()).await?;
     let view = read::show(context, id.clone()).await?;

@@ -20,7 +20,6 @@ use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names, rules};
 use crate::action::{Action, Plan};
-use crate::api::Api;
 use crate::args::Smtp;
 use crate::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, WidenWhen};
 use crate::attachments::Edits;
@@ -32,7 +31,7 @@ use crate::parse::parse_designation;
 use crate::secret::{self, NewSecret, Purpose};
 use crate::{erase, group_sets, read, who_can, widening};
 
-pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb) -> Action<'a> {
+pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action<'a> {
     match verb {
         UserVerb::Create { id, name, user_type, audience, like, fields } => {
             Action::command(async {
@@ -126,7 +125,7 @@ pub(super) fn user_id(id: &str) -> Result<UserId, CliError> {
     build::value("user", id.trim().trim_start_matches("user:"))
 }
 
-async fn object_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
+async fn object_id(context: &Context<'_>, id: &str) -> Result<ObjectId, CliError> {
     Ok(ObjectId::User(context.org().await?, user_id(id)?))
 }
 
@@ -172,8 +171,8 @@ fn edited_profile(mut profile: Profile, fields: &UserFields) -> Profile {
 }
 
 /// A single permission cannot be assigned. It is passed on so that the cluster explains why (UM-7).
-async fn assign_sets<A: Api>(
-    context: &Context<'_, A>,
+async fn assign_sets(
+    context: &Context<'_>,
     verb: Verb,
     args: &Placed,
     widen: Option<WidenWhen>,
@@ -198,7 +197,7 @@ async fn assign_sets<A: Api>(
 }
 
 /// Reads a user with the permission sets and the rules of their groups.
-async fn show<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ItemView, CliError> {
+async fn show(context: &Context<'_>, id: &str) -> Result<ItemView, CliError> {
     let filter = RuleFilter { user: Some(user_id(id)?), ..RuleFilter::default() };
     let id = object_id(context, id).await?;
     let view = read::show(context, id.clone()).await?;
@@ -209,8 +208,8 @@ async fn show<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ItemView, Cl
     Ok(ItemView { related: Some(Related::Inherited { inherited_sets, rules }), ..view })
 }
 
-async fn assign_roles<A: Api>(
-    context: &Context<'_, A>,
+async fn assign_roles(
+    context: &Context<'_>,
     verb: Verb,
     args: &Bundles,
     widen_to: &[Place],
@@ -241,8 +240,8 @@ fn combined(org: &OrgCode, commands: Vec<Command>) -> Vec<Command> {
     commands.chunks(COMPOUND_PARTS_MAX).map(|part| compound(part).into_command()).collect()
 }
 
-async fn invite<A: Api>(
-    context: &Context<'_, A>,
+async fn invite(
+    context: &Context<'_>,
     user: &str,
     lifetime: Duration,
     file: Option<&Path>,

@@ -12,7 +12,6 @@ use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::Planned;
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 
@@ -20,8 +19,8 @@ use crate::exit::CliError;
 const CHANGES_LISTED: usize = 200;
 
 /// Returns `None` if a node can preview the change, or if a local preview could omit an effect.
-pub(super) async fn preview<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn preview(
+    context: &Context<'_>,
     planned: &Planned,
 ) -> Result<Option<PreviewReply>, CliError> {
     let Planned { commands, revision, state, .. } = planned;

@@ -143,7 +143,7 @@ impl Job {
 }
 
 /// The directory of job files.
-pub fn directory(api: &impl Api) -> Result<PathBuf, CliError> {
+pub fn directory(api: &dyn Api) -> Result<PathBuf, CliError> {
     api.jobs_directory().ok_or_else(|| {
         CliError::Local(
             "cannot locate the directory for job files: set XDG_STATE_HOME or HOME".to_owned(),

@@ -27,7 +27,6 @@ use sha2::{Digest, Sha256};
 pub(crate) use self::job::{Job, directory as jobs_directory};
 pub(crate) use self::result::ImportResult;
 use self::result::{EmptyFile, InvalidFile, LocatedError, Previewed, Validated};
-use crate::api::Api;
 use crate::args::{Import, OpenApiFlags};
 use crate::context::Context;
 use crate::escape::{safe, safe_json};
@@ -53,8 +52,8 @@ pub struct Tried {
 
 /// Imports a file, previews that, or resumes an import. Only notes on the file, the impact, the
 /// prompt and the progress are written to `out`.
-pub(crate) async fn import<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn import(
+    context: &Context<'_>,
     args: &Import,
     dry_run: bool,
     out: &mut Out<'_>,
@@ -92,11 +91,7 @@ struct Source<'a> {
 
 impl<'a> Source<'a> {
     /// Checks the flags and reads the file.
-    fn open<A: Api>(
-        context: &Context<'_, A>,
-        args: &'a Import,
-        dry_run: bool,
-    ) -> Result<Self, CliError> {
+    fn open(context: &Context<'_>, args: &'a Import, dry_run: bool) -> Result<Self, CliError> {
         let usage = |message: &str| CliError::Usage(message.to_owned());
         if context.common.request_id.is_some() {
             return Err(usage(
@@ -158,9 +153,9 @@ impl<'a> Source<'a> {
     }
 
     /// Reads the rows, and validates them against the organisation.
-    async fn validate<A: Api>(
+    async fn validate(
         &self,
-        context: &Context<'_, A>,
+        context: &Context<'_>,
         org: &OrgCode,
         kind: ImportKind,
     ) -> Result<(ParsedFile, Validation), CliError> {
@@ -181,8 +176,8 @@ fn read_source(kind: ImportKind, path: &Path) -> Result<Vec<u8>, CliError> {
     }
 }
 
-async fn start<A: Api>(
-    context: &Context<'_, A>,
+async fn start(
+    context: &Context<'_>,
     args: &Import,
     source: &mut Source<'_>,
     dry_run: bool,
@@ -257,8 +252,8 @@ fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply
     }
 }
 
-async fn new_job<A: Api>(
-    context: &Context<'_, A>,
+async fn new_job(
+    context: &Context<'_>,
     file: &ParsedFile,
     org: OrgCode,
     source: &Source<'_>,

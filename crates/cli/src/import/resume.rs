@@ -10,15 +10,14 @@ use bailiwick_rpc::call::WhoAmIRequest;
 use super::job::Job;
 use super::result::ImportResult;
 use super::{digest, jobs_directory, read_source, send};
-use crate::api::Api;
 use crate::args::Import;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::input::{csv_error, file_error};
 use crate::out::Out;
 
-pub(super) async fn resume<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn resume(
+    context: &Context<'_>,
     args: &Import,
     id: RequestId,
     out: &mut Out<'_>,
@@ -63,11 +62,7 @@ pub(super) async fn resume<A: Api>(
 }
 
 /// Checks that the job was started in the same way, and that its outcomes are still recorded.
-async fn check_resumable<A: Api>(
-    context: &Context<'_, A>,
-    job: &Job,
-    kind: &str,
-) -> Result<(), CliError> {
+async fn check_resumable(context: &Context<'_>, job: &Job, kind: &str) -> Result<(), CliError> {
     let id = job.job;
     if job.kind != kind {
         return Err(CliError::Usage(format!("job {id} imports {}, not {kind}", job.kind)));

@@ -12,7 +12,6 @@ use bailiwick_policy::impact::counted;
 use super::job::Job;
 use super::jobs_directory;
 use super::result::{Completed, ImportResult, Stopped};
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::out::Out;
@@ -20,8 +19,8 @@ use crate::progress::Progress;
 use crate::write;
 
 /// Submits the batches that aren't applied yet. `impact` is that of the whole import.
-pub(super) async fn submit_remaining<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn submit_remaining(
+    context: &Context<'_>,
     mut job: Job,
     batches: &[Batch],
     file: ParsedFile,

@@ -7,7 +7,6 @@ use bailiwick_rpc::api::PreviewReply;
 
 use super::result::ImportResult;
 use super::{Source, Tried, import};
-use crate::api::Api;
 use crate::args::Import;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -55,8 +54,8 @@ pub struct Valid {
     pub preview: Option<PreviewReply>,
 }
 
-pub(crate) async fn run<A: Api>(
-    context: &Context<'_, A>,
+pub(crate) async fn run(
+    context: &Context<'_>,
     args: &Import,
     out: &mut Out<'_>,
 ) -> Result<Trial, CliError> {

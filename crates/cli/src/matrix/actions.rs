@@ -5,7 +5,6 @@ use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use serde::Serialize;
 
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::limit_table::{self, Line};
@@ -19,7 +18,7 @@ pub(crate) struct ActionMatrixView {
     matrix: ActionMatrix,
 }
 
-pub(crate) async fn read<A: Api>(context: &Context<'_, A>) -> Result<ActionMatrixView, CliError> {
+pub(crate) async fn read(context: &Context<'_>) -> Result<ActionMatrixView, CliError> {
     let request = ActionMatrixRequest::new(Some(context.org().await?), context.at()).with_rules();
     let reply = context.api.call(request).await?;
     Ok(ActionMatrixView { report: (&reply).into(), matrix: reply.matrix })

@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+use async_trait::async_trait;
 use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::PolicyView;
@@ -34,7 +35,7 @@ use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::Call;
 
-use crate::api::{Api, CallError, Health, SubmitOutcome};
+use crate::api::{Api, CallError, Health, Message, SubmitOutcome};
 
 /// The time in the command line's tests. Request ids are made at it, so that none is too old or
 /// ahead of it.
@@ -335,12 +336,17 @@ impl Fake {
     pub fn revision(&self) -> Revision {
         self.state.borrow().revision
     }
+
+    /// Sends a read as a handler does.
+    pub async fn call<C: Call>(&self, request: C) -> Result<C::Reply, CallError> {
+        <dyn Api>::call(self, request).await
+    }
 }
 
+#[async_trait]
 impl Api for Fake {
-    async fn call<C: Call>(&self, request: C) -> Result<C::Reply, CallError> {
-        let reply = self.serve(C::NAME, Box::new(request)).await?;
-        Ok(*reply.downcast().expect("the reply that the table declares"))
+    async fn call_named(&self, name: &str, request: Message) -> Result<Message, CallError> {
+        self.serve(name, request).await
     }
 
     async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {

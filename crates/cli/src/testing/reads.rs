@@ -11,8 +11,8 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 
 use super::{CLUSTER, Fake, cluster};
-use crate::api::CallError;
-use crate::offline::{self, Message};
+use crate::api::{CallError, Message};
+use crate::offline;
 
 /// The rows in a page of most reports, so that callers have to read on.
 const SHORT_PAGE: usize = 2;

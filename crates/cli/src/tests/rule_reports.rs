@@ -8,7 +8,6 @@ use serde_json::json;
 use super::assert_has;
 use super::in_acme::done;
 use super::rules::{field, shop};
-use crate::api::Api;
 
 const LOAN: &str = "user-group members add Cashiers max --place store:east-1 --until 7d";
 

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use super::in_acme::{done, run};
 use super::{Exit, assert_has};
-use crate::api::Api;
 use crate::testing::Fake;
 
 const SET: &str = "rule set till-refund --group Cashiers --allow refund/issue";

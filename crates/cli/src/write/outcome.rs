@@ -117,7 +117,7 @@ pub struct Scheduled {
 
 impl Scheduled {
     /// Returns `None` unless the context schedules changes.
-    pub(super) fn new<A>(context: &Context<'_, A>, schedules: Vec<ScheduleId>) -> Option<Self> {
+    pub(super) fn new(context: &Context<'_>, schedules: Vec<ScheduleId>) -> Option<Self> {
         context.scheduling.map(|due| Self { due: due.at.into(), schedules })
     }
 }

@@ -10,7 +10,7 @@ use super::driver::{Driver, STORES, now};
 use super::records::id;
 use super::shell::click;
 use super::world::{ORG, WALL_MS, retailer};
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::console::effect::{Effect, Msg, Read};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;

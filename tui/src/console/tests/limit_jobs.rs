@@ -11,7 +11,6 @@ use super::records::id;
 use super::reports::apply;
 use super::who_can::assert_shows;
 use super::world::ORG;
-use crate::api::Api;
 
 const POLICY: &str = r#"
 user-groups:

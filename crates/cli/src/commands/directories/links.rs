@@ -15,7 +15,6 @@ use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 
 use super::{existing, read_attachments};
 use crate::action::Plan;
-use crate::api::Api;
 use crate::args::{LayoutFlags, LinkArgs, UnlinkArgs};
 use crate::build;
 use crate::commands::bundle::{self, Kind};
@@ -29,10 +28,7 @@ const ROWS_LISTED_MAX: usize = 10;
 /// The links that a flag selects, and warnings about the users that it skips.
 type Selection = (Vec<NewLink>, Vec<String>);
 
-pub(super) async fn link<A: Api>(
-    context: &Context<'_, A>,
-    args: &LinkArgs,
-) -> Result<Plan, CliError> {
+pub(super) async fn link(context: &Context<'_>, args: &LinkArgs) -> Result<Plan, CliError> {
     check_flags(args)?;
     let directory = existing(context, &args.id).await?;
     let (mut links, warnings) = match &args.file {
@@ -52,8 +48,8 @@ pub(super) async fn link<A: Api>(
     Ok(Plan { warnings, ..commands.into() })
 }
 
-pub(super) async fn unlink<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn unlink(
+    context: &Context<'_>,
     args: &UnlinkArgs,
 ) -> Result<Vec<Command>, CliError> {
     let directory = existing(context, &args.id).await?;
@@ -78,8 +74,8 @@ pub(super) async fn unlink<A: Api>(
 }
 
 /// The users and user groups that are linked to a directory.
-pub(super) async fn linked_to<A: Api>(
-    context: &Context<'_, A>,
+pub(super) async fn linked_to(
+    context: &Context<'_>,
     directory: &DirectoryRef,
 ) -> Result<Vec<ObjectId>, CliError> {
     let mut all = read_attachments(context, directory, Vec::new()).await?;
@@ -108,8 +104,8 @@ fn check_flags(args: &LinkArgs) -> Result<(), CliError> {
 }
 
 /// The objects that `--user` and `--user-group` name.
-async fn resolve<A: Api>(
-    context: &Context<'_, A>,
+async fn resolve(
+    context: &Context<'_>,
     directory: &DirectoryRef,
     users: &[String],
     groups: &[String],
@@ -126,8 +122,8 @@ async fn resolve<A: Api>(
     Ok(targets)
 }
 
-async fn read_users<A: Api>(
-    context: &Context<'_, A>,
+async fn read_users(
+    context: &Context<'_>,
     directory: &DirectoryRef,
 ) -> Result<Vec<Arc<User>>, CliError> {
     let (org, at) = (Some(directory.org.clone()), context.at_for_change());
@@ -137,8 +133,8 @@ async fn read_users<A: Api>(
 }
 
 /// Admins and owners must be named, because a directory can deactivate whomever it manages.
-async fn select_all_users<A: Api>(
-    context: &Context<'_, A>,
+async fn select_all_users(
+    context: &Context<'_>,
     directory: &DirectoryRef,
 ) -> Result<Selection, CliError> {
     let excluded: BTreeSet<ObjectId> = read_attachments(context, directory, Vec::new())
@@ -172,8 +168,8 @@ async fn select_all_users<A: Api>(
     Ok((links, warnings.collect()))
 }
 
-async fn select_from_file<A: Api>(
-    context: &Context<'_, A>,
+async fn select_from_file(
+    context: &Context<'_>,
     directory: &DirectoryRef,
     path: &Path,
     args: &LinkArgs,

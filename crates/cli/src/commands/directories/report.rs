@@ -6,7 +6,6 @@ use bailiwick_rpc::call::SkippedRequest;
 use serde::Serialize;
 
 use super::{FEATURE, not_found};
-use crate::api::Api;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::render::{Render, Text};
@@ -23,7 +22,7 @@ pub(super) struct DirectoryView {
     at_revision: u64,
 }
 
-pub(super) async fn list<A: Api>(context: &Context<'_, A>) -> Result<DirectoryReport, CliError> {
+pub(super) async fn list(context: &Context<'_>) -> Result<DirectoryReport, CliError> {
     let org = Some(context.org().await?);
     let request = DirectoriesRequest { org: org.clone(), at: context.at() };
     let reply = context.api.call(request).await;
@@ -41,10 +40,7 @@ pub(super) async fn list<A: Api>(context: &Context<'_, A>) -> Result<DirectoryRe
     }
 }
 
-pub(super) async fn show<A: Api>(
-    context: &Context<'_, A>,
-    id: &str,
-) -> Result<DirectoryView, CliError> {
+pub(super) async fn show(context: &Context<'_>, id: &str) -> Result<DirectoryView, CliError> {
     let id = id.trim_start_matches("directory:");
     let DirectoryReport { directories, scim_url, silent, revision } = list(context).await?;
     let status = directories.into_iter().find(|it| it.id == id).ok_or_else(|| not_found(id))?;

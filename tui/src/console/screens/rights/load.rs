@@ -25,7 +25,7 @@ pub struct FullRights {
     pub staleness_ms: u64,
 }
 
-pub async fn load<A: Api>(api: &A, request: RightsRequest) -> Result<FullRights, CallError> {
+pub async fn load(api: &dyn Api, request: RightsRequest) -> Result<FullRights, CallError> {
     let RightsReply { mut rights, staleness_ms } = api.call(request.clone()).await?;
 
     let request = RightsRequest { at: At::AtExactly(rights.revision), ..request };
@@ -42,8 +42,8 @@ pub async fn load<A: Api>(api: &A, request: RightsRequest) -> Result<FullRights,
     Ok(FullRights { rights, limits, placements, staleness_ms })
 }
 
-async fn read_placements<A: Api>(
-    api: &A,
+async fn read_placements(
+    api: &dyn Api,
     request: &RightsRequest,
 ) -> Result<Vec<PlacedMembership>, CallError> {
     let Ok(ObjectId::User(org, id)) = parse_object(&request.subject, request.org.as_ref()) else {
@@ -61,7 +61,7 @@ async fn read_placements<A: Api>(
 }
 
 /// Nodes that predate limits have none.
-async fn read_actions<A: Api>(api: &A, of: RightsRequest) -> Result<Vec<ActionRight>, CallError> {
+async fn read_actions(api: &dyn Api, of: RightsRequest) -> Result<Vec<ActionRight>, CallError> {
     match api.call(ActionsRequest::new(of.org, of.subject, None, of.at).with_rules()).await {
         Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(Vec::new()),
         reply => reply,
