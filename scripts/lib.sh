@@ -21,6 +21,14 @@ use_profile() {
 }
 use_profile "${profile:-release}"
 
+# Options of every Cargo command that compiles.
+cargo_options=()
+
+# Leaves the policy's crates unoptimised in the dev profile, unless BAILIWICK_OPTIMISE is set.
+use_quick_build() {
+    [ -n "${BAILIWICK_OPTIMISE:-}" ] || cargo_options=(--config "$top/.cargo/quick.toml")
+}
+
 # CI builds only once, so incremental compilation would be wasted.
 [ -z "${CI:-}" ] || export CARGO_INCREMENTAL=0
 state="${BAILIWICK_DEV_STATE:-${XDG_STATE_HOME:-$HOME/.local/state}/bailiwick}"
@@ -152,7 +160,7 @@ with_lock() {
 # Builds `--bin NAME …` or `--example NAME`. Selecting the whole workspace keeps the dependencies'
 # features the same for all scripts and tests, which avoids rebuilds.
 build() {
-    cargo build --profile "$profile" --workspace "$@" 9>&-
+    cargo build --profile "$profile" "${cargo_options[@]}" --workspace "$@" 9>&-
 }
 
 # Builds bailiwick-tools and the two programs that it runs.
