@@ -4,7 +4,6 @@
 use std::any::Any;
 use std::path::PathBuf;
 
-use async_trait::async_trait;
 pub use bailiwick_admin::backend::{CallError, SubmitOutcome};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::{
@@ -12,6 +11,7 @@ use bailiwick_rpc::api::{
     UpgradeReply, UpgradeRequest,
 };
 use bailiwick_rpc::call::Call;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 /// The state of the connection to the cluster.
@@ -40,10 +40,13 @@ pub type Message = Box<dyn Any + Send>;
 /// to a write is lost, so a write is over when `submit` returns.
 ///
 /// Handlers take `dyn Api`, so that each is compiled once.
-#[async_trait]
 pub trait Api: Send + Sync + 'static {
     /// Sends the read with this name. Callers use `call`, which checks the types.
-    async fn call_named(&self, name: &str, request: Message) -> Result<Message, CallError>;
+    fn call_named(
+        &self,
+        name: &'static str,
+        request: Message,
+    ) -> BoxFuture<'_, Result<Message, CallError>>;
     /// Whether a decision with this staleness is a stale answer from a node's last known policy.
     fn is_stale(&self, _staleness_ms: u64) -> bool {
         false
@@ -52,14 +55,14 @@ pub trait Api: Send + Sync + 'static {
     fn default_at(&self) -> At {
         At::Local
     }
-    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome;
-    async fn change_members(
+    fn submit(&self, request: SubmitRequest) -> BoxFuture<'_, SubmitOutcome>;
+    fn change_members(
         &self,
         request: MemberChangeRequest,
-    ) -> Result<MemberChangeReply, CallError>;
+    ) -> BoxFuture<'_, Result<MemberChangeReply, CallError>>;
     /// Raises the cluster version.
-    async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError>;
-    async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError>;
+    fn upgrade(&self, request: UpgradeRequest) -> BoxFuture<'_, Result<UpgradeReply, CallError>>;
+    fn backup(&self, request: BackupRequest) -> BoxFuture<'_, Result<BackupReply, CallError>>;
     /// The state of the connection to the cluster, updated as it changes.
     fn health(&self) -> watch::Receiver<Health>;
     /// An id for a new request.

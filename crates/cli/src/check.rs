@@ -10,7 +10,7 @@ use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHis
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::{Asked, Question};
 use crate::as_of::pinned_time;
 use crate::context::Context;

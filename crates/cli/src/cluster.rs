@@ -9,7 +9,7 @@ use futures::future::try_join;
 use indicatif::HumanCount;
 use serde::Serialize;
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::render::{Render, Text};

@@ -12,7 +12,6 @@ use bailiwick_rpc::call::{DiagnosticsRequest, FollowersRequest, NodeDiagnostics}
 use serde::Serialize;
 use tokio::time::timeout;
 
-use crate::api::Api;
 use crate::cluster::{self, StatusView};
 use crate::context::Context;
 use crate::exit::{CliError, Exit};

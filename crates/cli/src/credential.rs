@@ -17,7 +17,6 @@ use bailiwick_rpc::tls::caller_certificate;
 use bailiwick_rpc::token::Token;
 
 use crate::action::Action;
-use crate::api::Api;
 use crate::args::{CredentialOf, CredentialVerb, NewCredential};
 use crate::attachments::{self, Edits};
 use crate::context::Context;

@@ -15,7 +15,6 @@ use bailiwick_rpc::token::Token;
 use serde::Serialize;
 use toml::Value;
 
-use crate::api::Api;
 use crate::args::Login;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};

@@ -4,7 +4,7 @@
 use bailiwick_admin::results::cluster::MembershipOutcome;
 use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeRequest, MemberDetails, MemberRef};
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Sure;
 use crate::confirm::TypedConfirmation;
 use crate::context::Context;

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bailiwick_admin::policy_file::Standalone;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{assume_at, explain_at};
@@ -14,6 +13,7 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_reads::{FixedHost, Read};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 use crate::api::{Api, CallError, Health, Message, SubmitOutcome};
@@ -100,27 +100,35 @@ async fn explain(
     explain_at(&snapshot.viewer()?, check, &snapshot.read, snapshot.now, drop)
 }
 
-#[async_trait]
 impl Api for Offline {
-    async fn call_named(&self, _: &str, request: Message) -> Result<Message, CallError> {
-        let reply = serve(self.0.clone(), request).await;
-        reply.map_err(|error| CallError::Api(error.into()))?.ok_or_else(unsupported)
+    fn call_named(
+        &self,
+        _: &'static str,
+        request: Message,
+    ) -> BoxFuture<'_, Result<Message, CallError>> {
+        Box::pin(async move {
+            let reply = serve(self.0.clone(), request).await;
+            reply.map_err(|error| CallError::Api(error.into()))?.ok_or_else(unsupported)
+        })
     }
 
-    async fn submit(&self, _: SubmitRequest) -> SubmitOutcome {
-        SubmitOutcome::Failed(unsupported())
+    fn submit(&self, _: SubmitRequest) -> BoxFuture<'_, SubmitOutcome> {
+        Box::pin(async move { SubmitOutcome::Failed(unsupported()) })
     }
 
-    async fn change_members(&self, _: MemberChangeRequest) -> Result<MemberChangeReply, CallError> {
-        Err(unsupported())
+    fn change_members(
+        &self,
+        _: MemberChangeRequest,
+    ) -> BoxFuture<'_, Result<MemberChangeReply, CallError>> {
+        Box::pin(async move { Err(unsupported()) })
     }
 
-    async fn upgrade(&self, _: UpgradeRequest) -> Result<UpgradeReply, CallError> {
-        Err(unsupported())
+    fn upgrade(&self, _: UpgradeRequest) -> BoxFuture<'_, Result<UpgradeReply, CallError>> {
+        Box::pin(async move { Err(unsupported()) })
     }
 
-    async fn backup(&self, _: BackupRequest) -> Result<BackupReply, CallError> {
-        Err(unsupported())
+    fn backup(&self, _: BackupRequest) -> BoxFuture<'_, Result<BackupReply, CallError>> {
+        Box::pin(async move { Err(unsupported()) })
     }
 
     fn health(&self) -> watch::Receiver<Health> {

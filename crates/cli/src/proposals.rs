@@ -16,7 +16,7 @@ use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{At, PreviewReply, SubmitRequest, encode_command};
 use serde::Serialize;
 
-use crate::api::{Api, CallError, SubmitOutcome};
+use crate::api::{CallError, SubmitOutcome};
 use crate::args::Approve;
 use crate::confirm;
 use crate::context::Context;

@@ -4,7 +4,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::home::{environment, state_file};
 use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
@@ -106,10 +105,14 @@ fn send<C: Call>(client: &Client, request: Message) -> BoxFuture<'_, Result<Mess
     })
 }
 
-#[async_trait]
 impl Api for Remote {
-    async fn call_named(&self, name: &str, request: Message) -> Result<Message, CallError> {
-        macro_rules! send {
+    fn call_named(
+        &self,
+        name: &'static str,
+        request: Message,
+    ) -> BoxFuture<'_, Result<Message, CallError>> {
+        Box::pin(async move {
+            macro_rules! send {
             ($($section:ident { $($name:literal: $kind:ty => $reply:ty,)* })*) => {
                 match name {
                     $($($name => send::<$kind>(&self.client, request),)*)*
@@ -117,7 +120,8 @@ impl Api for Remote {
                 }
             };
         }
-        bailiwick_rpc::with_calls!(send).await
+            bailiwick_rpc::with_calls!(send).await
+        })
     }
 
     fn is_stale(&self, staleness_ms: u64) -> bool {
@@ -128,39 +132,45 @@ impl Api for Remote {
         self.default_at.clone()
     }
 
-    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
-        match self.client.submit_request(request, self.write_timeout).await {
-            Ok(WriteOutcome::Committed(Committed {
-                receipt, revision, changed, warnings, ..
-            })) => {
-                if let Some(last_change) = &self.last_change {
-                    last_change.record(&receipt);
+    fn submit(&self, request: SubmitRequest) -> BoxFuture<'_, SubmitOutcome> {
+        Box::pin(async move {
+            match self.client.submit_request(request, self.write_timeout).await {
+                Ok(WriteOutcome::Committed(Committed {
+                    receipt,
+                    revision,
+                    changed,
+                    warnings,
+                    ..
+                })) => {
+                    if let Some(last_change) = &self.last_change {
+                        last_change.record(&receipt);
+                    }
+                    if changed {
+                        let first = self.changes().map_or(revision, |[first, _]| first);
+                        self.changes.send_replace(Some([first, revision]));
+                    }
+                    SubmitOutcome::Committed { receipt, revision, changed, warnings }
                 }
-                if changed {
-                    let first = self.changes().map_or(revision, |[first, _]| first);
-                    self.changes.send_replace(Some([first, revision]));
-                }
-                SubmitOutcome::Committed { receipt, revision, changed, warnings }
+                Ok(WriteOutcome::Rejected(body)) => SubmitOutcome::Rejected(body),
+                Ok(WriteOutcome::Unknown { message, .. }) => SubmitOutcome::Unknown(message),
+                Err(error) => SubmitOutcome::Failed(call_error(error)),
             }
-            Ok(WriteOutcome::Rejected(body)) => SubmitOutcome::Rejected(body),
-            Ok(WriteOutcome::Unknown { message, .. }) => SubmitOutcome::Unknown(message),
-            Err(error) => SubmitOutcome::Failed(call_error(error)),
-        }
+        })
     }
 
-    async fn change_members(
+    fn change_members(
         &self,
         request: MemberChangeRequest,
-    ) -> Result<MemberChangeReply, CallError> {
-        self.client.change_members(request).await.map_err(call_error)
+    ) -> BoxFuture<'_, Result<MemberChangeReply, CallError>> {
+        Box::pin(async move { self.client.change_members(request).await.map_err(call_error) })
     }
 
-    async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
-        self.client.upgrade(request).await.map_err(call_error)
+    fn upgrade(&self, request: UpgradeRequest) -> BoxFuture<'_, Result<UpgradeReply, CallError>> {
+        Box::pin(async move { self.client.upgrade(request).await.map_err(call_error) })
     }
 
-    async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError> {
-        self.client.backup(request).await.map_err(call_error)
+    fn backup(&self, request: BackupRequest) -> BoxFuture<'_, Result<BackupReply, CallError>> {
+        Box::pin(async move { self.client.backup(request).await.map_err(call_error) })
     }
 
     fn health(&self) -> watch::Receiver<Health> {

@@ -12,7 +12,7 @@ use bailiwick_rpc::api::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Replace;
 use crate::confirm::TypedConfirmation;
 use crate::context::Context;

@@ -1,7 +1,6 @@
 //! Runs, previews or proposes a subcommand, and prints its result.
 
 use crate::action::{Action, Change, Download, Follow, Plan};
-use crate::api::Api;
 use crate::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
 use crate::commands::{self, applications, enrolment, followers};
 use crate::context::{Context, Proposing};

@@ -7,7 +7,7 @@ use bailiwick_rpc::api::{
 };
 use bailiwick_rpc::call::VersionsRequest;
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Sure;
 use crate::confirm::TypedConfirmation;
 use crate::context::Context;

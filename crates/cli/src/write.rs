@@ -21,7 +21,6 @@ pub use self::outcome::{
 };
 pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
-use crate::api::Api;
 use crate::backend::preview_at_least;
 use crate::context::Context;
 use crate::exit::CliError;

@@ -21,7 +21,6 @@ use serde::Serialize;
 use self::directories::{Directories, Keys};
 use super::followers::{apply, find};
 use crate::action::Plan;
-use crate::api::Api;
 use crate::args::{Enrol, FollowerFlags};
 use crate::context::Context;
 use crate::exit::{CliError, Exit};

@@ -15,7 +15,6 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use async_trait::async_trait;
 use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::PolicyView;
@@ -34,6 +33,7 @@ use bailiwick_reads::outcome::to_reply;
 use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::Call;
+use futures::future::BoxFuture;
 
 use crate::api::{Api, CallError, Health, Message, SubmitOutcome};
 
@@ -343,54 +343,68 @@ impl Fake {
     }
 }
 
-#[async_trait]
 impl Api for Fake {
-    async fn call_named(&self, name: &str, request: Message) -> Result<Message, CallError> {
-        self.serve(name, request).await
+    fn call_named(
+        &self,
+        name: &'static str,
+        request: Message,
+    ) -> BoxFuture<'_, Result<Message, CallError>> {
+        Box::pin(self.serve(name, request))
     }
 
-    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
-        self.arrived.borrow_mut().push(request.clone());
-        if let Some(Some(written)) = self.writes.borrow_mut().pop_front() {
-            return written;
-        }
-        let command = decode_command(&request.command).expect("a command");
-        let (state, actor) = (self.state.borrow().clone(), Actor::Credential(self.actor.clone()));
-        let is_retry = state.requests.contains_key(&request.request_id);
-        if let Some(expected) = request.expect.filter(|_| !is_retry) {
-            let commands = std::slice::from_ref(&command);
-            let current = preview(&state, &actor, commands, Tick(self.now), true);
-            if current.rejected.is_none() && preview_digest(&state, commands, &current) != expected
-            {
-                return SubmitOutcome::Rejected(RejectionBody {
-                    code: RejectionCode::Conflict.as_str().to_owned(),
-                    message: "the change or its impact differs from the preview: preview it again"
-                        .to_owned(),
-                    ..RejectionBody::default()
-                });
+    fn submit(&self, request: SubmitRequest) -> BoxFuture<'_, SubmitOutcome> {
+        Box::pin(async move {
+            self.arrived.borrow_mut().push(request.clone());
+            if let Some(Some(written)) = self.writes.borrow_mut().pop_front() {
+                return written;
             }
-        }
-        let SubmitRequest { request_id, reads, reason, .. } = request;
-        let outcome = self.execute(actor, request_id, command, reads, reason.as_deref());
-        to_reply(CLUSTER, &state, &outcome).into()
+            let command = decode_command(&request.command).expect("a command");
+            let (state, actor) =
+                (self.state.borrow().clone(), Actor::Credential(self.actor.clone()));
+            let is_retry = state.requests.contains_key(&request.request_id);
+            if let Some(expected) = request.expect.filter(|_| !is_retry) {
+                let commands = std::slice::from_ref(&command);
+                let current = preview(&state, &actor, commands, Tick(self.now), true);
+                if current.rejected.is_none()
+                    && preview_digest(&state, commands, &current) != expected
+                {
+                    return SubmitOutcome::Rejected(RejectionBody {
+                        code: RejectionCode::Conflict.as_str().to_owned(),
+                        message:
+                            "the change or its impact differs from the preview: preview it again"
+                                .to_owned(),
+                        ..RejectionBody::default()
+                    });
+                }
+            }
+            let SubmitRequest { request_id, reads, reason, .. } = request;
+            let outcome = self.execute(actor, request_id, command, reads, reason.as_deref());
+            to_reply(CLUSTER, &state, &outcome).into()
+        })
     }
 
-    async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
-        self.next_fault().await?;
-        cluster::upgrade(self, request)
+    fn upgrade(&self, request: UpgradeRequest) -> BoxFuture<'_, Result<UpgradeReply, CallError>> {
+        Box::pin(async move {
+            self.next_fault().await?;
+            cluster::upgrade(self, request)
+        })
     }
 
-    async fn backup(&self, request: BackupRequest) -> Result<BackupReply, CallError> {
-        self.next_fault().await?;
-        self.backup_piece(request)
+    fn backup(&self, request: BackupRequest) -> BoxFuture<'_, Result<BackupReply, CallError>> {
+        Box::pin(async move {
+            self.next_fault().await?;
+            self.backup_piece(request)
+        })
     }
 
-    async fn change_members(
+    fn change_members(
         &self,
         request: MemberChangeRequest,
-    ) -> Result<MemberChangeReply, CallError> {
-        self.next_fault().await?;
-        Ok(self.record_member_change(request))
+    ) -> BoxFuture<'_, Result<MemberChangeReply, CallError>> {
+        Box::pin(async move {
+            self.next_fault().await?;
+            Ok(self.record_member_change(request))
+        })
     }
 
     fn health(&self) -> tokio::sync::watch::Receiver<Health> {
