@@ -1,5 +1,6 @@
 //! Gives [`Command`] one decoder for all formats. Its derived decoder is large, and would otherwise
-//! be compiled again for each kind of reader, in each crate.
+//! be compiled again for each kind of reader, in each crate. An error keeps its message, but becomes
+//! the format's custom error.
 //!
 //! Because of `remote = "Self"`, serde derives inherent functions, which these implementations call.
 
