@@ -24,9 +24,9 @@ use_profile "${profile:-release}"
 # Options of every Cargo command that compiles.
 cargo_options=()
 
-# Leaves the policy's crates unoptimised in the dev profile, unless BAILIWICK_OPTIMISE is set.
+# Leaves the policy's crates unoptimised in the dev profile, unless BAILIWICK_OPTIMISE is 1.
 use_quick_build() {
-    [ -n "${BAILIWICK_OPTIMISE:-}" ] || cargo_options=(--config "$top/.cargo/quick.toml")
+    [ "${BAILIWICK_OPTIMISE:-}" = 1 ] || cargo_options=(--config "$top/.cargo/quick.toml")
 }
 
 # CI builds only once, so incremental compilation would be wasted.
