@@ -160,7 +160,7 @@ pub fn table(architecture: &str, prefix: &str) -> BTreeMap<String, Allowed> {
 }
 
 /// Returns the differences between edges and table. Tests may not add an edge that the crate itself
-/// doesn't have, except to `testkit`.
+/// doesn't have, except to `FOR_TESTS`.
 pub fn edge_faults(
     edges: &BTreeMap<String, Edges>,
     table: &BTreeMap<String, Allowed>,

@@ -27,7 +27,7 @@ pub struct Overview {
     pub suspended_places: Listed<(Place, u64)>,
     /// Break-glass allocations, the first to end first.
     pub break_glass: Listed<Expiry>,
-    /// What ends within [`EXPIRY_DAYS`], the first to end first.
+    /// What ends within `EXPIRY_DAYS`, the first to end first.
     pub expiring: Listed<Expiry>,
     /// The oldest first.
     pub proposals: Listed<PendingProposal>,

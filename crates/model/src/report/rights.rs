@@ -97,7 +97,7 @@ pub struct ModuleRights {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ResourceRights {
     pub resource: ResourceId,
-    /// The cells in the order of [`Class::ALL`].
+    /// The cells in the order of `Class::ALL`.
     pub cells: [ResourceCell; 2],
 }
 
