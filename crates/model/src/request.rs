@@ -339,6 +339,7 @@ impl fmt::Display for Verdict {
 
 impl Reason {
     /// Returns the verdict that this reason implies.
+    #[inline]
     pub fn verdict(self) -> Verdict {
         match self {
             Self::PermitGroup
@@ -398,12 +399,14 @@ pub struct Decision {
 
 impl Decision {
     /// Yes, no, or can't tell.
+    #[inline]
     pub fn verdict(self) -> Verdict {
         self.reason.verdict()
     }
 }
 
 impl From<Reason> for Decision {
+    #[inline]
     fn from(reason: Reason) -> Self {
         Self { reason, would_deny: None, obligations: Obligations::empty() }
     }
