@@ -2,6 +2,9 @@
 //! be compiled again for each kind of reader, in each crate. An error keeps its message, but becomes
 //! the format's custom error.
 //!
+//! A nested command comes through here again. erased-serde does not wrap a reader that it has wrapped
+//! already, so the cost of a value does not grow with its depth.
+//!
 //! Because of `remote = "Self"`, serde derives inherent functions, which these implementations call.
 
 use serde::de::Error;
