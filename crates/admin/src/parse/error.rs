@@ -77,7 +77,7 @@ pub enum ParseError {
     Delimiter,
     #[error("unknown encoding: expected a name such as `utf-8`, `windows-1252` or `macintosh`")]
     Encoding,
-    /// Holds the message of a parser in the policy crate, such as that of an ID.
+    /// Holds the message of a parser in the model, such as that of an ID.
     #[error("{0}")]
     Value(String),
 }

@@ -24,7 +24,7 @@ const CODE: &str = "^[A-Za-z0-9][A-Za-z0-9._-]*$";
 const LINE: &str = r"^[^\x00-\x1f\x7f-\x9f]*$";
 const PLACE: &str = "^(org|(zone|concept|store):[A-Za-z0-9][A-Za-z0-9._-]*)$";
 
-/// A string that the policy crate validates, such as an ID, a name or a place, with its schema.
+/// A string that the model validates, such as an ID, a name or a place, with its schema.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Valid<T>(pub T);

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use crate::api::rest::{Problem, Valid};
 use crate::service::Entry;
 
-/// Defines the JSON form of an enumeration of the policy crate, with conversions both ways.
+/// Defines the JSON form of an enumeration of the model, with conversions both ways.
 macro_rules! enumeration {
     ($name:ident = $model:ty { $($variant:ident = $text:literal),* $(,)? }) => {
         #[derive(Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
