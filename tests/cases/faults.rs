@@ -7,10 +7,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use bailiwick_node::config::{Config, Overrides};
 use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::object::{Audience, CredentialKind, Secret};
+use bailiwick_policy::object::{Audience, CredentialKind, Meta, Object, Retired, Secret};
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Bounds;
-use bailiwick_rpc::api::{ApiError, At, SubmitReply, SubmitRequest};
+use bailiwick_rpc::api::{ApiError, At, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::token::Token;
 use bailiwick_storage::Folders;
 use bailiwick_tests::harness::caller::request;
@@ -188,11 +188,17 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    progress.phase("2 MB on the wire that are 11 in the log");
-    let blank = Change { before: None, after: None };
-    let large = Command::Apply { org: code(ORG), changes: vec![blank; 700_000] };
-    // Structs are encoded as lists. Nodes accept that too, and it takes a fifth of the bytes.
+    progress.phase("7.7 MB on the wire that are 8.6 in the log");
+    // Most bytes are in one text, which is much quicker to decode than many small values.
+    let what = "x".repeat(7_500_000).into();
+    let text = Object::Retired(Retired { org: code(ORG), what, meta: Meta::default() }.into());
+    let mut changes = vec![Change { before: None, after: None }; 70_000];
+    changes.push(Change { before: None, after: Some(text) });
+    let large = Command::Apply { org: code(ORG), changes };
+
+    // Structs are encoded as lists. Nodes accept that too, and it takes fewer bytes.
     let command = ByteBuf::from(rmp_serde::to_vec(&large).expect("a command"));
+    assert!(decode_command(&command).is_ok_and(|decoded| decoded == large));
     for node in cluster.nodes() {
         let request = SubmitRequest {
             command: command.clone(),
@@ -207,6 +213,7 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
         })
         .await;
         assert_eq!(refused.code(), Some(ApiError::BAD_REQUEST), "{refused}");
+        assert!(refused.to_string().contains("the change is too large"), "{refused}");
     }
 
     progress.phase("others' changes go on");
