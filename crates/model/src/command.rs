@@ -78,7 +78,7 @@ impl Idempotency {
 
 /// A change as a client sends it. Changes without a variant here are encoded in an `Apply`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(remote = "Self", rename_all = "snake_case")]
+#[serde(rename_all = "snake_case")]
 pub enum Command {
     /// The first entry of the log, by the cluster itself.
     InitCluster {

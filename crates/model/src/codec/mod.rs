@@ -17,7 +17,6 @@ mod objects;
 mod proposals;
 mod redact;
 pub mod released;
-mod shared_decoder;
 #[cfg(test)]
 mod tests;
 mod unknown_fields;

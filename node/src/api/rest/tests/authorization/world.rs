@@ -150,12 +150,11 @@ enum Wrapped {
 
 /// Decodes a `Command` or a [`Wrapped`].
 pub fn command(change: &Value) -> Command {
-    let wrapped =
-        match (<Command as Deserialize>::deserialize(change), Wrapped::deserialize(change)) {
-            (Ok(command), _) => return command,
-            (_, Ok(wrapped)) => wrapped,
-            (Err(one), Err(other)) => panic!("{change}: {one}; {other}"),
-        };
+    let wrapped = match (Command::deserialize(change), Wrapped::deserialize(change)) {
+        (Ok(command), _) => return command,
+        (_, Ok(wrapped)) => wrapped,
+        (Err(one), Err(other)) => panic!("{change}: {one}; {other}"),
+    };
 
     let org = "acme".parse().unwrap();
     match wrapped {
