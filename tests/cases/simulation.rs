@@ -20,15 +20,20 @@ fn passes(arguments: &[&str]) -> String {
     printed
 }
 
+fn trace_hash(arguments: &[&str]) -> Option<String> {
+    passes(arguments).split_whitespace().last().map(str::to_owned)
+}
+
+#[test]
+fn a_random_run_keeps_the_invariants() {
+    passes(&["--seed=0"]);
+}
+
 #[test]
 fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
-    let hash = |arguments| passes(arguments).split_whitespace().last().map(str::to_owned);
-    let first = hash(&["--seed=0"]);
-    assert_eq!(first, hash(&["--seed=0", "--trace"]));
-    assert_ne!(
-        hash(&["--seed=0", "--scenario=schedules"]),
-        hash(&["--seed=1", "--scenario=schedules"])
-    );
+    let first = trace_hash(&["--scenario=follower-faults", "--seed=0"]);
+    assert_eq!(first, trace_hash(&["--scenario=follower-faults", "--seed=0", "--trace"]));
+    assert_ne!(first, trace_hash(&["--scenario=follower-faults", "--seed=2"]));
 }
 
 test_each! {
@@ -65,7 +70,7 @@ fn a_failure_prints_its_timeline_and_the_command_that_replays_it() {
 mod slow {
     use bailiwick_storage::Planted;
 
-    use super::{passes, simulate};
+    use super::{passes, simulate, trace_hash};
 
     /// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
     /// run, so a bug also has a scenario or a unit test where one can reproduce it.
@@ -79,6 +84,11 @@ mod slow {
     ];
 
     const SEEDS_MAX: u64 = 40;
+
+    #[test]
+    fn a_random_run_gives_the_same_trace_every_time() {
+        assert_eq!(trace_hash(&["--seed=0"]), trace_hash(&["--seed=0", "--trace"]));
+    }
 
     #[test]
     fn fixed_seeds_keep_the_invariants() {
