@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bailiwick_policy::command::{Command, PutMode, StoreRow};
-use bailiwick_rpc::api::{ApiError, NodeStatus};
+use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply};
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::*;
 use tokio::time::interval;
@@ -76,6 +76,7 @@ async fn is_accepted(cluster: &Cluster, command: &Command) -> Result<bool, Strin
     match cluster.node(2).caller.submit(request(new_id(), command)).await {
         Err(why) if why.code() == Some(ApiError::DISK_FULL) => Ok(false),
         Err(why) => Err(why.to_string()),
+        Ok(SubmitReply::Unknown { message }) => Err(message),
         Ok(_) => Ok(true),
     }
 }
