@@ -20,6 +20,7 @@ use std::thread;
 use bailiwick_decide::PolicyView;
 use bailiwick_decide::index::Index;
 use bailiwick_model::ids::Revision;
+use tokio::sync::watch;
 
 use crate::audit::{AuditReader, PendingRows};
 use crate::disk::{self, DiskSpace};
@@ -66,6 +67,8 @@ pub struct Storage {
     snapshots: Arc<SnapshotStore>,
     pending: Arc<PendingRows>,
     shared: Weak<Shared>,
+    /// Closes when the state machine is dropped.
+    machine_alive: watch::Receiver<()>,
     compact: Box<dyn Fn() -> Result<bool, Fault> + Send + Sync>,
     close: Box<dyn Fn() + Send + Sync>,
     _temporary: Option<Arc<TemporaryFolder>>,
@@ -222,18 +225,24 @@ impl Storage {
         disk::disk_free(&self.folder)
     }
 
-    /// Waits until all is applied that this node knows to be committed. Between Raft's shutdown,
-    /// which leaves that to a task it doesn't wait for, and `close`: so a clean stop leaves nothing
-    /// in the log that another version would apply.
-    pub async fn applied_all(&self) -> Result<(), Fault> {
+    /// Waits until every entry that this node knows to be committed is applied, so that a clean stop
+    /// leaves none for another version to apply. Call it between Raft's shutdown, which does not
+    /// wait for the state machine, and `close`.
+    ///
+    /// Returns `false` if Raft drops the state machine first. Its shutdown can come between saving a
+    /// commit and handing over the entries, which then stay in the log.
+    pub async fn applied_all(&self) -> Result<bool, Fault> {
         let committed = self.log.committed().map(|id| id.index);
         let mut progress = self.views.subscribe();
+        let mut machine_alive = self.machine_alive.clone();
+
         // The sender lives as long as the views do.
         let applied = async { drop(progress.wait_for(|(applied, _)| *applied >= committed).await) };
         tokio::select! {
             biased;
             fault = self.health.failed() => Err(fault),
-            () = applied => Ok(()),
+            () = applied => Ok(true),
+            _closed = machine_alive.changed() => Ok(false),
         }
     }
 
@@ -312,6 +321,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         audit: audit.clone(),
         driver,
     });
+    let (alive, machine_alive) = watch::channel(());
     let storage = Storage {
         identity,
         folder,
@@ -322,6 +332,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         snapshots,
         pending,
         shared: Arc::downgrade(&shared),
+        machine_alive,
         compact: Box::new(compact),
         // The persister first: its last flush lets the writer purge.
         close: Box::new(move || {
@@ -337,7 +348,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         last_log = storage.log_ends().1.map(|id| id.index),
         "storage opened"
     );
-    let machine = StateMachine::new(loaded, index, shared)?;
+    let machine = StateMachine::new(loaded, index, shared, alive)?;
     Ok(Opened { log, machine, views, audit, storage })
 }
 

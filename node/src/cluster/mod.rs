@@ -58,7 +58,7 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 pub(crate) use alarm::{Alarm, AlarmKind};
 pub(crate) use api::{ClusterApi, Counters, Leader, PeerRequests, Write, WriteResult};
@@ -322,7 +322,10 @@ impl Cluster {
     /// Writes all committed entries to the state, so that the next start need not replay them.
     pub async fn apply_committed(&self) {
         match timeout(APPLY_WAIT, self.storage.applied_all()).await {
-            Ok(Ok(())) => {}
+            Ok(Ok(true)) => {}
+            Ok(Ok(false)) => {
+                info!("Raft stopped before applying its last commit, which stays in the log")
+            }
             Ok(Err(fault)) => error!(error = %fault, "some committed entries were not applied"),
             Err(_) => warn!("some committed entries will be applied at the next start"),
         }

@@ -17,7 +17,7 @@ use bailiwick_decide::index::Index;
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::type_config::TypeConfigExt;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::audit::{AuditReader, PendingRows};
 use crate::failpoint;
@@ -47,6 +47,8 @@ const SNAPSHOT_RETRY: Duration =
 pub struct StateMachine {
     work: Worker<Work>,
     shared: Arc<Shared>,
+    /// Never sends. Dropping it tells [`crate::Storage`] that nothing more will be applied.
+    _alive: watch::Sender<()>,
 }
 
 /// What the state machine shares with the rest of the storage.
@@ -64,9 +66,15 @@ pub(crate) struct Shared {
 }
 
 impl StateMachine {
-    pub(crate) fn new(loaded: Loaded, index: Index, shared: Arc<Shared>) -> Result<Self, Fault> {
+    pub(crate) fn new(
+        loaded: Loaded,
+        index: Index,
+        shared: Arc<Shared>,
+        alive: watch::Sender<()>,
+    ) -> Result<Self, Fault> {
         let work = Work::new(loaded.state, index, &loaded.mark, shared.audit.clone());
-        Ok(Self { work: Worker::start(shared.driver, work, shared.health.clone())?, shared })
+        let work = Worker::start(shared.driver, work, shared.health.clone())?;
+        Ok(Self { work, shared, _alive: alive })
     }
 
     /// Asks the thread that has the private copy.

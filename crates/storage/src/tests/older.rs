@@ -205,7 +205,7 @@ async fn a_blank_entry_at_the_end_keeps_no_version_out() {
 async fn a_stop_waits_for_what_is_committed() {
     let (disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
-    store.storage.applied_all().await.unwrap();
+    assert!(store.storage.applied_all().await.unwrap());
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(3)]).await.unwrap();
     log(&mut store).save_committed(Some(log_id(1, 1, 3))).await.unwrap();
     {
@@ -213,9 +213,23 @@ async fn a_stop_waits_for_what_is_committed() {
         assert!(futures::poll!(waiting.as_mut()).is_pending());
         let late = futures::stream::iter([Ok((entry(3), None))]);
         RaftStateMachine::<TypeConfig>::apply(&mut store.machine, late).await.unwrap();
-        waiting.await.unwrap();
+        assert!(waiting.await.unwrap());
     }
     store.storage.close();
     forget_rules(&disk);
     assert!(Storage::open_disk(&disk, Driver::Thread).is_ok(), "another version may start on it");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_does_not_wait_for_entries_that_raft_never_hands_over() {
+    let (_disk, mut store) = memory();
+    commit_range(&mut store, 0..3).await;
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(3)]).await.unwrap();
+    log(&mut store).save_committed(Some(log_id(1, 1, 3))).await.unwrap();
+
+    let mut waiting = std::pin::pin!(store.storage.applied_all());
+    assert!(futures::poll!(waiting.as_mut()).is_pending());
+
+    drop(store.machine);
+    assert!(matches!(futures::poll!(waiting), std::task::Poll::Ready(Ok(false))));
 }
