@@ -74,7 +74,8 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     until_printed(&shell, refunds, "[\"receipt-20\",20]\n[\"receipt-45\",45]").await;
 }
 
-/// Terminates TLS under a CA of its own, and sends each request to the next node.
+/// Terminates TLS under a CA of its own, and sends each request to the next node. Like some cloud
+/// load balancers, it lacks TLS 1.3 and requires a `User-Agent`.
 fn start_balancer(cluster: &Cluster, shell: &Shell, address: &str) -> Background {
     shell.output(
         "bailiwick-node certs --dir balancer --cluster balancer --shared 127.0.0.1
@@ -84,7 +85,8 @@ fn start_balancer(cluster: &Cluster, shell: &Shell, address: &str) -> Background
     let mut lines = vec![
         "mode http".to_owned(),
         "balance roundrobin".to_owned(),
-        format!("bind {address} ssl crt balancer/both.pem"),
+        format!("bind {address} ssl crt balancer/both.pem ssl-max-ver TLSv1.2"),
+        "http-request deny unless { hdr(user-agent) -m found }".to_owned(),
         format!("default-server ssl verify required ca-file '{}'", cluster.ca().display()),
     ];
     for (index, node) in cluster.nodes().iter().enumerate() {

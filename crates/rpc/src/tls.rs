@@ -26,7 +26,7 @@ use crate::preface::{ClientHello, Refusal};
 /// Nodes are upgraded together, so they need nothing older.
 const PEER_VERSIONS: &[&SupportedProtocolVersion] = &[&rustls::version::TLS13];
 
-/// Gateways in front of the callers' listeners may be older.
+/// Gateways and load balancers in front of the callers' listeners may be older.
 const CALLER_VERSIONS: &[&SupportedProtocolVersion] =
     &[&rustls::version::TLS13, &rustls::version::TLS12];
 
@@ -311,7 +311,7 @@ pub fn caller_client_config(
     own: Option<&KeyFiles>,
 ) -> Result<Arc<ClientConfig>, TlsError> {
     let builder = ClientConfig::builder_with_provider(provider())
-        .with_protocol_versions(PEER_VERSIONS)?
+        .with_protocol_versions(CALLER_VERSIONS)?
         .with_root_certificates(roots_of(ca, read_certificates(ca)?)?);
     let config = match own {
         Some(own) => {

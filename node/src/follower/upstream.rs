@@ -15,7 +15,7 @@ use bailiwick_storage::codec::strict;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, USER_AGENT};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rand::seq::SliceRandom;
@@ -95,7 +95,8 @@ impl Upstream {
 
     async fn post(&mut self, path: &str, body: &impl Serialize) -> Result<Bytes, BoxError> {
         let request = Request::post(path)
-            .header(HOST, self.address())
+            .header(HOST, host_header(self.address()))
+            .header(USER_AGENT, "bailiwick")
             .header(AUTHORIZATION, format!("Bearer {}", self.token.reveal()))
             .header(CONTENT_TYPE, "application/msgpack")
             .body(Full::from(strict::to_named(body)))?;
@@ -163,6 +164,11 @@ impl Upstream {
     }
 }
 
+/// Omits the default port, because load balancers route by the header's exact text.
+fn host_header(address: &str) -> &str {
+    address.strip_suffix(":443").unwrap_or(address)
+}
+
 /// The start of the certificate that a handshake has refused as not valid yet.
 fn future_start(error: &BoxError) -> Option<Tick> {
     let cause = error.downcast_ref::<std::io::Error>()?.get_ref()?;
@@ -180,5 +186,17 @@ struct FixedTime(Tick);
 impl TimeProvider for FixedTime {
     fn current_time(&self) -> Option<UnixTime> {
         Some(UnixTime::since_unix_epoch(Duration::from_millis(self.0.0)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::host_header;
+
+    #[test]
+    fn the_host_header_omits_only_the_default_port() {
+        assert_eq!(host_header("office.example:443"), "office.example");
+        assert_eq!(host_header("[::1]:443"), "[::1]");
+        assert_eq!(host_header("office.example:8443"), "office.example:8443");
     }
 }
