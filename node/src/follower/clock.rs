@@ -13,6 +13,15 @@ use serde::{Deserialize, Serialize};
 const AGE_AFTER_REBOOT: Duration = Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN + 1);
 /// How long after a boot a time server may still be setting the clock.
 const STARTUP: Duration = Duration::from_secs(600);
+/// How far a working hardware clock may be behind the system's, for example if it keeps local time.
+const HARDWARE_CLOCK_LAG_MAX: Duration = Duration::from_secs(86_400);
+
+/// Whether a hardware clock can tell how long the machine was switched off. One without a working
+/// battery starts again in the past, which goes unnoticed if the system restores its last time.
+pub fn has_kept_time(hardware_clock: Option<Duration>, saved: Option<&Anchor>) -> bool {
+    let saved_time = saved.map_or(Duration::ZERO, |anchor| anchor.steady_wall);
+    hardware_clock.is_some_and(|time| saved_time.saturating_sub(time) <= HARDWARE_CLOCK_LAG_MAX)
+}
 
 /// What a follower knew at one moment. Within one boot, the boot clock advances it.
 ///

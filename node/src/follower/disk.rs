@@ -66,6 +66,11 @@ impl Disk {
         Ok(Some((Update { lease, parts }, anchor, marks)))
     }
 
+    /// Reads the anchor that was saved last. [`Self::load`] reports a damaged one.
+    pub fn saved_anchor(&self) -> Option<Anchor> {
+        Some(read_record(&self.directory).ok()??.anchor)
+    }
+
     /// Saves a copy, and deletes all older parts. A damaged part is written again.
     pub fn save(&self, Held { copy, anchor }: &Held, marks: &Marks) -> Result<(), BoxError> {
         let mut kept = vec![self.file(LEASE)];

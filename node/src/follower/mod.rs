@@ -91,12 +91,14 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let disk = Disk::open(&config.data)?;
 
     let runtime = &Handle::current();
+    let has_hardware_clock =
+        clock::has_kept_time(host.hardware_clock(), disk.saved_anchor().as_ref());
     let source = Arc::new(Source::new(
         host.boot_id(),
-        host.has_hardware_clock(),
-        trusts_clock(host, config),
+        has_hardware_clock,
+        trusts_clock(has_hardware_clock, config),
     ));
-    *source.machine.lock() = describe_machine(host);
+    *source.machine.lock() = describe_machine(has_hardware_clock);
     source.set_blocks(Blocks::read(&config.data)?);
 
     let pdp = build_pdp(config, &source)?;
@@ -222,17 +224,17 @@ fn build_pdp(config: &FollowerConfig, source: &Arc<Source>) -> Result<Pdp, BoxEr
     Ok(Pdp::new(reader, admission, KeySets::load(None, &config.data)?, start_decision_log(log)?))
 }
 
-fn describe_machine(host: &dyn Host) -> Machine {
+fn describe_machine(has_hardware_clock: bool) -> Machine {
     let build = crate::cluster::build();
 
     let mut machine = Machine::default();
     machine.build = Some(format!("{} ({})", build.version_text(), build.commit_text()));
-    machine.lacks_hardware_clock = !host.has_hardware_clock();
+    machine.lacks_hardware_clock = !has_hardware_clock;
     machine
 }
 
-fn trusts_clock(host: &dyn Host, config: &FollowerConfig) -> bool {
-    if host.has_hardware_clock() {
+fn trusts_clock(has_hardware_clock: bool, config: &FollowerConfig) -> bool {
+    if has_hardware_clock {
         return true;
     }
 
@@ -241,7 +243,10 @@ fn trusts_clock(host: &dyn Host, config: &FollowerConfig) -> bool {
     } else {
         "the follower may permit expired grants"
     };
-    warn!("this machine has no hardware clock: after a reboot while offline, {consequence}");
+    warn!(
+        "this machine has no hardware clock, or its battery has failed: after a reboot while \
+         offline, {consequence}"
+    );
     !config.require_hardware_clock
 }
 

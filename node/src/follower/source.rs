@@ -63,7 +63,7 @@ pub enum Unusable {
     Expired,
     #[error("the clock is behind the time of the last run: correct it, or restore the connection")]
     ClockBehind,
-    #[error("this machine has rebooted, and has no hardware clock: restore the connection")]
+    #[error("this machine has rebooted, and has no working hardware clock: restore the connection")]
     ClockUntrusted,
 }
 

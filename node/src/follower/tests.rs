@@ -15,7 +15,7 @@ use bailiwick_storage::codec::strict;
 use tempfile::TempDir;
 
 use super::blocks::Blocks;
-use super::clock::Anchor;
+use super::clock::{Anchor, has_kept_time};
 use super::disk::Disk;
 use super::restrictions::Restrictions;
 use super::source::Held;
@@ -222,6 +222,23 @@ fn an_upstream_is_an_https_url_without_a_path() {
     {
         assert!(parse(text).is_err(), "{text}");
     }
+}
+
+#[test]
+fn a_hardware_clock_that_has_lost_the_time_counts_as_missing() {
+    let hours = |count: u64| Duration::from_secs(count * 3_600);
+    let shutdown = Timestamp { boot: hours(9), wall: hours(500_000) };
+    let saved = Anchor::new(Duration::ZERO, Tick(0), shutdown, Some("first".into()));
+
+    let next_morning = shutdown.wall + hours(10);
+    let in_local_time = shutdown.wall - hours(12);
+    let reset = hours(260_000);
+    assert!(has_kept_time(Some(next_morning), Some(&saved)));
+    assert!(has_kept_time(Some(in_local_time), Some(&saved)));
+    assert!(!has_kept_time(Some(reset), Some(&saved)));
+
+    assert!(has_kept_time(Some(next_morning), None));
+    assert!(!has_kept_time(None, None));
 }
 
 #[test]

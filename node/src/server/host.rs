@@ -1,8 +1,9 @@
 //! What a node takes from the machine that it runs on. The simulation provides another host.
 
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
 
 use bailiwick_pdp::freshness::{boot_id, wall_clock};
 use bailiwick_rpc::net::{Net, QuietTcp, Tcp};
@@ -39,9 +40,10 @@ pub trait Host: Send + Sync + 'static {
         boot_id()
     }
 
-    /// Whether the machine has a clock that runs while it is switched off.
-    fn has_hardware_clock(&self) -> bool {
-        Path::new("/sys/class/rtc/rtc0").exists()
+    /// The hardware clock's time since the Unix epoch, if the machine has one that can be read.
+    fn hardware_clock(&self) -> Option<Duration> {
+        let seconds = fs::read_to_string("/sys/class/rtc/rtc0/since_epoch").ok()?;
+        seconds.trim().parse().ok().map(Duration::from_secs)
     }
 
     /// Installs a signal handler, and returns the signals that it receives.

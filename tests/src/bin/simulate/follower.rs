@@ -202,8 +202,8 @@ impl Host for Boot {
         Some(self.0.to_string())
     }
 
-    fn has_hardware_clock(&self) -> bool {
-        false
+    fn hardware_clock(&self) -> Option<Duration> {
+        None
     }
 
     fn signal(&self, _: SignalKind) -> io::Result<BoxStream<'static, ()>> {
