@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, propose, withdraw};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
 use bailiwick_policy::codec;
 use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::command::*;
@@ -21,9 +20,9 @@ use bailiwick_policy::decide::request::{Ask, Context, Subject, Verdict};
 use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
+use bailiwick_policy::model::admin_module::AdminModule;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{AuditRow, Outcome};
-use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
@@ -32,6 +31,8 @@ use bailiwick_policy::temporary_places::settled;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use sha2::{Digest, Sha256};
+
+use crate::administrators::{Administrator, contains, is_delegated};
 
 pub const USERS: [&str; 8] = ["ann", "adm", "nor", "sam", "sid", "kim", "lee", "max"];
 pub const STORES: [&str; 4] = ["north-1", "north-2", "south-1", "south-2"];
@@ -242,14 +243,6 @@ pub const STORE_PLACES: [&str; 4] =
 pub const SCOPED: usize = SCOPES.len() + ACTIONS.len();
 pub const QUESTIONS: usize = SCOPED + PERMISSIONS.len() + CALLS.len();
 
-/// Whether somebody administers anything at a store.
-pub fn administers(rights: &AdminRights<'_>, place: &Place) -> bool {
-    rights.is_admin() && rights.reaches(place)
-        || AdminModule::ALL
-            .iter()
-            .any(|sub| Action::ALL.iter().any(|action| rights.holds(*sub, *action, place)))
-}
-
 /// The zones and concepts that stores, zones and concepts are moved to.
 fn entered(changes: &[Delta]) -> Vec<Place> {
     let sites = |object: &Option<Stored>| match object {
@@ -285,13 +278,13 @@ pub fn with_stores_open(state: &State) -> State {
 pub fn is_lent_to(state: &State, subject: &str, place: &Place) -> bool {
     let org = &state.orgs["acme"];
     let Some(user) = subject.strip_prefix("user:") else { return false };
-    org.attachments.placed_memberships(&id(user)).iter().any(|it| it.place.covers(org, place))
+    org.attachments.placed_memberships(&id(user)).iter().any(|it| contains(org, &it.place, place))
 }
 
 /// Whether somebody administers anything at each of a user's own places.
-fn administers_home(rights: &AdminRights<'_>, subject: &str) -> bool {
+fn administers_home(rights: &Administrator<'_>, subject: &str) -> bool {
     let user = &rights.org.users[subject.trim_start_matches("user:")];
-    user.more().places.iter().all(|place| administers(rights, place))
+    user.more().places.iter().all(|place| rights.administers(place))
 }
 
 /// What an actor can give through `may-assign`.
@@ -320,7 +313,7 @@ pub fn fault_with(
     if had == has {
         return None;
     }
-    let rights = AdminRights::for_user(before, "acme", actor)?;
+    let rights = Administrator::find(before, actor)?;
     let of_actor = [Delta { before: None, after: Some(Stored::User(rights.user.clone().into())) }];
     let access_in = |state: &State| access(&with_stores_open(state), &moments, &of_actor);
     let own = LazyCell::new(|| access_in(before));
@@ -336,9 +329,9 @@ pub fn fault_with(
         matches!(change.after, Some(Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)))
     };
     let moves = changes.iter().any(is_place)
-        && entered(changes).iter().all(|place| administers(&rights, place));
+        && entered(changes).iter().all(|place| rights.administers(place));
     let owns = |subject: &str| {
-        AdminRights::for_user(before, "acme", subject.trim_start_matches("user:"))
+        Administrator::find(before, subject.trim_start_matches("user:"))
             .is_some_and(|rights| rights.is_owner())
     };
     // A user's present admin may take rights that would also apply at a later temporary place.
@@ -352,7 +345,7 @@ pub fn fault_with(
         let org = &after.orgs["acme"];
         let user = subject.strip_prefix("user:").and_then(|id| org.users.get(id));
         user.is_some_and(|user| {
-            !user.active && !user.more().places.iter().any(|own| own.covers(org, place))
+            !user.active && !user.more().places.iter().any(|own| contains(org, own, place))
         })
     };
     // An owner holds everything, whatever becomes of an endpoint.
@@ -368,7 +361,7 @@ pub fn fault_with(
             let by_other_means = subject.starts_with("application:") && question >= SCOPED;
             let given = may_give(subject, *moment, at)
                 || by_other_means
-                || (moves && administers(&rights, &place));
+                || (moves && rights.administers(&place));
             // A call that is open to everybody is permitted without regard to the place, even if
             // its store was removed. Nobody gains anything at such a place.
             let is_there = place.is_known(&after.orgs["acme"]);
@@ -379,7 +372,7 @@ pub fn fault_with(
             let is_elsewhere = is_later_elsewhere
                 || is_suspended_elsewhere(subject, &place)
                 || (is_lent_to(before, subject, &place) && administers_home(&rights, subject));
-            if old[at] && !administers(&rights, &place) && !is_elsewhere {
+            if old[at] && !rights.administers(&place) && !is_elsewhere {
                 return Some(format!("{} loses it by `{actor}`, who has no right there", what()));
             }
         }
@@ -625,9 +618,7 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
             }
         }
         let Some(row) = executed.row else { continue };
-        let is_owner =
-            AdminRights::for_user(&before, "acme", actor).is_none_or(|rights| rights.is_owner());
-        if !is_owner
+        if is_delegated(&before, actor)
             && !matches!(row.changes.as_slice(), [Delta { after: Some(Stored::Proposal(_)), .. }])
         {
             judged += 1;
@@ -697,9 +688,7 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
             };
             approved += 1;
             merged += usize::from(warnings.iter().any(|text| text.contains("proposed difference")));
-            if AdminRights::for_user(&before, "acme", actor)
-                .is_some_and(|rights| !rights.is_owner())
-            {
+            if is_delegated(&before, actor) {
                 let fault = fault(&before, &world.state, actor, &row.changes);
                 assert_eq!(fault, None, "seed {seed}, step {step}");
             }

@@ -10,6 +10,7 @@ mod ac;
 mod ac_decisions;
 mod access_group_modes;
 mod access_requests;
+mod administrators;
 mod app;
 mod attachments;
 mod chain;

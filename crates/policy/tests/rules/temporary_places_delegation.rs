@@ -4,7 +4,6 @@ use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::temporary_places::{HOUR, enrol, hours, promote};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::outcome::Code;
@@ -15,6 +14,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
 use bailiwick_testkit::random::SeededRng;
 
+use crate::administrators::is_delegated;
 use crate::histories;
 use crate::histories::{PLACES, SETS, USERS, draw_command, fault, pick};
 use crate::temporary_places::advance;
@@ -135,9 +135,7 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
             let executed = world.try_as(by(&format!("acme-{actor}")), command);
             assert_settled(&world.state);
             let Some(row) = executed.row else { continue };
-            if AdminRights::for_user(&before, "acme", actor)
-                .is_some_and(|rights| !rights.is_owner())
-            {
+            if is_delegated(&before, actor) {
                 judged += 1;
                 widened += usize::from(row.changes.iter().any(|it| it.attachment_key().is_some()));
                 let fault = fault(&before, &world.state, actor, &row.changes);

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserId};
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::mutation::Mutation;
@@ -14,6 +13,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 use super::{Step, Verdict, ensure, limits, user_of};
+use crate::administrators::Administrator;
 use crate::histories::{Assigner, QUESTIONS, SCOPED, access, fault_with, with_stores_open};
 
 /// A means of authentication, with its subject.
@@ -43,7 +43,7 @@ impl Ledger {
         }
 
         for user in responsible.iter().filter_map(|credential| user_of(before, credential)) {
-            let rights = AdminRights::for_user(before, "acme", user.as_str());
+            let rights = Administrator::find(before, user.as_str());
             let rights = rights.ok_or_else(|| format!("`{user}` acts without being active"))?;
             if rights.is_owner() {
                 continue;
@@ -65,7 +65,7 @@ impl Ledger {
     /// Whoever has made an invitation may be the one who redeems it.
     fn person_behind(&self, state: &State, credential: &CredentialId) -> Option<UserId> {
         let user = user_of(state, credential)?;
-        let rights = AdminRights::for_user(state, "acme", user.as_str())?;
+        let rights = Administrator::find(state, user.as_str())?;
         match rights.user.user_type {
             UserType::Owner => None,
             UserType::Admin => Some(user.clone()),
@@ -73,7 +73,7 @@ impl Ledger {
         }
     }
 
-    fn assigner(&self, rights: &AdminRights<'_>, after: &State) -> Assigner {
+    fn assigner(&self, rights: &Administrator<'_>, after: &State) -> Assigner {
         let managed = after.orgs["acme"].users.values().filter(|user| rights.manages(user));
         let mut assignees = BTreeSet::from_iter(managed.map(|user| format!("user:{}", user.id)));
         for ((subject, _), _) in self.0.iter().filter(|(_, user)| **user == rights.user.id) {
@@ -84,7 +84,7 @@ impl Ledger {
 }
 
 /// The state in which a user is in each group where and while they may assign it.
-fn with_assignable_groups(&AdminRights { state, org, user }: &AdminRights<'_>) -> State {
+fn with_assignable_groups(&Administrator { state, org, user }: &Administrator<'_>) -> State {
     let mut more = user.more().clone();
     let mut placed = org.attachments.placed_memberships(&user.id).clone();
     for own in org.memberships_of(user) {
@@ -138,7 +138,7 @@ fn authenticators(state: &State) -> BTreeSet<Authenticator> {
 
 fn administers(state: &State, subject: &ObjectId) -> bool {
     let ObjectId::User(_, user) = subject else { return true };
-    AdminRights::for_user(state, "acme", user.as_str()).is_some_and(|rights| rights.administers())
+    Administrator::find(state, user.as_str()).is_some_and(|rights| rights.administers_anywhere())
 }
 
 fn holds_all_of(before: &State, after: &State, user: &User, subject: &ObjectId) -> bool {

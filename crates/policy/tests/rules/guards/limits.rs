@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::ids::StoreCode;
 use bailiwick_policy::model::access_rule::{AccessRule, RuleTerms};
-use bailiwick_policy::place::{Place, cover};
+use bailiwick_policy::place::Place;
 use bailiwick_policy::state::OrgState;
 
 use super::{Step, Verdict, ensure};
+use crate::administrators::contains;
 use crate::histories::ASKED_AT;
 
 /// Judges a change for which someone other than an owner is responsible.
@@ -49,7 +50,8 @@ fn remainder(org: &OrgState, terms: &RuleTerms) -> Option<RuleTerms> {
 }
 
 fn judge_store(old: &OrgState, new: &OrgState, rule: &AccessRule, store: &StoreCode) -> Verdict {
-    let is_excepted = |org| cover(&rule.terms.except, org, &Place::Store(store.clone()));
+    let place = Place::Store(store.clone());
+    let is_excepted = |org| rule.terms.except.iter().any(|it| contains(org, it, &place));
     ensure(!is_excepted(old) || is_excepted(new), || {
         format!("`{store}` leaves an exception of `{}`", rule.id)
     })?;

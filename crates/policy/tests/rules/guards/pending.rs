@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use bailiwick_fixtures::schedules::{run, stored};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserGroupId};
 use bailiwick_policy::model::access_rule::RuleCommand;
@@ -15,7 +14,8 @@ use bailiwick_policy::state::State;
 
 use super::work::schedule_id;
 use super::{Step, Verdict, ensure, user_of, work};
-use crate::histories::{QUESTIONS, STORE_PLACES, access, administers, is_lent_to};
+use crate::administrators::Administrator;
+use crate::histories::{QUESTIONS, STORE_PLACES, access, is_lent_to};
 
 /// The pending work, as the test saw it submitted.
 #[derive(Default)]
@@ -73,7 +73,7 @@ impl Ledger {
         let Some(user) = step.credential().and_then(|it| user_of(before, it)) else {
             return Ok(());
         };
-        let rights = AdminRights::for_user(before, "acme", user.as_str()).expect("an active user");
+        let rights = Administrator::find(before, user.as_str()).expect("an active user");
         if rights.is_owner() || user_of(before, &work.credentials[0]) == Some(user) {
             return Ok(());
         }
@@ -89,7 +89,7 @@ impl Ledger {
         {
             for place in (0..old.len()).filter(|at| old[*at] != new[*at]) {
                 let place = STORE_PLACES[place / QUESTIONS];
-                let is_within_reach = administers(&rights, &bailiwick_fixtures::world::id(place))
+                let is_within_reach = rights.administers(&bailiwick_fixtures::world::id(place))
                     || is_lent_to(&unrun, &key.0, &bailiwick_fixtures::world::id(place));
                 ensure(is_within_reach, || {
                     format!(
