@@ -195,7 +195,7 @@ pub fn access(state: &State, moments: &[Tick], changes: &[Delta]) -> Access {
         return Access::new();
     }
 
-    let questions = questions();
+    let questions = Vec::from_iter(questions().into_iter().map(Question::asked));
     let mut targets = Vec::new();
     for place in STORE_PLACES {
         let context = Context { place: Some(place), ..Context::default() };
@@ -218,15 +218,36 @@ pub fn access(state: &State, moments: &[Tick], changes: &[Delta]) -> Access {
     all
 }
 
+/// What [`access`] asks at each store.
+#[derive(Clone, Copy, Debug)]
+pub enum Question {
+    Scope(&'static str),
+    Action(&'static str),
+    Permission(&'static str),
+    /// A method and a path.
+    Call(&'static str, &'static str),
+}
+
+impl Question {
+    fn asked(self) -> Asked<'static> {
+        match self {
+            Self::Scope(scope) => Asked::Plain(Ask::Scope { scope }),
+            Self::Action(action) => Asked::parse("", action).expect("an action"),
+            Self::Permission(permission) => {
+                let (module, action) = permission.rsplit_once(':').expect("a permission");
+                Asked::Plain(Ask::Module { module, action: id(action) })
+            }
+            Self::Call(method, path) => Asked::Plain(Ask::Endpoint { method, path }),
+        }
+    }
+}
+
 /// Scopes, actions, permissions and endpoints, in this order.
-fn questions() -> Vec<Asked<'static>> {
-    let scopes = SCOPES.map(|scope| Asked::Plain(Ask::Scope { scope }));
-    let actions = ACTIONS.map(|action| Asked::parse("", action).expect("an action"));
-    let permissions = PERMISSIONS.map(|permission| {
-        let (module, action) = permission.rsplit_once(':').expect("a permission");
-        Asked::Plain(Ask::Module { module, action: id(action) })
-    });
-    let calls = CALLS.map(|(method, path)| Asked::Plain(Ask::Endpoint { method, path }));
+pub fn questions() -> Vec<Question> {
+    let scopes = SCOPES.map(Question::Scope);
+    let actions = ACTIONS.map(Question::Action);
+    let permissions = PERMISSIONS.map(Question::Permission);
+    let calls = CALLS.map(|(method, path)| Question::Call(method, path));
     scopes.into_iter().chain(actions).chain(permissions).chain(calls).collect()
 }
 

@@ -9,6 +9,7 @@ mod assignments;
 mod draw;
 mod gains;
 mod identity;
+mod impacts;
 mod limits;
 mod pending;
 mod periods;
@@ -160,6 +161,7 @@ struct Coverage {
     accepted: BTreeMap<&'static str, usize>,
     /// See [`reviewed::Ledger::overtaken`].
     overtaken: usize,
+    previews: previews::Tally,
 }
 
 impl Coverage {
@@ -200,7 +202,7 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
         };
         let verdict = gains
             .judge(&step, &pending.responsible(&step))
-            .and_then(|()| previews::judge(&step))
+            .and_then(|()| coverage.previews.judge(&step))
             .and_then(|()| reviewed.judge(&step))
             .and_then(|()| pending.judge(&step))
             .and_then(|()| identity.judge(&step));
@@ -245,5 +247,6 @@ fn no_history_gets_past_a_guard() {
         assert!(has_all || seed < first + 20, "some variants are never accepted: {coverage:?}");
     }
     assert!(coverage.overtaken * 100 >= coverage.changes(), "too little overlap: {coverage:?}");
+    assert!(coverage.previews.has_compared_most(), "too many skipped previews: {coverage:?}");
     println!("from seed {first} on: {coverage:?}");
 }

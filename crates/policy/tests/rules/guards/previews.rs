@@ -1,68 +1,126 @@
 //! Nobody gains or loses access, or loses a way to sign in, unless the preview showed it. An `add`
-//! takes nothing away unless it says so.
+//! takes nothing away unless it says so. What cannot be compared is counted.
 //!
 //! A preview is compared with the final effect of its change. Whoever proposes, schedules or
 //! approves something must see what happens after the remaining approvals and the run.
+
+use std::collections::BTreeMap;
 
 use bailiwick_fixtures::credential_terms::name;
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Verb};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::impact::{Impact, PeopleRow};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 
+use super::impacts::{Change, Mention};
 use super::{Step, Verdict, ensure, work};
-use crate::histories::{QUESTIONS, STORE_PLACES, access, moments};
+use crate::histories::{Access, QUESTIONS, STORE_PLACES, access, moments, questions};
 
 /// Whoever made a proposal, one of these is another person.
 const APPROVERS: [&str; 3] = ["operator-1", "acme-ann", "acme-bob"];
 
-pub fn judge(step: &Step<'_>) -> Verdict {
-    // Nobody previews what the cluster does. `reviewed` judges the run of a schedule.
-    if *step.actor == Actor::System || matches!(step.mutation, Mutation::SignIn { .. }) {
-        return Ok(());
-    }
-    let rejection = &step.preview.rejected;
-    ensure(rejection.is_none(), || format!("the preview was rejected: {rejection:?}"))?;
-    judge_decisions(step)?;
-    judge_credentials(step)
+/// What the oracle has compared, and what it has skipped.
+#[derive(Default, Debug)]
+pub struct Tally {
+    compared_steps: usize,
+    skipped_steps: BTreeMap<Skip, usize>,
+    /// The changed decisions, by how the preview showed them.
+    mentions: BTreeMap<Mention, usize>,
+    /// The changed decisions at stores that [`is_compared`] excludes.
+    at_absent_stores: usize,
 }
 
-fn judge_decisions(step: &Step<'_>) -> Verdict {
-    let Some((after, changes)) = final_effect(step) else { return Ok(()) };
-    let impact = &step.preview.impact;
-    let moments = moments(&step.before.state, &after);
-    let [had, has] = [&step.before.state, &after].map(|state| access(state, &moments, &changes));
+/// Why the preview of a step is not compared with its effect.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Skip {
+    /// The proposer of a request may not learn its effect.
+    Request,
+    /// The proposal cannot be approved, or the schedule fails.
+    NoEffect,
+}
 
-    for (is_gain, from, to) in [(false, &had, &has), (true, &has, &had)] {
-        for (key @ (subject, moment), answers) in from {
-            let is_there = |at: usize| {
-                is_compared(&step.before.state, &after, &id(STORE_PLACES[at / QUESTIONS]))
-            };
-            let differs = |at: usize| answers[at] && !to.get(key).is_some_and(|other| other[at]);
-            let Some(at) = (0..answers.len()).find(|at| differs(*at) && is_there(*at)) else {
+impl Tally {
+    pub fn judge(&mut self, step: &Step<'_>) -> Verdict {
+        // Nobody previews what the cluster does. `reviewed` judges the run of a schedule.
+        if *step.actor == Actor::System || matches!(step.mutation, Mutation::SignIn { .. }) {
+            return Ok(());
+        }
+        let rejection = &step.preview.rejected;
+        ensure(rejection.is_none(), || format!("the preview was rejected: {rejection:?}"))?;
+
+        match final_effect(step) {
+            Ok((after, changes)) => self.judge_decisions(step, &after, &changes)?,
+            Err(skip) => *self.skipped_steps.entry(skip).or_default() += 1,
+        }
+        judge_credentials(step)
+    }
+
+    /// Whether skipping has remained the exception, for steps and for decisions.
+    pub fn has_compared_most(&self) -> bool {
+        let skipped_steps: usize = self.skipped_steps.values().sum();
+        let count = |mention| self.mentions.get(&mention).copied().unwrap_or_default();
+        let skipped_decisions = count(Mention::Counted) + self.at_absent_stores;
+
+        skipped_steps * 10 < self.compared_steps && skipped_decisions < count(Mention::Named)
+    }
+
+    fn judge_decisions(&mut self, step: &Step<'_>, after: &State, changes: &[Delta]) -> Verdict {
+        self.compared_steps += 1;
+
+        let before = &step.before.state;
+        let moments = moments(before, after);
+        let [had, has] = [before, after].map(|state| access(state, &moments, changes));
+        let losses = changed_decisions(&had, &has, false);
+        let gains = changed_decisions(&has, &had, true);
+
+        // Nodes send both kinds of examples.
+        let mut impact = step.preview.impact.clone();
+        step.preview.examples.clone().append_to(&mut impact.people);
+
+        for (moment, change) in losses.into_iter().chain(gains) {
+            if !is_compared(before, after, &change.store) {
+                self.at_absent_stores += 1;
                 continue;
-            };
+            }
 
-            let kind = if is_gain { "gain" } else { "loss" };
-            let place = STORE_PLACES[at / QUESTIONS];
-            let question = at % QUESTIONS;
-            let change =
-                format!("{kind} of {subject} at {place}, question {question}, at {moment}");
-            ensure(shows(impact, subject, is_gain), || {
-                format!("the preview hides the {change}: {:?}", impact.lines())
+            let permitting = if change.is_gain { after } else { before };
+            let mention = change.mention_in(&impact, &permitting.orgs["acme"]);
+            *self.mentions.entry(mention).or_default() += 1;
+            ensure(mention != Mention::None, || {
+                format!("the preview hides {change:?} at {moment}: {:#?}", impact.lines())
             })?;
-            ensure(
-                is_gain || !only_adds(step.mutation) || step.warns("replaces the period"),
-                || format!("an add does not warn of the {change}"),
-            )?;
+
+            let is_loss_by_add = !change.is_gain && only_adds(step.mutation);
+            ensure(!is_loss_by_add || step.warns("replaces the period"), || {
+                format!("an add does not warn of {change:?} at {moment}")
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// The permits that only the first side has, each with its moment.
+fn changed_decisions<'a>(
+    side: &'a Access,
+    other: &Access,
+    is_gain: bool,
+) -> Vec<(u64, Change<'a>)> {
+    let questions = questions();
+
+    let mut changes = Vec::new();
+    for (key @ (subject, moment), answers) in side {
+        let differs = |at: &usize| answers[*at] && !other.get(key).is_some_and(|it| it[*at]);
+        for at in (0..answers.len()).filter(differs) {
+            let question = questions[at % QUESTIONS];
+            let store = id(STORE_PLACES[at / QUESTIONS]);
+            changes.push((*moment, Change { subject, question, store, is_gain }));
         }
     }
-    Ok(())
+    changes
 }
 
 /// Whether a preview reports access at a place. It does not if the place is removed, or created
@@ -73,26 +131,18 @@ fn is_compared(before: &State, after: &State, place: &Place) -> bool {
 }
 
 /// The state in which a step ends if nothing else happens first, and the changes that lead there.
-/// `None` if it never takes effect, or if it is a request, whose proposer may not learn its effect.
-fn final_effect(step: &Step<'_>) -> Option<(State, Vec<Delta>)> {
+fn final_effect(step: &Step<'_>) -> Result<(State, Vec<Delta>), Skip> {
     let mut world = step.after.clone();
     let mut changes = step.changes.to_vec();
     while let Some(work) = work::created(&world.state, &changes) {
         if work::is_request(&world.state, &work) {
-            return None;
+            return Err(Skip::Request);
         }
-        let (settled, row) = work::settle(&world, &work, &APPROVERS).ok()?;
+        let (settled, row) = work::settle(&world, &work, &APPROVERS).map_err(|_| Skip::NoEffect)?;
         world = settled;
         changes = row.changes;
     }
-    Some((world.state, changes))
-}
-
-/// Whether an impact reports that a subject gains something, or else loses something.
-fn shows(impact: &Impact, subject: &str, is_gain: bool) -> bool {
-    let has_direction = |row: &&PeopleRow| if is_gain { row.gained > 0 } else { row.lost > 0 };
-    let mut subjects = impact.people.iter().filter(has_direction).flat_map(|row| &row.examples);
-    subjects.any(|it| **it == *subject) || impact.places.iter().any(|row| row.opens == is_gain)
+    Ok((world.state, changes))
 }
 
 fn only_adds(mutation: &Mutation) -> bool {
