@@ -66,13 +66,13 @@ mod undo;
 mod user_groups;
 mod users;
 mod version_gate;
+mod warnings;
 mod widening;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::authorize;
 use bailiwick_decide::authority::visibility::{Viewer, visible};
-use bailiwick_decide::authority::{authorize, out_of_reach};
 use bailiwick_model::command::{Actor, Command, Envelope};
 use bailiwick_model::erasure::Erasure;
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision, Tick};
@@ -92,7 +92,6 @@ use draft::Draft;
 pub use events::ClusterEvent;
 #[doc(hidden)]
 pub use groups::unallocated;
-use invariants::Transition;
 #[doc(hidden)]
 pub use proposals::could_decide;
 pub use routes::is_instance;
@@ -156,7 +155,7 @@ pub fn plan_outcome(
     with_decoded(state, envelope, |submission| {
         let mut plan = plan_submission(state, submission, now)?;
         if let Some((outcome, _)) = deferred_outcome(state, submission, &plan, now)? {
-            let warnings = deduplicated([outcome.warnings, plan.warnings].concat());
+            let warnings = warnings::deduplicated([outcome.warnings, plan.warnings].concat());
             plan = Plan { warnings, ..outcome };
         }
 
@@ -263,7 +262,7 @@ fn plan_with_origin(
         plan.after = Some(after);
     }
 
-    plan.warnings = warnings(state, submission, origin, &plan);
+    plan.warnings = warnings::of_plan(state, submission, origin, &plan);
     Ok(plan)
 }
 
@@ -346,66 +345,6 @@ fn validate(
 
     authorize::check_self_lockout(state, &after, submission.actor)?;
     Ok(after)
-}
-
-/// The plan's own warnings, and those that depend on its result.
-fn warnings(
-    state: &State,
-    Submission { actor, mutation, .. }: Submission<'_>,
-    origin: Origin<'_>,
-    plan: &Plan,
-) -> Vec<Arc<str>> {
-    let changes = &plan.changes;
-    match mutation {
-        // Warnings name objects that the directory must not see.
-        Mutation::Provision { .. } => return Vec::new(),
-        Mutation::SignIn { request, .. } => return sign_ins::warnings(state, request, changes),
-        _other => {}
-    }
-
-    let mut all = plan.warnings.clone();
-    let Some(after) = &plan.after else { return deduplicated(all) };
-
-    if let Mutation::Apply { org, .. } = mutation
-        && let Some((old, new)) = state.orgs.get(org).zip(after.orgs.get(org))
-    {
-        all.extend(groups::invalid_cell_warnings(old, new, changes));
-    }
-    all.extend(proposals::warn_of_too_few_approvers(state, after, mutation));
-    all.extend(sign_ins::warn_of_own_end(state, after, actor));
-    all.extend(users::warn_of_owner_resuming(state, actor, mutation));
-    all.extend(out_of_reach::warnings(state, changes, actor));
-    all.extend(out_of_reach::warn_of_lost_places(state, changes, actor));
-
-    // A later part of a compound change can change the same objects again.
-    if !matches!(origin, Origin::Part) {
-        all.extend(applications::warn_of_no_access(after, changes));
-        all.extend(issuers::warnings(changes));
-        all.extend(followers::warnings(changes));
-        all.extend(follower_keys::warn_of_retirement(changes));
-        all.extend(exclusions::warn_of_violations(state, after, changes));
-        all.extend(exclusions::warn_of_bypasses(state, after, changes, actor));
-        all.extend(action_tables::warn_of_flaws(changes));
-        all.extend(action_tables::warn_of_time_zones(state, after, changes));
-        all.extend(issuer_options::warnings(state, after, changes));
-
-        if let Some(org) = Transition::of_changes(state, after, changes) {
-            all.extend(rules::warnings(org, changes, actor));
-            all.extend(hours::warnings(org, changes, actor));
-            all.extend(may_assign::warnings(org.old, org.new, changes));
-            all.extend(sign_in_risks::warnings(org, changes));
-            all.extend(placed_memberships::warn_of_kept(org.old, org.new, changes, after.clock));
-        }
-    }
-    deduplicated(all)
-}
-
-/// Removes repeated warnings, which arise because an approved or scheduled change also brings those
-/// of its own plan.
-fn deduplicated(mut warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
-    let mut seen = BTreeSet::new();
-    warnings.retain(|warning| seen.insert(warning.clone()));
-    warnings
 }
 
 /// Checks that the objects that the actor had read haven't changed. An object that the actor
