@@ -1,24 +1,18 @@
 //! What adding an assignment does to the period of an existing one, and the warnings about that.
 
+mod replaced;
+
 use bailiwick_model::moment::moment;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::temporary_places::lasts_for;
 
+pub(super) use self::replaced::warnings;
 use super::draft::Draft;
 
 /// Whether an assignment holds now or will hold later.
 pub(super) fn is_current(draft: &Draft<'_>, period: Bounds) -> bool {
     period.not_after.is_none_or(|end| draft.later(0) < end)
-}
-
-/// Warns that the period of `what` is replaced, unless it has expired or stays the same.
-pub(super) fn warn_of_replaced(draft: &mut Draft<'_>, what: &str, old: Bounds, new: Bounds) {
-    if old != new && is_current(draft, old) {
-        let old = describe(old);
-        let new = describe(new);
-        draft.warn(format!("this replaces the period of {what}: {new} instead of {old}"));
-    }
 }
 
 /// Warns that `what` does not get the requested period.

@@ -17,7 +17,7 @@ use bailiwick_model::stored::Stored;
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::{org as org_of, periods, user_groups};
+use super::{org as org_of, user_groups};
 
 /// An existing role: the org's own, or a predefined one.
 #[derive(Clone, Copy, Debug)]
@@ -115,12 +115,6 @@ pub(super) fn assigned(
             }
             Verb::Set | Verb::Add => {
                 let role = find(platform, org, &assign.bundle)?.id().clone();
-                if verb == Verb::Add
-                    && let Some(old) = held.iter().find(|old| old.role == role)
-                {
-                    let what = format!("role `{role}`");
-                    periods::warn_of_replaced(draft, &what, old.bounds, assign.bounds);
-                }
                 user_groups::check_future_bounds(draft, assign.bounds)?;
                 grants.retain(|grant| grant.role != role);
                 grants.push(RoleGrant { role, bounds: assign.bounds });

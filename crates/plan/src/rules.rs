@@ -24,7 +24,7 @@ use super::invariants::Transition;
 use super::objects::list_items;
 use super::temporary_places::warn;
 use super::user_groups::{check_future_bounds, whole_or_sorted};
-use super::{org as org_of, periods, user_groups, users};
+use super::{org as org_of, user_groups, users};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
@@ -165,10 +165,6 @@ fn warn_of_replaced(draft: &mut Draft<'_>, id: &RuleId, old: &RuleTerms, new: &R
     let dropped = old.except.iter().filter(|place| new.except.binary_search(place).is_err());
     let dropped = dropped.map(Place::to_string).collect();
     warn(draft, &format!("rule `{id}` no longer excepts these places"), &dropped);
-
-    if !old.bounds.is_always() {
-        periods::warn_of_replaced(draft, &format!("rule `{id}`"), old.bounds, new.bounds);
-    }
 }
 
 /// Warns of exceptions that exclude all of a rule's places, or none.

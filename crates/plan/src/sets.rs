@@ -432,7 +432,7 @@ fn into_grants(assigned: AssignedPlaces) -> Vec<SetGrant> {
 }
 
 /// Returns the places whose period an `add` leaves as it is: if it names a further place, those at
-/// which the set is already assigned. Otherwise it replaces their period. Warns of both.
+/// which the set is already assigned. Otherwise it replaces their period.
 fn kept_places<'a>(
     draft: &mut Draft<'_>,
     current: &'a [SetGrant],
@@ -450,13 +450,15 @@ fn kept_places<'a>(
 
     let all: BTreeSet<&Place> = held.values().flatten().copied().collect();
     let keeps = all.len() < named.len() && draft.state.cluster_version >= ClusterVersion::V2;
-    let warn = if keeps { periods::warn_of_kept } else { periods::warn_of_replaced };
-    for (period, places) in held {
-        let what = format!("permission set `{id}` at {}", list_items(places));
-        warn(draft, &what, period, assign.bounds);
+    if !keeps {
+        return BTreeSet::new();
     }
 
-    if keeps { all } else { BTreeSet::new() }
+    for (period, places) in held {
+        let what = format!("permission set `{id}` at {}", list_items(places));
+        periods::warn_of_kept(draft, &what, period, assign.bounds);
+    }
+    all
 }
 
 /// Warns that the holder keeps a removed set at a place that may include where it was removed.

@@ -172,8 +172,6 @@ fn combine_grants(
     if supersedes(&grant, had, draft.state.cluster_version)
         || !periods::is_current(draft, had.bounds)
     {
-        let what = format!("access control `{}`", grant.control);
-        periods::warn_of_replaced(draft, &what, had.bounds, grant.bounds);
         return Ok(grant);
     }
 
@@ -361,7 +359,6 @@ pub(super) fn assign_members(
         Verb::Set | Verb::Add => {
             check_future_bounds(draft, bounds)?;
             draft.read(ObjectId::UserGroup(org.clone(), group.id.clone()));
-            warn_of_memberships(draft, state, &group.id, &named, bounds);
             for user in named.iter().filter_map(|id| state.users.get(*id)) {
                 join(draft, user, &group.id, bounds);
             }
@@ -415,29 +412,6 @@ pub(super) fn check_batch_size(users: usize) -> Result<(), Rejection> {
         "too many users ({users}): one change can have at most {MEMBERS_MAX}; send them in batches"
     );
     Err(Rejection::new(RejectionCode::TooMany, message))
-}
-
-/// Warns of the members whose period is replaced, once for each of their present periods.
-fn warn_of_memberships(
-    draft: &mut Draft<'_>,
-    org: &OrgState,
-    group: &UserGroupId,
-    users: &BTreeSet<&UserId>,
-    new: Bounds,
-) {
-    let mut by_period: BTreeMap<Bounds, Vec<&str>> = BTreeMap::new();
-    for user in users.iter().filter_map(|id| org.users.get(*id)) {
-        let old = user.more().groups.iter().find(|membership| membership.group == *group);
-        if let Some(old) = old.filter(|old| old.bounds != new) {
-            by_period.entry(old.bounds).or_default().push(user.id.as_str());
-        }
-    }
-
-    by_period.retain(|old, _| periods::is_current(draft, *old));
-    for (old, members) in by_period.into_iter().take(EXAMPLES_MAX) {
-        let what = format!("the membership of {} in `{group}`", list_names(&members));
-        periods::warn_of_replaced(draft, &what, old, new);
-    }
 }
 
 pub(super) fn join(draft: &mut Draft<'_>, user: &User, group: &UserGroupId, bounds: Bounds) {

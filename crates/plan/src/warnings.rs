@@ -16,8 +16,8 @@ use bailiwick_model::stored::Delta;
 use super::invariants::Transition;
 use super::{
     Origin, Plan, action_tables, applications, exclusions, follower_keys, followers, groups, hours,
-    issuer_options, issuers, may_assign, placed_memberships, proposals, rules, sign_in_risks,
-    sign_ins, users,
+    issuer_options, issuers, may_assign, periods, placed_memberships, proposals, rules,
+    sign_in_risks, sign_ins, users,
 };
 
 /// The command's own warnings, and those about its changes.
@@ -62,6 +62,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(sign_ins::warn_of_own_end(before, after, actor));
     all.extend(out_of_reach::warnings(before, changes, actor));
     all.extend(out_of_reach::warn_of_lost_places(before, changes, actor));
+    all.extend(periods::warnings(changes, after.clock));
     all.extend(applications::warn_of_no_access(after, changes));
     all.extend(issuers::warnings(changes));
     all.extend(followers::warnings(changes));

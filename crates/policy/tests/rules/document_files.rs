@@ -306,7 +306,8 @@ fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
         matches!(&told[..], [one] if one.contains("start immediately") && one.ends_with("`user-group:pickers`")),
         "{told:?}"
     );
-    assert!(warned(&mut world, right + 3 * DAY).is_empty());
+    let told = warned(&mut world, right + 3 * DAY);
+    assert!(matches!(&told[..], [one] if one.contains("replaces the period")), "{told:?}");
 }
 
 #[test]
