@@ -1,11 +1,12 @@
 //! Sets, edits and removes rules, also together with their groups and places (AC-24, AC-27).
 
 mod validation;
+pub(super) mod widening;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::access_rule::{
     AccessRule, RuleAction, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
 };
@@ -57,9 +58,6 @@ pub(super) fn plan(
         check_future_bounds(draft, terms.bounds)?;
     }
 
-    if let Some(old) = old {
-        warn_of_replaced(draft, id, old, &terms);
-    }
     draft.read(ObjectId::UserGroup(code.clone(), terms.group.clone()));
     draft.put(
         AccessRule { org: code.clone(), id: id.clone(), terms, meta: draft.new_meta() }.into(),
@@ -122,6 +120,17 @@ pub(super) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
     warnings
 }
 
+/// Names some rules, unless the actor does not see them. `None` if there are none.
+pub(super) fn list_rules(org: Transition<'_>, ids: &[&RuleId], actor: &Actor) -> Option<String> {
+    // A viewer sees all rules or none.
+    let first = AccessRule::object_id(&org.new.org.org, ids.first()?);
+    if Viewer::of_actor(org.after, actor).is_some_and(|it| visible(&it, org.after, &first)) {
+        Some(format!("these rules: {}", list_items(ids)))
+    } else {
+        Some("rules that you cannot see".to_owned())
+    }
+}
+
 /// The rules that some changes create or edit.
 fn written(changes: &[Delta]) -> impl Iterator<Item = &AccessRule> {
     changes.iter().filter_map(|change| match &change.after {
@@ -153,18 +162,6 @@ fn apply_edit(org: &OrgState, old: &RuleTerms, edit: &RuleEdit) -> Result<RuleTe
             not_after: until.map_or(old.bounds.not_after, TimeLimit::tick),
         },
     })
-}
-
-/// Warns of the restrictions that a command drops by not repeating them.
-fn warn_of_replaced(draft: &mut Draft<'_>, id: &RuleId, old: &RuleTerms, new: &RuleTerms) {
-    if new.at.is_empty() {
-        let places = old.at.iter().map(Place::to_string).collect();
-        warn(draft, &format!("rule `{id}` is no longer limited to these places"), &places);
-    }
-
-    let dropped = old.except.iter().filter(|place| new.except.binary_search(place).is_err());
-    let dropped = dropped.map(Place::to_string).collect();
-    warn(draft, &format!("rule `{id}` no longer excepts these places"), &dropped);
 }
 
 /// Warns of exceptions that exclude all of a rule's places, or none.

@@ -75,6 +75,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
 
     let Some(org) = Transition::of_changes(before, after, changes) else { return all };
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
+    all.extend(rules::widening::warnings(org, changes, actor));
     all.extend(rules::warnings(org, changes, actor));
     all.extend(hours::warnings(org, changes, actor));
     all.extend(may_assign::warnings(org.old, org.new, changes));

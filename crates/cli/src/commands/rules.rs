@@ -1,6 +1,5 @@
 //! The `rule` commands.
 
-use std::fmt::Display;
 use std::sync::Arc;
 
 use bailiwick_admin::results::attachments::AttachedFields;
@@ -17,7 +16,7 @@ use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
 
 use super::users::user_id;
 use super::{bundle, nothing_to_change};
-use crate::action::{Action, Plan};
+use crate::action::Action;
 use crate::api::CallError;
 use crate::args::{EditRule, ListRules, RuleLimits, RuleVerb, When};
 use crate::context::Context;
@@ -40,7 +39,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action
             };
             command(context, id, RuleCommand::Set(terms)).await
         }),
-        RuleVerb::Edit(args) => Action::plan(edit(context, args)),
+        RuleVerb::Edit(args) => Action::command(edit(context, args)),
         RuleVerb::Remove { id } => Action::command(command(context, id, RuleCommand::Remove)),
         RuleVerb::List(args) => Action::query(list(context, args)),
         RuleVerb::Show { id } => Action::query(show(context, id)),
@@ -66,7 +65,7 @@ async fn command(
     Ok(Mutation::Rule { org: context.org().await?, id: id.clone(), request }.into_command())
 }
 
-async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> {
+async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliError> {
     let limits = &args.limits;
     let [from, until] = context.moments([limits.from, limits.until]).await?;
     let edit = RuleEdit {
@@ -83,11 +82,7 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> 
             "--group, --allow, --if, --place, --except-place, --from, --until or a --no-… flag",
         ));
     }
-    let command = command(context, &args.id, RuleCommand::Edit(edit)).await?;
-
-    let current = find(context, &args.id, context.at_for_change()).await?;
-    let warnings = current.map(|(rule, _)| replacement_warnings(&rule.terms, limits));
-    Ok(Plan { warnings: warnings.unwrap_or_default(), ..Plan::from(vec![command]) })
+    command(context, &args.id, RuleCommand::Edit(edit)).await
 }
 
 fn new_list<T: Clone>(given: &[T], clears: bool) -> Option<Vec<T>> {
@@ -96,30 +91,6 @@ fn new_list<T: Clone>(given: &[T], clears: bool) -> Option<Vec<T>> {
 
 fn new_time_limit(given: Option<Tick>, clears: bool) -> Option<TimeLimit> {
     if clears { Some(TimeLimit::Unlimited) } else { given.map(TimeLimit::At) }
-}
-
-/// Someone who takes a flag for an addition would drop the rule's other limits without noticing.
-fn replacement_warnings(current: &RuleTerms, given: &RuleLimits) -> Vec<String> {
-    let warnings = [
-        dropped_values("--if", &current.tests, &given.tests),
-        dropped_values("--place", &current.at, &given.places),
-        dropped_values("--except-place", &current.except, &given.except),
-    ];
-    warnings.into_iter().flatten().collect()
-}
-
-fn dropped_values<T: PartialEq + Display>(
-    flag: &str,
-    current: &[T],
-    given: &[T],
-) -> Option<String> {
-    let dropped = current.iter().filter(|value| !given.contains(value));
-    let dropped: Vec<String> = dropped.map(|value| format!("`{value}`")).collect();
-
-    if given.is_empty() || dropped.is_empty() {
-        return None;
-    }
-    Some(format!("{flag} replaces the whole list, so the rule loses {}", dropped.join(", ")))
 }
 
 async fn list(context: &Context<'_>, args: &ListRules) -> Result<RowsView<RuleList>, CliError> {

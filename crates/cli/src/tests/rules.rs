@@ -163,11 +163,11 @@ fn edit_replaces_the_given_fields_and_set_replaces_all() {
 fn an_edit_that_looks_like_an_addition_names_what_it_drops() {
     let fake = shop();
     let edit = "rule edit till-refund --if 'creator != subject'";
-    let warning = "the rule loses `resource.amount in 0..50`";
+    let warning = "no longer requires: `resource.amount in 0..50`";
     assert_has(&done(&fake, &format!("preview {edit}")).stderr, warning);
 
     let repeated = done(&fake, &format!("{edit} --if 'resource.amount in 0..50'"));
-    assert!(!repeated.stderr.contains("the rule loses"), "{repeated:?}");
+    assert!(!repeated.stderr.contains("no longer requires"), "{repeated:?}");
 
     let as_long = format!("preview {edit} --if 'context.mfa = true'");
     assert_has(&done(&fake, &as_long).stderr, warning);

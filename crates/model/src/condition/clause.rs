@@ -112,7 +112,7 @@ impl Clause {
 
     /// Whether one other clause covers this satisfiable one. It stops at the first difference, and
     /// so is much quicker than [`Self::is_covered_by`].
-    pub(crate) fn implies(&self, other: &Self) -> bool {
+    pub fn implies(&self, other: &Self) -> bool {
         other.dimensions().all(|dimension| {
             self.classes(dimension, &[(0, other)]).iter().all(|met| !met.is_empty())
         })

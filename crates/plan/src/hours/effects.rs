@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::command::Actor;
 use bailiwick_model::condition::{Date, is_time_zone};
@@ -21,6 +20,7 @@ use super::{entry_name, is_past};
 use crate::exclusions::moved_places;
 use crate::invariants::Transition;
 use crate::objects::list_items;
+use crate::rules::list_rules;
 
 /// Something that a store must have, or certain tests never hold there.
 struct Prerequisite {
@@ -176,13 +176,7 @@ fn list_affected_rules(
         }
     }
 
-    // A viewer sees all rules or none.
-    let first = AccessRule::object_id(&org.new.org.org, affected.first()?);
-    if Viewer::of_actor(org.after, actor).is_some_and(|it| visible(&it, org.after, &first)) {
-        Some(format!("these rules: {}", list_items(affected)))
-    } else {
-        Some("rules that you cannot see".to_owned())
-    }
+    list_rules(org, &affected, actor)
 }
 
 /// The places at whose stores a change can alter the hours, the time zone, or the need for them.
