@@ -57,7 +57,8 @@ impl Opening {
     }
 
     /// The windows that start on a date to which this entry applies.
-    fn windows_on(&self, date: Date) -> impl Iterator<Item = DayWindow> {
+    #[doc(hidden)]
+    pub fn windows_on(&self, date: Date) -> impl Iterator<Item = DayWindow> {
         let (weekly, dated): (&[Window], &[DayWindow]) = match self {
             Self::Weekly(windows) => (windows, &[]),
             Self::Dated { windows, .. } => (&[], windows),

@@ -255,7 +255,7 @@ pub(super) fn warn_of_bypasses(
 }
 
 /// Lists subjects, without naming those that the actor does not see.
-fn visible_names(state: &State, actor: &Actor, subjects: &[ObjectId]) -> String {
+pub(super) fn visible_names(state: &State, actor: &Actor, subjects: &[ObjectId]) -> String {
     const HIDDEN: &str = "subjects that you cannot see";
     let viewer = Viewer::of_actor(state, actor);
     let seen =

@@ -26,9 +26,6 @@ pub(super) fn plan(
 
     match request {
         HoursCommand::Set(opening) => {
-            if let Some(date) = opening.date().filter(|date| is_past(*date, draft.now())) {
-                draft.warn(format!("{date} is in the past: check the year"));
-            }
             let meta = draft.new_meta();
             draft.put(
                 Hours { org: code.clone(), place: place.clone(), opening: opening.clone(), meta }

@@ -7,7 +7,7 @@ use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::command::Actor;
 use bailiwick_model::condition::{Date, is_time_zone};
 use bailiwick_model::hours::Opening;
-use bailiwick_model::ids::{StoreCode, Tick};
+use bailiwick_model::ids::{ObjectId, StoreCode, Tick};
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
@@ -17,7 +17,7 @@ use bailiwick_model::temporary_places::has_time_left;
 use itertools::Itertools;
 
 use super::{entry_name, is_past};
-use crate::exclusions::moved_places;
+use crate::exclusions::{moved_places, visible_names};
 use crate::invariants::Transition;
 use crate::objects::list_items;
 use crate::rules::list_rules;
@@ -44,6 +44,23 @@ const PREREQUISITES: [Prerequisite; 2] = [
 ];
 
 pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
+    let mut warnings = warn_of_past_dates(changes, org.after.tick);
+    warnings.extend(warn_of_rules(org, changes, actor));
+    warnings.into_iter().map(Arc::from).collect()
+}
+
+fn warn_of_past_dates(changes: &[Delta], now: Tick) -> Vec<String> {
+    let dates = changes.iter().filter_map(|change| match &change.after {
+        Some(Stored::Hours(hours)) => hours.opening.date(),
+        _other => None,
+    });
+    let past = BTreeSet::from_iter(dates.filter(|date| is_past(*date, now)));
+
+    let listed = past.into_iter().take(EXAMPLES_MAX);
+    listed.map(|date| format!("{date} is in the past: check the year")).collect()
+}
+
+fn warn_of_rules(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<String> {
     let places: BTreeSet<Place> = changes.iter().flat_map(concerned_places).collect();
     if places.is_empty() || unexpired(org.new, org.after.clock, RuleTerms::reads_time).is_empty() {
         return Vec::new();
@@ -54,7 +71,62 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
 
     let stores = places.iter().flat_map(|place| org.new.stores_in(place)).collect();
     warnings.extend(PREREQUISITES.iter().filter_map(|it| it.warn_of_unmet(org, &stores)));
-    warnings.into_iter().map(Arc::from).collect()
+    warnings.extend(warn_of_opened_stores(org, &stores, actor));
+    warnings
+}
+
+/// Names the stores that inherited hours for a date open, although they are closed on that day of
+/// the week (AC-28).
+fn warn_of_opened_stores(
+    org: Transition<'_>,
+    stores: &BTreeSet<StoreCode>,
+    actor: &Actor,
+) -> Vec<String> {
+    if unexpired(org.new, org.after.clock, RuleTerms::reads_hours).is_empty() {
+        return Vec::new();
+    }
+
+    let mut by_entry: BTreeMap<(Date, &Place), Vec<ObjectId>> = BTreeMap::new();
+    for store in stores {
+        let place = Place::Store(store.clone());
+        let already = opening_entries(org.old, &place);
+        for (date, source) in opening_entries(org.new, &place) {
+            if !is_past(date, org.after.tick) && already.iter().all(|(it, _)| *it != date) {
+                let id = ObjectId::Store(org.new.org.org.clone(), store.clone());
+                by_entry.entry((date, source)).or_default().push(id);
+            }
+        }
+    }
+
+    let mut warnings = Vec::new();
+    for ((date, source), stores) in by_entry.into_iter().take(EXAMPLES_MAX) {
+        warnings.push(format!(
+            "the hours for {date} at {source} open {}, whose weekly hours have none on that day: \
+             to keep them closed, set their own hours for that date",
+            visible_names(org.after, actor, &stores)
+        ));
+    }
+    warnings
+}
+
+/// The dates on which a store is open only by the entry of a place above its weekly hours, with
+/// those places.
+fn opening_entries<'a>(org: &'a OrgState, store: &Place) -> Vec<(Date, &'a Place)> {
+    let Some(weekly) = org.nearest_hours(store, None).filter(|it| it.place != Place::Org) else {
+        return Vec::new();
+    };
+
+    let mut entries = Vec::new();
+    for dated in org.effective_hours(store) {
+        if let Some(date) = dated.opening.date()
+            && !dated.opening.is_closed()
+            && weekly.opening.windows_on(date).next().is_none()
+            && !weekly.place.covers(org, &dated.place)
+        {
+            entries.push((date, &dated.place));
+        }
+    }
+    entries
 }
 
 impl Prerequisite {
