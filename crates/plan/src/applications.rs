@@ -69,7 +69,7 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
         meta: draft.new_meta(),
     };
 
-    warn_of_ineffective_group(draft, state, &application);
+    read_group(draft, state, &application);
     if let Some(key) = key {
         put_key(draft, &application, key)?;
     }
@@ -126,7 +126,7 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
     record.external = external.unwrap_or(record.external);
 
     if !group.is_keep() {
-        warn_of_ineffective_group(draft, state, &record);
+        read_group(draft, state, &record);
     }
     draft.put(Stored::Application(Arc::new(record)));
     Ok(())
@@ -158,25 +158,39 @@ pub(super) fn assign(
 
     let changed =
         Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
-    warn_of_ineffective_group(draft, state, &changed);
+    read_group(draft, state, &changed);
     draft.put(Stored::Application(Arc::new(changed)));
     Ok(())
 }
 
-/// Warns of an access group that doesn't narrow what the default role grants. Also makes the plan
-/// depend on that group.
-fn warn_of_ineffective_group(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
-    let Some(group) = &application.group else { return };
-    draft.read(ObjectId::Group(org.org.org.clone(), group.clone()));
-
-    if let Some(role) = &draft.state.platform.default_role
-        && application.roles.iter().any(|grant| grant.role == *role)
-    {
-        draft.warn(format!(
-            "access group `{group}` does not restrict what role `{role}` grants: remove the role \
-             to restrict the application"
-        ));
+/// Makes the plan depend on an application's access group.
+fn read_group(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
+    if let Some(group) = &application.group {
+        draft.read(ObjectId::Group(org.org.org.clone(), group.clone()));
     }
+}
+
+/// Warns of the access groups that don't narrow what the default role grants.
+pub(super) fn warn_of_ineffective_groups(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
+    let Some(role) = &after.platform.default_role else { return Vec::new() };
+
+    let mut warnings = Vec::new();
+    for change in changes {
+        let Some(Stored::Application(new)) = &change.after else { continue };
+        let is_as_before = matches!(&change.before, Some(Stored::Application(old))
+            if old.group == new.group && old.roles == new.roles);
+
+        if let Some(group) = new.group.as_ref().filter(|_| !is_as_before)
+            && new.roles.iter().any(|grant| grant.role == *role)
+        {
+            let warning = format!(
+                "access group `{group}` does not restrict what role `{role}` grants: remove the \
+                 role to restrict the application"
+            );
+            warnings.push(warning.into());
+        }
+    }
+    warnings
 }
 
 /// Warns of the applications that the changes create without any access, or leave without it.

@@ -18,7 +18,6 @@ use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::objects::list_items;
 use super::{org as org_of, sets, user_groups, users};
 
 pub(super) fn assign(
@@ -90,24 +89,6 @@ pub(super) fn groups_naming<'a>(
     let groups = org.attachments.all_group_sets();
     let naming = groups.filter(|(_, sets)| places_of(sets).any(|place| places.contains(place)));
     naming.map(|(group, _)| group).collect()
-}
-
-/// Warns that a set which is taken from a user stays in effect through the user's groups.
-pub(super) fn warn_of_inherited(draft: &mut Draft<'_>, org: &OrgState, user: &User, set: &SetId) {
-    let now = draft.later(0);
-    let groups: BTreeSet<&str> = org
-        .sets_of(user)
-        .filter(|held| held.grant.set == *set && held.bounds.not_after.is_none_or(|end| now < end))
-        .filter_map(|held| Some(held.group?.as_str()))
-        .collect();
-    if !groups.is_empty() {
-        draft.warn(format!(
-            "`user:{}` still has permission set `{set}` through user group {}: end the \
-             membership to take it away",
-            user.id,
-            list_items(groups)
-        ));
-    }
 }
 
 /// Validates a group's new or changed sets. An assignment that the group already had may stay.

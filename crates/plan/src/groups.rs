@@ -256,11 +256,6 @@ pub(super) fn allocate(
     };
     if let Some(id) = &group {
         draft.read(ObjectId::Group(org.clone(), id.clone()));
-    } else if state.org.default_group.is_none() {
-        draft.warn(
-            "the organisation has no default group, so stores without an allocated group are \
-             denied all access",
-        );
     }
 
     let observe = observe && group.is_some();
@@ -380,6 +375,24 @@ pub(super) fn invalid_cell_warnings(
         faults.map(|fault| format!("access group `{}`: {fault}", group.name).into())
     });
     warnings.take(EXAMPLES_MAX).collect()
+}
+
+/// Warns of the stores that the changes leave with neither a group nor a default (AG-26).
+pub(super) fn warn_of_stores_without_group(org: &OrgState, changes: &[Delta]) -> Option<Arc<str>> {
+    if org.org.default_group.is_some() {
+        return None;
+    }
+
+    let stores = changes.iter().filter_map(|change| match (&change.before, &change.after) {
+        (Some(Stored::Store(old)), _) if old.group.is_none() => None,
+        (_, Some(Stored::Store(new))) => new.group.is_none().then_some(&new.code),
+        _other => None,
+    });
+    let stores = super::objects::list_items(stores);
+
+    let problem = "the organisation has no default group, so calls by these stores and their tills \
+                   are denied until a group is allocated to them";
+    (!stores.is_empty()).then(|| format!("{problem}: {stores}").into())
 }
 
 fn cell_fault(org: &OrgState, old_cells: &[Grant], cell: &Grant) -> Option<Rejection> {

@@ -80,7 +80,7 @@ pub(super) fn put_stores(
     }
 
     if state.org.default_group.is_none() {
-        check_without_default_group(draft, created)?;
+        check_without_default_group(created)?;
     }
     Ok(())
 }
@@ -101,20 +101,13 @@ fn new_store(draft: &Draft<'_>, org: &OrgCode, row: &StoreRow) -> Result<Store, 
 }
 
 /// Several new stores need a default group first; a single one only causes a warning (AG-26).
-fn check_without_default_group(draft: &mut Draft<'_>, created: usize) -> Result<(), Rejection> {
-    match created {
-        0 => {}
-        1 => draft.warn(
-            "the organisation has no default group, so calls by the new store and its tills are \
-             denied until a group is allocated to it",
-        ),
-        _several => {
-            let message =
-                format!("{created} new stores require a default group: set one, then import again");
-            return Err(Rejection::new(RejectionCode::DefaultGroupRequired, message));
-        }
+fn check_without_default_group(created: usize) -> Result<(), Rejection> {
+    if created <= 1 {
+        return Ok(());
     }
-    Ok(())
+    let message =
+        format!("{created} new stores require a default group: set one, then import again");
+    Err(Rejection::new(RejectionCode::DefaultGroupRequired, message))
 }
 
 fn put_details(store: &mut Store, row: &StoreRow) {

@@ -1,5 +1,7 @@
 //! Permission sets: made, edited, and assigned to users at places (UM-7 to UM-14, UM-17, UM-22).
 
+pub(super) mod no_effect;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -16,7 +18,6 @@ use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::{OrgState, SET, State};
 use bailiwick_model::stored::Stored;
-use bailiwick_model::temporary_places::{OutsideOwnPlaces, lasts_for};
 use bailiwick_model::version::ClusterVersion;
 
 use super::draft::Draft;
@@ -271,13 +272,9 @@ pub(super) fn assign(
     let mut more = record.more().clone();
     more.sets = reassigned(draft, state, &holder, &more.sets, verb, sets)?;
 
-    for assign in sets {
-        match (verb, find(draft.state, state, &assign.bundle)) {
-            (Verb::Set | Verb::Add, _) => warn_of_no_effect(draft, state, record, assign),
-            (Verb::Remove, Ok(id)) => group_sets::warn_of_inherited(draft, state, record, &id),
-            // A set that no longer exists grants nothing.
-            (Verb::Remove, Err(_)) => {}
-        }
+    // A request that changes nothing has no changes to derive its warnings from.
+    if more.sets == record.more().sets {
+        warn_of_idle_request(draft, state, record, verb, sets);
     }
 
     draft.put(Stored::User(Arc::new(record.with_more(more))));
@@ -295,7 +292,6 @@ pub(super) fn add_within_reach(
     let holder = ObjectId::User(record.org.clone(), user.clone());
     let mut more = record.more().clone();
     more.sets = reassigned(draft, org, &holder, &more.sets, Verb::Add, sets)?;
-    warn_of_owner(draft, record);
     draft.put(Stored::User(Arc::new(record.with_more(more))));
     Ok(())
 }
@@ -493,35 +489,24 @@ pub(super) fn place_required(id: &SetId) -> Rejection {
     Rejection::new(RejectionCode::PlaceRequired, message)
 }
 
-/// Warns of an assignment that lies outside the user's own places for all or part of its period,
-/// and of one to an owner.
-fn warn_of_no_effect(draft: &mut Draft<'_>, org: &OrgState, user: &User, assign: &Assign) {
-    if user.user_type == UserType::Owner {
-        return warn_of_owner(draft, user);
-    }
-
-    let permanent = org.permanent_places(user);
-    let temporary = org.temporary_places(&user.id);
+fn warn_of_idle_request(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &User,
+    verb: Verb,
+    sets: &[Assign],
+) {
     let now = draft.later(0);
-    let lasting = temporary.iter().filter(|it| lasts_for(it.bounds, assign.bounds, now));
-    let always = PlaceSet::new(org, permanent.iter().chain(lasting.map(|it| &it.place)));
-    let sometimes = PlaceSet::new(org, temporary.iter().map(|it| &it.place));
-
-    let outside = assign.places.iter().filter(|place| !always.may_meet(place));
-    let (partly, wholly): (Vec<&Place>, Vec<&Place>) =
-        outside.partition(|place| sometimes.may_meet(place));
-
-    for (places, is_partial) in [(wholly, false), (partly, true)] {
-        if !places.is_empty() {
-            let places = list_items(places);
-            draft.warn(OutsideOwnPlaces { user: &user.id, places, is_partial }.to_string());
-        }
-    }
-}
-
-fn warn_of_owner(draft: &mut Draft<'_>, user: &User) {
-    if user.user_type == UserType::Owner {
-        draft.warn(format!("`user:{}` is an owner and already has every permission", user.id));
+    for assign in sets {
+        let warnings = match (verb, find(draft.state, org, &assign.bundle)) {
+            (Verb::Set | Verb::Add, _) => {
+                no_effect::of_assignment(org, user, &assign.places, assign.bounds, now)
+            }
+            (Verb::Remove, Ok(id)) => Vec::from_iter(no_effect::of_removal(org, user, &id, now)),
+            // A set that no longer exists grants nothing.
+            (Verb::Remove, Err(_)) => Vec::new(),
+        };
+        warnings.into_iter().for_each(|warning| draft.warn(warning));
     }
 }
 

@@ -16,7 +16,7 @@ use bailiwick_model::stored::Delta;
 use super::invariants::Transition;
 use super::{
     Origin, Plan, action_tables, applications, exclusions, follower_keys, followers, groups, hours,
-    issuer_options, issuers, may_assign, periods, placed_memberships, proposals, rules,
+    issuer_options, issuers, may_assign, periods, placed_memberships, proposals, rules, sets,
     sign_in_risks, sign_ins, users,
 };
 
@@ -64,6 +64,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(out_of_reach::warn_of_lost_places(before, changes, actor));
     all.extend(periods::warnings(changes, after.clock));
     all.extend(applications::warn_of_no_access(after, changes));
+    all.extend(applications::warn_of_ineffective_groups(after, changes));
     all.extend(issuers::warnings(changes));
     all.extend(followers::warnings(changes));
     all.extend(follower_keys::warn_of_retirement(changes));
@@ -75,6 +76,8 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
 
     let Some(org) = Transition::of_changes(before, after, changes) else { return all };
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
+    all.extend(groups::warn_of_stores_without_group(org.new, changes));
+    all.extend(sets::no_effect::warnings(org.new, changes, after.clock));
     all.extend(rules::widening::warnings(org, changes, actor));
     all.extend(rules::warnings(org, changes, actor));
     all.extend(hours::warnings(org, changes, actor));
