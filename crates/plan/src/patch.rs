@@ -31,7 +31,7 @@ use bailiwick_model::version::ClusterVersion;
 use super::deferred::Pending;
 use super::draft::Draft;
 use super::invariants::places_rewritten;
-use super::{collections, group_sets, issuer_options, labels};
+use super::{collections, group_sets, issuer_options, labels, placed_memberships};
 use assignments::Run;
 use merge::{Conflict, Versions};
 
@@ -112,7 +112,9 @@ pub(super) fn reduce(
     let patches: Vec<Patch<'_>> = patches.iter().map(|patch| by_object(patch)).collect();
     let replanned = with_temporary_places(draft)?;
     merge_changes(draft, &patches, source)?;
+    placed_memberships::repeat_removals(draft, &replanned);
     let merged = with_temporary_places(draft)?;
+    warn_if_reduced(draft, &replanned, &merged);
 
     let run = Run {
         state: draft.state,
@@ -144,14 +146,12 @@ fn merge_changes(
     source: Source,
 ) -> Result<(), Rejection> {
     let mut conflicts = Vec::new();
-    let mut is_merged = false;
     for replanned in draft.take_changes() {
         let Some(id) = replanned.id() else { continue };
         let Ok(result) = merged_in_turn(draft, patches, source, &id, &replanned) else {
             conflicts.push(id);
             continue;
         };
-        is_merged |= content(result.as_ref()) != content(replanned.after.as_ref());
         match result {
             Some(object) => draft.put(object),
             None => draft.remove(&id),
@@ -160,9 +160,18 @@ fn merge_changes(
 
     let message = "the change conflicts with a later change to the same setting: withdraw or \
                    cancel it, and submit it again";
-    Rejection::new(RejectionCode::Conflict, message).if_any(conflicts)?;
+    Rejection::new(RejectionCode::Conflict, message).if_any(conflicts)
+}
 
-    if is_merged {
+/// Says so if the result is not what the command would do now.
+fn warn_if_reduced(draft: &mut Draft<'_>, replanned: &[Delta], merged: &[Delta]) {
+    let merged = by_object(merged);
+    let differs = |(id, change): (ObjectId, &Delta)| {
+        let result = merged.get(&id).map_or(&change.before, |it| &it.after);
+        content(result.as_ref()) != content(change.after.as_ref())
+    };
+
+    if by_object(replanned).into_iter().any(differs) {
         // The command's own warnings describe a result that is not applied.
         draft.clear_warnings();
         draft.warn(
@@ -170,7 +179,6 @@ fn merge_changes(
              is applied, and the later changes are kept",
         );
     }
-    Ok(())
 }
 
 /// Rejects a proposal from cluster version 1, which has no patch, if it would replace values in an

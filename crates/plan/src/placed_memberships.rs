@@ -1,24 +1,24 @@
 //! Adds and ends placed memberships, and keeps them consistent with other changes (UM-42 to UM-45).
 
+mod ending;
 mod validation;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::collections::BTreeSet;
 
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserGroupId, UserId};
 use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
 use bailiwick_model::memberships::{PlaceMembers, PlacedMembership, PlacedMemberships, Placement};
 use bailiwick_model::object::User;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::place::{Bounds, Place, cover};
+use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::reach::Reach;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for};
 
+pub(super) use self::ending::{follow, repeat_removals, warnings};
 pub(super) use self::validation::{check, validate};
 use super::draft::Draft;
-use super::objects::list_items;
 use super::temporary_places::warn;
 use super::{org as org_of, periods, user_groups, users};
 
@@ -131,59 +131,6 @@ pub(super) fn unexpired_members<'a>(
 ) -> impl Iterator<Item = &'a UserId> {
     let members = org.attachments.placed_members(group);
     members.filter(move |user| unexpired(org, user, now).any(|it| it.group == *group))
-}
-
-/// Completes any plan: a user who leaves a linked group also leaves it at every place, because its
-/// directory cannot see placed memberships.
-pub(super) fn follow(draft: &mut Draft<'_>) {
-    let state = draft.state;
-    let planned: BTreeMap<&UserId, Option<&PlacedMemberships>> =
-        draft.changes().iter().filter_map(planned_memberships).collect();
-
-    let mut results = BTreeMap::new();
-    for (old, new) in draft.changes().iter().filter_map(edited_user) {
-        let Some(org) = state.orgs.get(&new.org) else { continue };
-        let stored = org.attachments.placed_memberships(&new.id);
-        let Some(held) = planned.get(&new.id).copied().unwrap_or(Some(stored)) else { continue };
-
-        let mut kept = held.clone();
-        kept.retain(|it| !leaves_linked_group(org, old, new, &it.group));
-        if kept != *held {
-            results.extend([entry(draft, &new.org, &new.id, kept)]);
-        }
-    }
-
-    if !results.is_empty() {
-        draft.rewrite(results);
-        draft.warn("users who leave a linked group also lose their placed memberships of it");
-    }
-}
-
-/// Warns of the placed memberships that remain where users have lost their own places.
-pub(super) fn warn_of_kept(
-    old: &OrgState,
-    new: &OrgState,
-    changes: &[Delta],
-    now: Tick,
-) -> Option<Arc<str>> {
-    let mut kept = BTreeSet::new();
-    for (before, user) in changes.iter().filter_map(edited_user) {
-        let own = &user.more().places;
-        if before.more().places == *own {
-            continue;
-        }
-
-        let mut lost = old.permanent_places(before);
-        lost.retain(|place| place.is_known(new) && !cover(own, new, place));
-        for PlacedMembership { group, place, .. } in unexpired(new, &user.id, now) {
-            if !cover(own, new, place) && lost.iter().any(|it| it.may_meet(new, place)) {
-                kept.insert(describe(&user.id, group, place));
-            }
-        }
-    }
-
-    let message = "placed memberships do not depend on a user's own places, so these remain";
-    (!kept.is_empty()).then(|| format!("{message}: {}", list_items(&kept)).into())
 }
 
 pub(super) fn describe(user: &UserId, group: &UserGroupId, place: &Place) -> String {
@@ -325,27 +272,6 @@ fn periods_like(all: &PlacedMemberships, other: &PlacedMembership) -> impl Itera
 /// Whether a period is still running when another ends.
 fn ends_later(period: Bounds, other: Bounds) -> bool {
     other.not_after.is_some_and(|end| period.hold(end))
-}
-
-/// The user whose placed memberships a change concerns, and those that it leaves.
-fn planned_memberships(change: &Delta) -> Option<(&UserId, Option<&PlacedMemberships>)> {
-    let Grants::PlacedMemberships(user, all) = change.object()?.attached_grants() else {
-        return None;
-    };
-    Some((user, change.after.is_some().then_some(all)))
-}
-
-fn edited_user(change: &Delta) -> Option<(&User, &User)> {
-    match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(Stored::User(new))) => Some((old, new)),
-        _other => None,
-    }
-}
-
-fn leaves_linked_group(org: &OrgState, old: &User, new: &User, group: &UserGroupId) -> bool {
-    ordinary_period(old, group).is_some()
-        && ordinary_period(new, group).is_none()
-        && is_linked(org, group)
 }
 
 fn ordinary_period(user: &User, group: &UserGroupId) -> Option<Bounds> {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bailiwick_model::command::{Assign, Reference, Verb};
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::{
-    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
+    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
     MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, MEMBERS_MAX,
 };
 use bailiwick_model::name::Name;
@@ -371,7 +371,7 @@ pub(super) fn assign_members(
 
     match verb {
         Verb::Add => {}
-        Verb::Set => warn_of_placed_members(draft, state, &group.id),
+        Verb::Set => warn_of_placed_members(draft, state, &group.id, &named),
         Verb::Remove => {
             for user in named {
                 placed_memberships::end(draft, state, user, |it| it.group == group.id);
@@ -392,10 +392,18 @@ pub(super) fn known_users<'a>(
     if unknown.is_empty() { Ok(named) } else { Err(not_found::users(&unknown)) }
 }
 
-/// Warns that a new list of members is not the complete one. It names no user, because the actor
-/// may not see those from other places.
-fn warn_of_placed_members(draft: &mut Draft<'_>, org: &OrgState, group: &UserGroupId) {
-    if placed_memberships::unexpired_members(org, group, draft.later(0)).next().is_some() {
+/// Warns of the placed members whom a new list of members omits, and who have no ordinary membership
+/// for it to end. It names no user, because the actor may not see those from other places.
+fn warn_of_placed_members(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    group: &UserGroupId,
+    named: &BTreeSet<&UserId>,
+) {
+    let is_ordinary =
+        |user: &UserId| org.group_users.get(group).is_some_and(|it| it.contains(user));
+    let mut placed = placed_memberships::unexpired_members(org, group, draft.later(0));
+    if placed.any(|user| !named.contains(user) && !is_ordinary(user)) {
         draft.warn(format!(
             "user group `{group}` also has placed members, whom setting its members does not \
              replace: remove them by name if they should leave"

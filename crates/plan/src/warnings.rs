@@ -83,6 +83,6 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(hours::warnings(org, changes, actor));
     all.extend(may_assign::warnings(org.old, org.new, changes));
     all.extend(sign_in_risks::warnings(org, changes));
-    all.extend(placed_memberships::warn_of_kept(org.old, org.new, changes, after.clock));
+    all.extend(placed_memberships::warnings(org, changes, actor));
     all
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::assignments::{Assignments, bounds, has_ended};
 use super::fields::{sorted, unexpected};
-use super::placed_members::{is_placed_member, removal_warning};
+use super::placed_members::is_placed_member;
 use super::user_assignments::WidenTo;
 use super::user_groups::{GroupControls, UserGroupPath, UserGroups};
 use crate::api::rest::kind::Search;
@@ -253,7 +253,12 @@ async fn set_all(
         let mut edits = Edits::new(org.clone(), snapshot);
         let gone: Vec<UserId> =
             current.keys().filter(|user| !wanted.contains_key(*user)).cloned().collect();
-        warnings = placed_warnings(snapshot.placed_members(&org, &group), &group, &gone);
+        let placed = snapshot.placed_members(&org, &group);
+        if placed.iter().any(|user| !wanted.contains_key(user) && !current.contains_key(user)) {
+            warnings.push(format!(
+                "user group `{group}` also has placed members, who remain: see its `placed-members`"
+            ));
+        }
         if !gone.is_empty() {
             edits.push(command(Verb::Remove, gone, Bounds::ALWAYS));
         }
@@ -273,20 +278,6 @@ async fn set_all(
     };
     let submitted = write.submit_with(derive).await?;
     Ok(submitted.with_warnings(warnings).result())
-}
-
-/// Says what a new list of members means for the placed members. `gone` is sorted.
-fn placed_warnings(placed: Vec<UserId>, group: &UserGroupId, gone: &[UserId]) -> Vec<String> {
-    let (ended, kept): (Vec<_>, Vec<_>) =
-        placed.into_iter().partition(|user| gone.binary_search(user).is_ok());
-
-    let mut warnings: Vec<String> = ended.iter().map(|user| removal_warning(user, group)).collect();
-    if !kept.is_empty() {
-        warnings.push(format!(
-            "user group `{group}` also has placed members, who remain: see its `placed-members`"
-        ));
-    }
-    warnings
 }
 
 fn wanted_members(body: UserGroupMemberList) -> Result<BTreeMap<UserId, Bounds>, Problem> {

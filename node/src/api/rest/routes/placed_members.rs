@@ -39,11 +39,6 @@ pub fn is_placed_member(user: &Entry, group: &UserGroupId) -> bool {
     memberships(user).iter().any(|membership| membership.group == group.as_str())
 }
 
-/// The warning for a user who is dropped from a list that does not show placed memberships.
-pub fn removal_warning(user: &UserId, group: &UserGroupId) -> String {
-    format!("`user:{user}` leaves user group `{group}`, which also ends their placed memberships")
-}
-
 #[derive(Deserialize, JsonSchema)]
 struct PlacedMemberQuery {
     /// Keeps the memberships at exactly this place.

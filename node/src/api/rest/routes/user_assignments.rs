@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use super::assignments::{Assignment, Assignments, bounds};
 use super::fields::{sorted, valid_list};
 use super::members::members_command;
-use super::placed_members::{is_placed_member, removal_warning};
 use super::roles::{AssignedRolePath, RoleAssignment};
 use super::users::Users;
 use crate::api::rest::{Edits, NoFilter, Problem, Time, Valid};
@@ -213,15 +212,11 @@ pub fn assign_groups(
         }
     }
     let org = edits.org.clone();
-    let entry = edits.snapshot.entry(&ObjectId::User(org.clone(), user.clone()));
     for membership in current {
         let (group, users) = (&membership.group, vec![user.clone()]);
         match periods.get(group).copied() {
             None => {
                 edits.push(members_command(&org, group, Verb::Remove, users, Bounds::ALWAYS));
-                if entry.as_ref().is_some_and(|entry| is_placed_member(entry, group)) {
-                    edits.warnings.push(removal_warning(user, group));
-                }
             }
             Some(period) if period == membership.bounds => {
                 periods.remove(group);
