@@ -1,8 +1,10 @@
-//! Shows a change's impact before it is made, and asks for confirmation if it affects many.
+//! Shows a change's impact before it is made, and asks for confirmation if it affects many or has
+//! warnings.
 
 use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_conflict};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::impact::{Impact, counted, is_uncounted_loss};
+use bailiwick_policy::impact::{Impact, counted};
+use bailiwick_policy::limits::EXAMPLES_MAX;
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
 
@@ -11,7 +13,7 @@ use crate::exit::CliError;
 use crate::irreversible::is_irreversible;
 use crate::out::Out;
 use crate::show;
-use crate::write;
+use crate::write::{self, WriteOptions};
 
 /// How many stores, subjects or places a change may affect without confirmation.
 const AFFECTED_UNCONFIRMED_MAX: u64 = 1;
@@ -19,17 +21,17 @@ const AFFECTED_UNCONFIRMED_MAX: u64 = 1;
 /// Maximum number of lines before a prompt, so that the first is still on the screen.
 const LINES_MAX: usize = 24;
 
-/// Previews commands that are about to be sent, and asks for confirmation if they affect many.
+/// Previews commands that are about to be sent, and asks for confirmation if they need it.
 ///
 /// Returns no preview if the change is too large for one, or if nothing needs it. A preview whose
-/// digest isn't `expect` is returned as rejected.
+/// digest isn't the expected one is returned as rejected.
 pub(crate) async fn before(
     context: &Context<'_>,
     commands: &[Command],
-    show_impact: bool,
-    expect: Option<&str>,
+    options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<Option<PreviewReply>, CliError> {
+    let WriteOptions { show_impact, expect, warnings, .. } = options;
     if !show_impact && expect.is_none() && !is_interactive(context) {
         return Ok(None);
     }
@@ -37,11 +39,15 @@ pub(crate) async fn before(
         if expect.is_some() {
             return Err(SubmitError::TooLargeToPreview.into());
         }
+        if is_interactive(context) {
+            note_warnings(warnings, out)?;
+        }
         without_preview(context, commands, out).await?;
         return Ok(None);
     }
+
     let mut reply = write::ask_preview(context, commands, false, context.newest().await).await?;
-    reject_if_unexpected(&mut reply, expect);
+    complete(&mut reply, options);
     review(context, commands, &reply, show_impact, out).await?;
     Ok(Some(reply))
 }
@@ -52,21 +58,23 @@ pub(crate) async fn with_local_preview(
     context: &Context<'_>,
     commands: &[Command],
     mut reply: PreviewReply,
-    expect: Option<&str>,
+    options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<PreviewReply, CliError> {
-    reject_if_unexpected(&mut reply, expect);
+    complete(&mut reply, options);
     show_and_ask(context, commands, &reply, true, out).await?;
     Ok(reply)
 }
 
-fn reject_if_unexpected(reply: &mut PreviewReply, expect: Option<&str>) {
-    if reply.rejected.is_none() && expect.is_some_and(|digest| digest != reply.digest) {
+/// Adds what only this client knows to a preview.
+fn complete(reply: &mut PreviewReply, options: WriteOptions<'_>) {
+    reply.warnings.extend_from_slice(options.warnings);
+    if reply.rejected.is_none() && options.expect.is_some_and(|digest| digest != reply.digest) {
         reply.rejected = Some((0, digest_conflict()));
     }
 }
 
-/// Shows a preview and asks for confirmation if it affects many. Fails if the preview is out of
+/// Shows a preview and asks for confirmation if it needs one. Fails if the preview is out of
 /// date by the time of the answer. Does nothing for a rejected preview, which the caller reports.
 pub(crate) async fn review(
     context: &Context<'_>,
@@ -101,7 +109,8 @@ async fn show_and_ask(
         return Ok(false);
     }
 
-    let must_confirm = is_interactive(context) && affects_many(&reply.impact);
+    let must_confirm =
+        is_interactive(context) && (affects_many(&reply.impact) || !reply.warnings.is_empty());
     if must_confirm || (show_impact && !out.json) {
         let lines = write::impact_lines(reply);
         lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
@@ -113,18 +122,21 @@ async fn show_and_ask(
             ))?;
         }
     }
-    for warning in reply.warnings.iter().filter(|warning| is_uncounted_loss(warning)) {
-        out.note(&format!("warning: {warning}"))?;
-    }
     if !must_confirm {
         return Ok(false);
     }
 
+    note_warnings(&reply.warnings, out)?;
     if commands.iter().any(|command| is_irreversible(command, reply)) {
         out.note("warning: an undo cannot restore all of this access")?;
     }
     ask(context, commands, &show::total(&reply.impact), out).await?;
     Ok(true)
+}
+
+fn note_warnings(warnings: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
+    let grouped = show::warnings::grouped(warnings, EXAMPLES_MAX);
+    grouped.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))
 }
 
 /// Asks for confirmation of a change that is too large for a preview.

@@ -17,18 +17,19 @@ pub(crate) async fn command(context: &Context<'_>, id: UserId) -> Result<Command
 
 /// Has the user type the ID, if the commands are an erasure. Unlike other changes, an erasure never
 /// runs unconfirmed. A proposal is confirmed by its approval.
+/// Returns whether the user was asked.
 pub(crate) async fn confirm(
     context: &Context<'_>,
     commands: &[Command],
     out: &mut Out<'_>,
-) -> Result<(), CliError> {
+) -> Result<bool, CliError> {
     let erased = |command| match Mutation::from(command) {
         Mutation::EraseUser { id, .. } => Some(id),
         _other => None,
     };
-    let Some(id) = commands.iter().find_map(erased) else { return Ok(()) };
+    let Some(id) = commands.iter().find_map(erased) else { return Ok(false) };
     if context.common.yes || context.proposing.is_some() || context.scheduling.is_some() {
-        return Ok(());
+        return Ok(false);
     }
     if context.terminal.is_none() {
         return Err(CliError::Usage(
@@ -50,7 +51,9 @@ pub(crate) async fn confirm(
         vec![format!("erase `user:{id}` from organisation `{org}` on cluster `{cluster}`")];
     lines.extend(preview.warnings.iter().map(|warning| format!("warning: {warning}")));
     match confirm::TypedConfirmation::required(context, "an erasure")? {
-        Some(confirmation) => confirmation.ask(&lines, "the user's ID", id.as_str(), out),
-        None => Ok(()),
+        Some(confirmation) => {
+            confirmation.ask(&lines, "the user's ID", id.as_str(), out).map(|()| true)
+        }
+        None => Ok(false),
     }
 }

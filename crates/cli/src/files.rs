@@ -134,10 +134,8 @@ pub(crate) async fn apply(
         })));
     }
     context.writable()?;
-    for warning in planned.warnings() {
-        out.note(&format!("warning: {warning}"))?;
-    }
 
+    let warnings = planned.warnings();
     let expect = args.expect.as_deref();
     let is_reviewed = expect.is_some() || confirm::is_interactive(context);
     let local_preview = if is_reviewed { large::preview(context, &planned).await? } else { None };
@@ -145,8 +143,9 @@ pub(crate) async fn apply(
         fingerprint,
         show_impact: true,
         expect,
-        reads: &[],
         local_preview: local_preview.as_ref(),
+        warnings: &warnings,
+        ..WriteOptions::default()
     };
 
     let Planned { commands, text, .. } = planned;

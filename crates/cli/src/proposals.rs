@@ -10,13 +10,12 @@ use bailiwick_admin::results::item::ItemRecord;
 use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
-use bailiwick_policy::impact::is_uncounted_loss;
 use bailiwick_policy::object::Proposal;
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{At, PreviewReply, SubmitRequest, encode_command};
 use serde::Serialize;
 
-use crate::api::{CallError, SubmitOutcome};
+use crate::api::CallError;
 use crate::args::Approve;
 use crate::confirm;
 use crate::context::Context;
@@ -24,7 +23,7 @@ use crate::exit::{CliError, Exit};
 use crate::out::Out;
 use crate::render::{Render, Text};
 use crate::sentence;
-use crate::write::{self, PreviewResult, WriteResult};
+use crate::write::{self, PreviewResult, WriteOptions, WriteResult};
 
 /// The outcome of an approval.
 #[derive(Serialize)]
@@ -47,20 +46,14 @@ pub(crate) async fn approve(
     let encoded = encode_command(&command).map_err(CallError::Api)?;
     let id = request_id::derive(context.request_id().await?, &encoded);
     let commands = slice::from_ref(&command);
-    let preview = confirm::before(context, commands, true, args.expect.as_deref(), out)
-        .await?
-        .filter(|preview| preview.rejected.is_none());
-    let shown_warnings = match &preview {
-        Some(preview) if !out.json => preview.warnings.as_slice(),
-        _ => &[],
+    let options = WriteOptions {
+        show_impact: true,
+        expect: args.expect.as_deref(),
+        ..WriteOptions::default()
     };
-    if !shown_warnings.is_empty() {
-        // Uncounted losses were shown with the impact.
-        for warning in shown_warnings.iter().filter(|warning| !is_uncounted_loss(warning)) {
-            out.note(&format!("warning: {warning}"))?;
-        }
-        confirm::ask(context, commands, "the approval has warnings", out).await?;
-    }
+    let preview = confirm::before(context, commands, options, out).await?;
+    let preview = preview.filter(|preview| preview.rejected.is_none());
+
     let request = SubmitRequest {
         request_id: id,
         command: encoded,
@@ -69,10 +62,7 @@ pub(crate) async fn approve(
         reason: context.common.reason.clone(),
         job: None,
     };
-    let mut outcome = context.api.submit(request).await;
-    if let SubmitOutcome::Committed { warnings, .. } = &mut outcome {
-        warnings.retain(|warning| !shown_warnings.contains(warning));
-    }
+    let outcome = write::with_warnings(context.api.submit(request).await, preview.as_ref(), &[]);
     Ok(Approval {
         write: WriteResult::new(outcome, id),
         proposal: args.id,

@@ -74,8 +74,11 @@ pub(crate) async fn preview(
         Action::Change(Change::Apply(args)) => out.report(&files::preview(context, args).await?),
         Action::Change(change) => {
             let (plan, _secret) = dispatch::plan(context, change).await?;
-            warn(&plan, out)?;
-            out.report(&write::dry_run(context, &plan.commands).await?)
+            note_periods(&plan, out)?;
+
+            let mut preview = write::dry_run(context, &plan.commands).await?;
+            preview.0.warnings.extend(plan.warnings);
+            out.report(&preview)
         }
         Action::Import(args) => {
             let (result, _) = import::import(context, args, true, out).await?;
@@ -169,10 +172,16 @@ async fn submit(
         Change::Commands(task) => {
             let plan = task.await?;
             context.writable()?;
-            warn(&plan, out)?;
-            erase::confirm(context, &plan.commands, out).await?;
-            audit::retention::confirm(context, &plan.commands, out).await?;
-            let options = WriteOptions { reads: &plan.reads, ..options };
+            note_periods(&plan, out)?;
+
+            let is_confirmed = erase::confirm(context, &plan.commands, out).await?
+                || audit::retention::confirm(context, &plan.commands, out).await?;
+            let options = WriteOptions {
+                reads: &plan.reads,
+                warnings: &plan.warnings,
+                is_confirmed,
+                ..options
+            };
             let result = write::execute(context, &plan.commands, options, out).await?;
             out.report(&result)
         }
@@ -199,7 +208,6 @@ async fn submit(
         Change::Enrol(args) => {
             context.writable()?;
             let enrolment = enrolment::prepare(context, args).await?;
-            warn(&enrolment.plan, out)?;
             let result = enrolment.submit(context, out).await?;
             out.report(&result)
         }
@@ -214,10 +222,9 @@ async fn submit(
     }
 }
 
-fn warn(plan: &Plan, out: &mut Out<'_>) -> Result<(), CliError> {
+fn note_periods(plan: &Plan, out: &mut Out<'_>) -> Result<(), CliError> {
     let notes = crate::periods::notes(&plan.commands, crate::scheduling::machine_zone().as_deref());
-    notes.iter().try_for_each(|note| out.note(note))?;
-    plan.warnings.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))
+    notes.iter().try_for_each(|note| out.note(note))
 }
 
 /// Whether a subcommand can change an organisation's policy. Its read-only verbs are refused later.

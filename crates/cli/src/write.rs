@@ -12,6 +12,7 @@ use bailiwick_admin::submit::{
 };
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
+use bailiwick_policy::impact::is_uncounted_loss;
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
 use bailiwick_rpc::call::OutcomeRequest;
@@ -41,6 +42,10 @@ pub(crate) struct WriteOptions<'a> {
     pub reads: &'a [(ObjectId, Revision)],
     /// The preview of a change that is too large for a node to preview.
     pub local_preview: Option<&'a PreviewReply>,
+    /// The warnings that the cluster cannot derive from the commands.
+    pub warnings: &'a [String],
+    /// Whether the user has already confirmed the change, by a prompt of its own.
+    pub is_confirmed: bool,
 }
 
 /// Submits or proposes the commands, after a confirmation if one is needed. Only the impact, the
@@ -51,12 +56,13 @@ pub(crate) async fn execute(
     options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<ChangeResult, CliError> {
-    let WriteOptions { fingerprint, show_impact, expect, reads, local_preview } = options;
+    let WriteOptions { fingerprint, show_impact, expect, reads, local_preview, .. } = options;
     let preview = match local_preview {
         Some(reply) => {
-            Some(confirm::with_local_preview(context, commands, reply.clone(), expect, out).await?)
+            Some(confirm::with_local_preview(context, commands, reply.clone(), options, out).await?)
         }
-        None => confirm::before(context, commands, show_impact, expect, out).await?,
+        None if options.is_confirmed => None,
+        None => confirm::before(context, commands, options, out).await?,
     };
     let is_batched = commands.len() > 1;
     // A single invalid command is sent all the same, so that its rejection is recorded.
@@ -100,12 +106,26 @@ pub(crate) async fn execute(
     }
     Ok(ChangeResult::Submitted(Box::new(WriteResult {
         progress: progress(&submitted, expect.is_some()),
-        outcome: submitted.outcome,
+        outcome: with_warnings(submitted.outcome, preview.as_ref(), options.warnings),
         request_id: submitted.request_id,
         proposals: context.proposing.map(|_| submitted.proposals),
         scheduled: Scheduled::new(context, submitted.schedules),
         impact: show_impact.then(|| preview.map(|preview| ImpactReport::from(&preview.impact))),
     })))
+}
+
+/// Adds to a commit the warnings that planning does not know: the client's own, and those about
+/// losses that only a preview computes.
+pub(crate) fn with_warnings(
+    mut outcome: SubmitOutcome,
+    preview: Option<&PreviewReply>,
+    own: &[String],
+) -> SubmitOutcome {
+    if let SubmitOutcome::Committed { warnings, .. } = &mut outcome {
+        let previewed = preview.into_iter().flat_map(|preview| &preview.warnings);
+        warnings.extend(previewed.filter(|it| is_uncounted_loss(it)).chain(own).cloned());
+    }
+    outcome
 }
 
 /// Looks up the outcome that the same request already has under the ID from `--request-id`.

@@ -23,15 +23,16 @@ pub(super) fn command(days: Option<u32>) -> Command {
 }
 
 /// Has the user type the cluster's name, if the commands limit the retention.
+/// Returns whether the user was asked.
 pub(crate) async fn confirm(
     context: &Context<'_>,
     commands: &[Command],
     out: &mut Out<'_>,
-) -> Result<(), CliError> {
+) -> Result<bool, CliError> {
     let limits =
         |command| matches!(Mutation::from(command), Mutation::SetAuditRetention { days: Some(_) });
     if context.common.yes || !commands.iter().any(limits) {
-        return Ok(());
+        return Ok(false);
     }
     if context.terminal.is_none() {
         return Err(CliError::Usage(
@@ -44,11 +45,12 @@ pub(crate) async fn confirm(
     let confirmation = TypedConfirmation::required(context, "a retention period")?;
     // Without a warning, the change is rejected or has no effect.
     let Some(confirmation) = confirmation.filter(|_| !preview.warnings.is_empty()) else {
-        return Ok(());
+        return Ok(false);
     };
     let cluster = context.api.call(WhoAmIRequest::new()).await?.cluster;
     let lines = Vec::from_iter(preview.warnings.iter().map(|it| format!("warning: {it}")));
-    confirmation.ask(&lines, &format!("the cluster's name, `{cluster}`,"), &cluster, out)
+    confirmation.ask(&lines, &format!("the cluster's name, `{cluster}`,"), &cluster, out)?;
+    Ok(true)
 }
 
 impl Render for RetentionRecord {

@@ -106,10 +106,12 @@ impl Enrolment {
         let Self { plan, shops, directories, already_enrolled } = self;
 
         let change = if shops.is_empty() {
+            plan.warnings.iter().try_for_each(|it| out.note(&format!("warning: {it}")))?;
             None
         } else {
             directories.write()?;
-            Some(write::execute(context, &plan.commands, WriteOptions::default(), out).await?)
+            let options = WriteOptions { warnings: &plan.warnings, ..WriteOptions::default() };
+            Some(write::execute(context, &plan.commands, options, out).await?)
         };
         Ok(EnrolmentResult { change, directory: directories.root, shops, already_enrolled })
     }
