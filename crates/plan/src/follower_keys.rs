@@ -68,10 +68,11 @@ pub(super) fn complete_revocation(draft: &mut Draft<'_>, revoked: &Credential) {
         return;
     }
 
+    draft.warn(format!(
+        "this revokes follower `{id}` with all its keys, so its server deletes its copy and stops \
+         deciding: to replace only a key, rotate it instead"
+    ));
     let added = org.attachments.added_keys(id);
-    if !added.is_empty() {
-        draft.warn(format!("this revokes follower `{id}` with all its keys"));
-    }
     for key in added.into_iter().filter_map(|key| state.credential_in_force(key)) {
         put_revoked(draft, key);
     }
