@@ -21,7 +21,8 @@ impl Row {
     #[doc(hidden)]
     pub fn flaws(&self) -> Vec<RowFlaw<'_>> {
         let tests = self.when.iter().map(Condition::test).chain(self.require.iter().cloned());
-        let misleading = tests.filter(|test| test.misleading_value().is_some());
+        let misleading = tests
+            .filter(|test| test.misleading_value().or(test.foreign_word_for_subject()).is_some());
         let mut flaws: Vec<_> = misleading.map(RowFlaw::MisleadingValue).collect();
 
         let unbounded = lacking_lower_limit(&Vec::from_iter(&self.require));

@@ -1,14 +1,17 @@
 //! Finds the rules whose limits are weaker than they appear. Previews and `lint` report them.
 
+mod gaps;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+pub use self::gaps::{Gap, warn_of_gaps};
 use crate::access_rule::{AccessRule, RuleAction};
 use crate::action_table::STAND_IN_PREFIX;
 use crate::action_table_lint::{RowFlaw, lacking_lower_limit};
 use crate::alternatives::Origin;
-use crate::condition::{Clause, Property, Test};
+use crate::condition::{Clause, Property, RuleTest, Source, Test};
 use crate::ids::{ObjectId, OrgCode, RuleId, ScopeId, UserGroupId};
 use crate::place::{Bounds, Place};
 use crate::place_set::PlaceSet;
@@ -25,15 +28,25 @@ pub enum RuleFlaw<'a> {
     LowerLimitMissing(&'a Property),
     /// At one of the rule's places, its group has an alternative that permits all that the rule
     /// does, and more.
-    Ineffective { wider: Origin<'a>, place: Place },
+    Ineffective { wider: Origin<'a>, place: Place, is_temporary: bool },
+    /// When the rule expires, it leaves its group without any limit at a place.
+    LeavesGap(Gap<'a>),
+    /// A test compares a property with a text that other tools use for the subject.
+    MisleadingValue(&'a RuleTest, &'a str),
+    /// A property has the path of a field of an AuthZEN request, but does not read that field.
+    MisleadingProperty(&'a Property),
 }
 
 #[doc(hidden)]
 pub fn flaws<'a>(state: &State, org: &'a OrgState, rule: &'a AccessRule) -> Vec<RuleFlaw<'a>> {
+    let gap = Gap::at_expiry(org, rule, state.clock).map(RuleFlaw::LeavesGap);
+    if !has_time_left(rule.terms.bounds, state.clock) {
+        return Vec::from_iter(gap);
+    }
+
     let alternatives = without_exceptions(org, &rule.terms.allow);
     let ineffective = Limit { state, org, rule }.find_wider(&alternatives);
-
-    missing_lower_limits(rule).chain(ineffective).collect()
+    flaws_of_tests(rule).into_iter().chain(ineffective).chain(gap).collect()
 }
 
 /// Warns of the flaws of changed rules, and of the limits that a changed rule or table makes
@@ -49,7 +62,7 @@ pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
         for rule in org.rules.of_action(&action.entity, &action.action) {
             let limit = Limit { state: after, org, rule };
             let flaws = if changed.rules.contains(&rule.id) {
-                Vec::from_iter(missing_lower_limits(rule).chain(limit.find_wider(&all)))
+                Vec::from_iter(flaws_of_tests(rule).into_iter().chain(limit.find_wider(&all)))
             } else {
                 Vec::from_iter(limit.find_wider(&new))
             };
@@ -148,9 +161,28 @@ fn changed_actions<'a>(
     actions
 }
 
-fn missing_lower_limits(rule: &AccessRule) -> impl Iterator<Item = RuleFlaw<'_>> {
-    let properties = lacking_lower_limit(&Vec::from_iter(rule.terms.lowered()));
-    BTreeSet::from_iter(properties).into_iter().map(RuleFlaw::LowerLimitMissing)
+fn flaws_of_tests(rule: &AccessRule) -> Vec<RuleFlaw<'_>> {
+    let tests = Vec::from_iter(rule.terms.lowered());
+    let unbounded = BTreeSet::from_iter(lacking_lower_limit(&tests));
+    let mut flaws = Vec::from_iter(unbounded.into_iter().map(RuleFlaw::LowerLimitMissing));
+
+    for written in &rule.terms.tests {
+        let word = written.lowered().iter().find_map(Test::foreign_word_for_subject);
+        flaws.extend(word.map(|word| RuleFlaw::MisleadingValue(written, word)));
+    }
+
+    let properties = tests.iter().flat_map(|test| test.typed_properties()).map(|(it, _)| it);
+    let paths = BTreeSet::from_iter(properties.filter(|it| is_authzen_path(it)));
+    flaws.extend(paths.into_iter().map(RuleFlaw::MisleadingProperty));
+    flaws
+}
+
+fn is_authzen_path(Property { of, name }: &Property) -> bool {
+    match of {
+        Source::Resource => &**name == "id" || name.starts_with("properties."),
+        Source::Action => name.starts_with("properties."),
+        Source::Context => false,
+    }
 }
 
 /// The alternatives of an action. Exceptions are compared as places, and not as tests.
@@ -180,7 +212,8 @@ impl Limit<'_> {
         alternatives.iter().find_map(|(origin, other)| {
             let place = self.shared_place(*origin)?;
             let is_wider = own.implies(other) && !other.implies(&own);
-            is_wider.then_some(RuleFlaw::Ineffective { wider: *origin, place })
+            let is_temporary = terms.bounds.not_after.is_some();
+            is_wider.then_some(RuleFlaw::Ineffective { wider: *origin, place, is_temporary })
         })
     }
 
@@ -235,11 +268,28 @@ impl Limit<'_> {
 /// Completes a sentence that starts with the rule.
 impl fmt::Display for RuleFlaw<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (wider, place) = match self {
+        let (wider, place, is_temporary) = match self {
             Self::LowerLimitMissing(property) => {
                 return RowFlaw::LowerLimitMissing(property).fmt(f);
             }
-            Self::Ineffective { wider, place } => (wider, place),
+            Self::LeavesGap(gap) => return gap.fmt(f),
+            Self::MisleadingValue(test, word) => {
+                return write!(
+                    f,
+                    "has the test `{test}`, which compares with the text \"{word}\" and not with a \
+                     person: for the person who acts, write `subject`"
+                );
+            }
+            Self::MisleadingProperty(property) => {
+                return write!(
+                    f,
+                    "tests {property}, which reads a member of `properties` that is named `{}`: \
+                     write `resource.NAME` for `resource.properties.NAME`, and send an instance's \
+                     ID as a property",
+                    property.name
+                );
+            }
+            Self::Ineffective { wider, place, is_temporary } => (wider, place, *is_temporary),
         };
 
         write!(f, "limits nothing at {place}, because {wider} permits more to the same group: ")?;
@@ -247,6 +297,11 @@ impl fmt::Display for RuleFlaw<'_> {
             Origin::Rule(rule) if *place == Place::Org || rule.terms.at.contains(place) => {
                 f.write_str("narrow or remove that rule")
             }
+            Origin::Rule(_) if is_temporary => write!(
+                f,
+                "add {place} to that rule's exceptions, and schedule the removal of that exception, \
+                 which does not expire"
+            ),
             Origin::Rule(_) => write!(f, "add {place} to that rule's exceptions"),
             Origin::Row(..) => {
                 f.write_str("narrow that row of the action table, or take its scope from the group")

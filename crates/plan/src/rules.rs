@@ -113,6 +113,7 @@ pub(super) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
 
     let mut warnings = rule_lint::warnings(org.after, changes);
     warnings.extend(rule_lint::warn_of_controls(org.after, org.old, org.new, changes));
+    warnings.extend(rule_lint::warn_of_gaps(org.old, org.new, changes, org.after.clock));
     for rule in written(changes) {
         warnings.extend(warn_of_exceptions(org.new, rule));
         warnings.extend(warn_of_letter_case(org.old, rule));

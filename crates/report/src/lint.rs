@@ -181,6 +181,8 @@ codes! {
         LowerLimitMissing = "lower_limit_missing",
         /// A rule limits nothing, because its group has a wider rule, row or standard action.
         LimitIneffective = "limit_ineffective",
+        /// A rule expires, and leaves its group without one at a place that another rule excepts.
+        LimitExpires = "limit_expires",
         /// A rule tests whether a store is open, but the store has no weekly hours.
         HoursMissing = "hours_missing",
     }

@@ -16,6 +16,19 @@ const KEYWORDS: [&str; 6] = ["action", "context", "creator", "resource", "subjec
 /// The endings that turn a keyword into the name of a property, such as `subject_id`.
 const ATTRIBUTES: [&str; 4] = ["", "id", "name", "email"];
 
+/// What other tools call the subject, in lower case and without separators.
+const FOREIGN_SUBJECTS: [&str; 9] = [
+    "actor",
+    "caller",
+    "currentuser",
+    "me",
+    "principal",
+    "principalid",
+    "requester",
+    "self",
+    "userid",
+];
+
 /// A test in a policy file or a request, which may repeat a stored test without its quotes.
 #[derive(Clone, Debug)]
 pub struct WrittenTest {
@@ -117,6 +130,23 @@ impl Test {
             | Self::StoreOpen
             | Self::Outside(_) => None,
         }
+    }
+
+    /// The test's value, if other tools use that word for the subject. `user` is also a common role,
+    /// so it counts only where the mistake permits too much.
+    pub(crate) fn foreign_word_for_subject(&self) -> Option<&str> {
+        let word = match self {
+            Self::NotEqual(_, Value::Text(word)) if &**word == "user" => return Some(word),
+            Self::NotEqual(_, Value::Text(word)) => word,
+            Self::OneOf(_, operands) => match operands.as_slice() {
+                [Operand::Value(Value::Text(word))] => word,
+                _several => return None,
+            },
+            _other => return None,
+        };
+
+        let letters = word.to_ascii_lowercase().replace(['_', '-'], "");
+        FOREIGN_SUBJECTS.contains(&letters.as_str()).then_some(word)
     }
 }
 

@@ -119,7 +119,7 @@ fn describe_test(test: &Test) -> String {
             format!("{} {} {}", left.name, describe_order(*order), right.name)
         }
         Test::OneOf(property, operands) => describe_choice(property, operands),
-        Test::NotEqual(property, value) => format!("{} not {value}", property.name),
+        Test::NotEqual(property, value) => format!("{} not {}", property.name, quoted(value)),
         Test::Creator { is_subject: true } => "only their own".to_owned(),
         Test::Creator { is_subject: false } => "not their own".to_owned(),
         Test::Subject { property, is_subject: true } => format!("only as {}", property.name),
@@ -137,7 +137,22 @@ fn describe_choice(Property { of, name }: &Property, operands: &[Operand]) -> St
         [Operand::Value(Value::Boolean(true))] if is_mfa => "with MFA".to_owned(),
         [Operand::Value(Value::Boolean(true))] => format!("if {name}"),
         [Operand::Value(Value::Boolean(false))] => format!("if not {name}"),
-        _other => format!("{name} {}", operands.iter().join(" or ")),
+        _other => format!("{name} {}", operands.iter().map(describe_operand).join(" or ")),
+    }
+}
+
+fn describe_operand(operand: &Operand) -> String {
+    match operand {
+        Operand::Value(value) => quoted(value),
+        Operand::Network(network) => network.to_string(),
+    }
+}
+
+/// Without quotes, a text such as `principal` would read like a person.
+fn quoted(value: &Value) -> String {
+    match value {
+        Value::Text(text) => serde_json::Value::from(&**text).to_string(),
+        other => other.to_string(),
     }
 }
 
@@ -160,7 +175,10 @@ mod tests {
             ("", "no limit"),
             ("resource.amount <= 50 and resource.amount >= 0", "up to 50"),
             ("resource.amount <= 50", "at most 50"),
-            ("resource.items in 2..5 and resource.currency = GBP", "items 2 to 5, currency GBP"),
+            (
+                "resource.items in 2..5 and resource.currency = GBP",
+                "items 2 to 5, currency \"GBP\"",
+            ),
             ("context.mfa = true and context.cashier != subject", "with MFA, not as cashier"),
             ("not resource.status = archived", "not resource.status = archived"),
             (

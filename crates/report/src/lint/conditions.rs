@@ -62,12 +62,16 @@ pub(super) fn flawed_rows(org: &OrgState) -> Vec<Finding> {
 
 pub(super) fn flawed_rules(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
-    for rule in unexpired_rules(state, org) {
+    for rule in org.rules.iter() {
         cancel::checkpoint();
         for flaw in rule_lint::flaws(state, org, rule) {
             let code = match flaw {
                 RuleFlaw::LowerLimitMissing(_) => NewerLintCode::LowerLimitMissing,
                 RuleFlaw::Ineffective { .. } => NewerLintCode::LimitIneffective,
+                RuleFlaw::LeavesGap(_) => NewerLintCode::LimitExpires,
+                RuleFlaw::MisleadingValue(..) | RuleFlaw::MisleadingProperty(_) => {
+                    NewerLintCode::TestMisleading
+                }
             };
             found.push(code.at(format!("rule:{}", rule.id), format!("the rule {flaw}")));
         }
