@@ -76,6 +76,8 @@ pub mod report;
 pub mod request;
 pub mod review;
 #[doc(hidden)]
+pub mod right;
+#[doc(hidden)]
 pub mod rule_lint;
 mod rule_tests;
 pub mod schedule;

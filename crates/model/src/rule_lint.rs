@@ -12,9 +12,10 @@ use crate::action_table::STAND_IN_PREFIX;
 use crate::action_table_lint::{RowFlaw, lacking_lower_limit};
 use crate::alternatives::Origin;
 use crate::condition::{Clause, Property, RuleTest, Source, Test};
-use crate::ids::{ObjectId, OrgCode, RuleId, ScopeId, UserGroupId};
+use crate::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
 use crate::place::{Bounds, Place};
 use crate::place_set::PlaceSet;
+use crate::right::scopes_for_all_instances;
 use crate::scopes;
 use crate::state::{OrgState, State};
 use crate::stored::{Delta, Stored};
@@ -228,7 +229,7 @@ impl Limit<'_> {
         }
 
         let platform = &self.state.platform;
-        let wanted = self.scopes_for_all_instances(origin);
+        let wanted = scopes_for_all_instances(self.state, self.org, origin, &terms.allow.entity);
         self.org.user_groups.get(&terms.group)?.controls.iter().find_map(|grant| {
             let place = self.covered_place(&grant.places, &[], grant.bounds)?;
             let listed = scopes::of_control(platform, self.org, &grant.control)?;
@@ -250,18 +251,6 @@ impl Limit<'_> {
         let is_covered =
             |place: &Place| (at.is_empty() || granted.covers(place)) && !excepted.covers(place);
         own.at.iter().cloned().chain(own.at.is_empty().then_some(Place::Org)).find(is_covered)
-    }
-
-    fn scopes_for_all_instances(&self, origin: Origin<'_>) -> Vec<ScopeId> {
-        let platform = &self.state.platform;
-        let mut all = Vec::new();
-        for scope in origin.scopes(self.state, self.org, &self.rule.terms.allow.entity) {
-            all.extend(scopes::wider(platform, self.org, &scope));
-            if scopes::find(platform, self.org, &scope).is_some_and(|info| !info.own) {
-                all.push(scope);
-            }
-        }
-        all
     }
 }
 

@@ -282,14 +282,32 @@ fn orgs_with_exclusions<'a>(
     sides.filter(|(_, new)| !new.exclusions().is_empty()).collect()
 }
 
-/// Whether only the tests of a rule change, and no other rule has the new ones. Such an edit can
-/// neither violate nor bypass an exclusion, however many members the group has.
-fn changes_only_tests(org: &OrgState, old: &AccessRule, new: &AccessRule) -> bool {
-    let RuleTerms { allow, tests, .. } = &new.terms;
-    let keeps_the_rest = new.terms == RuleTerms { tests: tests.clone(), ..old.terms.clone() };
+/// Whether only the tests of a rule change, which cannot violate an exclusion.
+fn changes_only_tests(old: &AccessRule, new: &AccessRule) -> bool {
+    new.terms == RuleTerms { tests: new.terms.tests.clone(), ..old.terms.clone() }
+}
 
-    let mut others = org.rules.of_action(&allow.entity, &allow.action).filter(|it| it.id != new.id);
-    keeps_the_rest && !others.any(|other| tests.iter().all(|test| other.terms.tests.contains(test)))
+/// The groups whose members can bypass an exclusion through the new tests of a rule. There are none
+/// unless two groups have its action, so most edits examine no member.
+fn groups_sharing_action(org: &OrgState, rule: &AccessRule) -> Vec<UserGroupId> {
+    let RuleTerms { group, allow, .. } = &rule.terms;
+    let is_separated = |id: &UserGroupId| {
+        let member = ObjectId::UserGroup(rule.org.clone(), id.clone());
+        org.exclusions().values().any(|exclusion| exclusion.names(&member))
+    };
+
+    let rules = org.rules.of_action(&allow.entity, &allow.action);
+    let mut groups =
+        Vec::from_iter(rules.map(|it| it.terms.group.clone()).filter(|it| it != group));
+    if org.table_for(&allow.entity).is_some() {
+        groups.extend(org.control_groups.values().flatten().cloned());
+    }
+
+    // A narrower rule makes others include it, and a wider one includes others.
+    let includes_others = groups.iter().any(is_separated);
+    groups.retain(|_| is_separated(group));
+    groups.extend(includes_others.then(|| group.clone()));
+    groups
 }
 
 /// The users and applications whose assignments or places the changes can add to.
@@ -306,8 +324,7 @@ fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
             {
                 groups.insert(new.id.clone());
             }
-            (Some(Stored::Rule(old)), Some(Stored::Rule(new)))
-                if changes_only_tests(org, old, new) => {}
+            (Some(Stored::Rule(old)), Some(Stored::Rule(new))) if changes_only_tests(old, new) => {}
             (_, Some(Stored::Rule(rule))) => _ = groups.insert(rule.terms.group.clone()),
             (_, Some(object)) | (Some(object), None) => {
                 groups.extend(group_of_sets(object));
@@ -333,6 +350,7 @@ fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     let code = &org.org.org;
     let mut subjects = affected_subjects(org, changes);
     let mut users: BTreeSet<UserId> = BTreeSet::new();
+    let mut groups: BTreeSet<UserGroupId> = BTreeSet::new();
     for change in changes {
         match (&change.before, &change.after) {
             (Some(Stored::Set(old)), Some(Stored::Set(new))) if old.grants != new.grants => {
@@ -341,17 +359,28 @@ fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
             (Some(Stored::Control(old)), Some(Stored::Control(new)))
                 if old.scopes != new.scopes =>
             {
-                let groups = org.control_groups.get(&new.id).into_iter().flatten();
-                users.extend(groups.flat_map(|id| org.members_of(id)));
+                groups.extend(org.control_groups.get(&new.id).into_iter().flatten().cloned());
             }
             (Some(Stored::Role(old)), Some(Stored::Role(new))) if old.rights != new.rights => {
                 users.extend(org.role_users.get(&new.id).into_iter().flatten().cloned());
                 let holders = org.role_applications.get(&new.id).into_iter().flatten();
                 subjects.extend(holders.map(|id| ObjectId::Application(code.clone(), id.clone())));
             }
+            (_, Some(Stored::Rule(rule))) => {
+                groups.extend(groups_sharing_action(org, rule));
+            }
+            _other => {}
+        }
+
+        match change.attachment_key() {
+            Some((AttachmentKind::MayAssign, ObjectId::UserGroup(_, id))) => _ = groups.insert(id),
+            Some((AttachmentKind::ActionTable, _)) if !org.rules.is_empty() => {
+                groups.extend(org.control_groups.values().flatten().cloned());
+            }
             _other => {}
         }
     }
+    users.extend(groups.iter().flat_map(|id| org.members_of(id)));
 
     // A move can make separate places overlap.
     let depends_on_places = org.exclusions().values().any(|it| it.overlapping_places_only);

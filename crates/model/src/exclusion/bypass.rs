@@ -6,15 +6,13 @@ use std::fmt;
 use std::rc::Rc;
 
 use super::{Conflict, Exclusion, Exclusions, Holder, Period};
-use crate::access_rule::RuleAction;
 use crate::bundles::{grants_of_set, rights_of_role};
-use crate::ids::{
-    ControlId, ObjectId, PrivilegeId, RoleId, RuleId, ScopeId, SetId, Tick, UserGroupId,
-};
+use crate::ids::{ControlId, ObjectId, RoleId, RuleId, SetId, Tick, UserGroupId};
 use crate::object::UserType;
 use crate::permission::{Action, Permission};
 use crate::place::{Bounds, Place};
 use crate::reach::Reach;
+use crate::right::Right;
 use crate::scopes::{closure, of_control, tighter};
 use crate::state::{OrgState, State};
 
@@ -36,7 +34,8 @@ pub struct BypassSearch<'a> {
 /// A member of an exclusion, with the rights that characterise it. They are never empty.
 struct Side {
     member: ObjectId,
-    rights: BTreeSet<Right>,
+    /// For each right, the rights of which any one includes it.
+    rights: Vec<Vec<Right>>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,15 +44,8 @@ enum Bundle {
     Control(ControlId),
     Role(RoleId),
     Rule(RuleId),
-}
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Right {
-    Permission(Permission),
-    Scope(ScopeId),
-    Privilege(PrivilegeId),
-    /// An action with the tests of its rule. Another limit makes it another right.
-    Action(RuleAction, BTreeSet<String>),
+    /// The groups that the admins in this one may assign.
+    Assignable(UserGroupId),
 }
 
 /// The rights that one assignment gives. Without places, it holds in the whole organisation.
@@ -137,7 +129,7 @@ impl<'a> BypassSearch<'a> {
             ObjectId::Role(_, id) => {
                 vec![self.grant(Bundle::Role(id.clone()), &[], Bounds::ALWAYS)]
             }
-            ObjectId::UserGroup(_, id) => self.grants_of_group(id, Bounds::ALWAYS),
+            ObjectId::UserGroup(_, id) => self.grants_of_group(id, Bounds::ALWAYS, true),
             _other => Vec::new(),
         };
         let remaining = Period::starting_at(self.now);
@@ -145,10 +137,12 @@ impl<'a> BypassSearch<'a> {
         let mut rights: BTreeSet<Right> =
             unexpired.flat_map(|grant| grant.rights.iter().cloned()).collect();
 
-        // Someone can perform a duty without everything that its bundle lets them view.
-        if !rights.iter().all(Right::is_view) {
-            rights.retain(|right| !right.is_view());
+        // Someone can perform a duty without everything that its bundle lets them view or assign.
+        if !rights.iter().all(is_incidental) {
+            rights.retain(|right| !is_incidental(right));
         }
+
+        let rights = Vec::from_iter(rights.iter().map(|it| it.with_wider(self.state, self.org)));
         (!rights.is_empty()).then_some(Side { member, rights })
     }
 
@@ -159,11 +153,12 @@ impl<'a> BypassSearch<'a> {
         }
 
         let Some(user) = holder.user else { return all };
+        let is_admin = user.user_type == UserType::Admin;
         for set in &user.more().sets {
             all.push(self.grant(Bundle::Set(set.set.clone()), &set.places, set.bounds));
         }
         for membership in &user.more().groups {
-            all.extend(self.grants_of_group(&membership.group, membership.bounds));
+            all.extend(self.grants_of_group(&membership.group, membership.bounds, is_admin));
         }
 
         let placed = self.org.attachments.placed_memberships(&user.id);
@@ -172,13 +167,18 @@ impl<'a> BypassSearch<'a> {
         }
         for membership in placed {
             let limit = std::slice::from_ref(&membership.place);
-            let grants = self.grants_of_group(&membership.group, membership.bounds);
+            let grants = self.grants_of_group(&membership.group, membership.bounds, is_admin);
             all.extend(grants.into_iter().map(|grant| Grant { limit, ..grant }));
         }
         all
     }
 
-    fn grants_of_group(&mut self, id: &UserGroupId, membership: Bounds) -> Vec<Grant<'a>> {
+    fn grants_of_group(
+        &mut self,
+        id: &UserGroupId,
+        membership: Bounds,
+        is_admin: bool,
+    ) -> Vec<Grant<'a>> {
         let org = self.org;
         let mut all = Vec::new();
         for set in org.attachments.group_sets(id) {
@@ -193,6 +193,9 @@ impl<'a> BypassSearch<'a> {
             let bounds = tighter(rule.terms.bounds, membership);
             all.push(self.grant(Bundle::Rule(rule.id.clone()), &rule.terms.at, bounds));
         }
+        if is_admin {
+            all.push(self.grant(Bundle::Assignable(id.clone()), &[], membership));
+        }
         all
     }
 
@@ -205,14 +208,14 @@ impl<'a> BypassSearch<'a> {
 
 impl Side {
     fn is_granted_by(&self, grants: &[&Grant<'_>]) -> bool {
-        self.rights.iter().all(|right| grants.iter().any(|grant| grant.rights.contains(right)))
+        self.rights.iter().all(|right| grants.iter().any(|grant| grant.gives_any(right)))
     }
 
     /// Where the grants give all of the rights.
     fn reach(&self, org: &OrgState, grants: &[&Grant<'_>]) -> Reach {
         let mut of_all = Reach::Everywhere;
         for right in &self.rights {
-            let giving = grants.iter().filter(|grant| grant.rights.contains(right));
+            let giving = grants.iter().filter(|grant| grant.gives_any(right));
             let reaches = giving
                 .map(|grant| Reach::of_grant(grant.places).and(org, &Reach::of_grant(grant.limit)));
             of_all = of_all.and(org, &reaches.fold(Reach::At(Vec::new()), Reach::or));
@@ -239,19 +242,22 @@ impl Bundle {
             Self::Role(id) => {
                 rights_of_role(state, org, id).cloned().map(Right::Privilege).collect()
             }
-            Self::Rule(id) => {
-                let Some(rule) = org.rules.get(id.as_str()) else { return BTreeSet::new() };
-                let tests = rule.terms.tests.iter().map(ToString::to_string).collect();
-                BTreeSet::from([Right::Action(rule.terms.allow.clone(), tests)])
+            Self::Rule(id) => BTreeSet::from([Right::Rule(id.clone())]),
+            Self::Assignable(id) => {
+                org.attachments.may_assign(id).iter().cloned().map(Right::Assign).collect()
             }
         }
     }
 }
 
-impl Right {
-    fn is_view(&self) -> bool {
-        matches!(self, Self::Permission(Permission { action: Action::View, .. }))
+impl Grant<'_> {
+    fn gives_any(&self, rights: &[Right]) -> bool {
+        rights.iter().any(|right| self.rights.contains(right))
     }
+}
+
+fn is_incidental(right: &Right) -> bool {
+    matches!(right, Right::Permission(Permission { action: Action::View, .. }) | Right::Assign(_))
 }
 
 impl fmt::Display for Bypass {

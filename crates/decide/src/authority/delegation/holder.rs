@@ -4,11 +4,12 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_model::bundles::{grants_of_set, rights_of_role, set_grants};
-use bailiwick_model::ids::{PrivilegeId, RuleId, ScopeId, Tick, UserGroupId};
+use bailiwick_model::ids::{Tick, UserGroupId};
 use bailiwick_model::memberships::PlacedMembership;
 use bailiwick_model::object::{Application, RoleGrant, SetGrant, User, UserGroup};
 use bailiwick_model::permission::Permission;
 use bailiwick_model::place::{Bounds, Place};
+pub(super) use bailiwick_model::right::Right;
 use bailiwick_model::scopes::{self, overlap, tighter};
 use bailiwick_model::state::OrgState;
 use bailiwick_model::temporary_places::{TemporaryPlace, has_time_left, lasts_for};
@@ -25,18 +26,6 @@ pub(super) struct Holder<'a> {
     rights: BTreeMap<Right, Vec<Grant<'a>>>,
     /// The number of place lists so far, not counting [`PlaceList::EVERYWHERE`].
     list_count: usize,
-}
-
-/// The smallest unit of access that a bundle grants.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Right {
-    Scope(ScopeId),
-    Permission(Permission),
-    Privilege(PrivilegeId),
-    /// Its tests and exceptions are the same for every holder.
-    Rule(RuleId),
-    /// Lets an admin assign this user group without holding its rights.
-    Assign(UserGroupId),
 }
 
 /// Where and when one assignment grants a right.
@@ -295,19 +284,6 @@ impl Grant<'_> {
             (Some(end), Some(period_end)) => period_end <= end,
         };
         starts_in_time && ends_late_enough
-    }
-}
-
-impl Right {
-    /// Describes this right at a place, as an example in a rejection.
-    pub fn describe_at(&self, place: &Place) -> String {
-        match self {
-            Self::Scope(scope) => format!("{scope} at {place}"),
-            Self::Permission(permission) => format!("{permission} at {place}"),
-            Self::Privilege(privilege) => format!("privilege {privilege}"),
-            Self::Rule(rule) => format!("rule:{rule} at {place}"),
-            Self::Assign(group) => format!("may-assign user-group:{group} at {place}"),
-        }
     }
 }
 
