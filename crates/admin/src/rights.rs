@@ -64,7 +64,9 @@ where
 
 /// The request for the actions of the same subject at the same place.
 pub(crate) fn actions_request(of: WhatCanRequest, revision: Revision) -> ActionsRequest {
-    ActionsRequest::new(of.org, of.subject, of.context.place, At::AtExactly(revision)).with_rules()
+    ActionsRequest::new(of.org, of.subject, of.context.place, At::AtExactly(revision))
+        .with_rules()
+        .with_may_assign()
 }
 
 async fn read_with_navigation<E, F: Future<Output = Result<WhatCanReply, E>>>(

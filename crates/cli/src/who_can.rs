@@ -57,7 +57,7 @@ pub(crate) async fn what_can(
     let page = |request| context.api.call(request);
     let mut report = WhatCanReport::from(read_rights(&page, request.clone(), args.limit).await?);
     if let Some(actions) = report.actions_request(request) {
-        report.actions = read_actions(context.api, actions).await?.iter().map(Into::into).collect();
+        report.add_actions(&read_actions(context.api, actions).await?);
     }
     let reason = report.closed.unwrap_or_default();
     let unknown_target = unknown_target(reason, &subject, args.place.as_deref(), None);
@@ -119,7 +119,7 @@ async fn inherited_sets(
 impl Render for WhatCanView {
     fn render(&self, text: &mut Text) {
         let report = &self.report;
-        let sections: [(&str, &[&str], Vec<Value>); 5] = [
+        let sections: [(&str, &[&str], Vec<Value>); 6] = [
             (
                 "endpoints",
                 &["method", "path", "reason", "obligations", "would_deny"],
@@ -133,6 +133,7 @@ impl Render for WhatCanView {
             ("scopes", &SCOPE_COLUMNS, fields_of(&report.scopes)),
             ("nodes", &["node", "content", "only_at_places"], fields_of(&report.nodes)),
             ("privileges", &["privilege", "role", "from", "until"], fields_of(&report.privileges)),
+            ("may assign", &["group", "places", "from", "until"], fields_of(&report.may_assign)),
         ];
         let shown: usize = sections.iter().map(|(_, _, rows)| rows.len()).sum();
         if let Some(reason) = report.closed {

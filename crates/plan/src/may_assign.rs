@@ -102,7 +102,7 @@ pub(super) fn validate(
     Ok(())
 }
 
-/// Describes the rights to assign that are gained and lost, which the impact does not count.
+/// Describes the rights to assign that are gained and lost, also for admins who join later.
 pub(super) fn warnings(old: &OrgState, new: &OrgState, changes: &[Delta]) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for key in changes.iter().filter_map(Delta::attachment_key) {

@@ -29,10 +29,13 @@ fn of_subject(snapshot: &Snapshot, request: ActionsRequest) -> Result<ActionsRep
     let subject = Subject::parse(&subject).map_err(Error::BadRequest)?;
     let (state, place) = (snapshot.state(), request.place.as_deref());
     let is_visible = place.is_none_or(|place| snapshot.caller.viewer.knows_place(state, place));
-    let org = state.orgs.get(&code).filter(|_| is_visible);
-    Ok(org
-        .map(|org| actions::of_subject(state, org, subject, place, request.with_rules))
-        .unwrap_or_default())
+    let Some(org) = state.orgs.get(&code).filter(|_| is_visible) else { return Ok(Vec::new()) };
+
+    let mut rights = actions::of_subject(state, org, subject, place, request.with_rules);
+    if request.with_may_assign {
+        rights.extend(actions::assignable(state, org, subject, place));
+    }
+    Ok(rights)
 }
 
 fn matrix(snapshot: &Snapshot, request: ActionMatrixRequest) -> Result<ActionMatrixReply, Error> {

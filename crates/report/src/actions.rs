@@ -50,6 +50,40 @@ pub fn of_subject(
     all
 }
 
+/// The user groups that an admin may assign, anywhere or at a place.
+pub fn assignable(
+    state: &State,
+    org: &OrgState,
+    subject: Subject<'_>,
+    place: Option<&str>,
+) -> Vec<ActionRight> {
+    let place = place.map(|text| named_place(org, text, true)).transpose();
+    let (Subject::User(id), Ok(place), Ok(entity)) = (subject, place, "user-group".parse()) else {
+        return Vec::new();
+    };
+    let Some(user) = org.users.get(id).filter(|user| user.active && org.org.active) else {
+        return Vec::new();
+    };
+
+    let mut all = Vec::new();
+    for held in org.assignable_by(user, state.clock) {
+        if place.as_ref().is_none_or(|place| cover(&held.places, org, place)) {
+            let entity = EntityId::clone(&entity);
+            let mut right = ActionRight::new(
+                entity,
+                "assign".into(),
+                String::new(),
+                String::new(),
+                held.places,
+            );
+            right.assigns = Some(held.target.clone());
+            right.bounds = held.bounds;
+            all.push(right);
+        }
+    }
+    all
+}
+
 /// The matrix of the entities, user groups and places that a viewer sees.
 pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) -> ActionMatrix {
     let code = &org.org.org;

@@ -27,7 +27,7 @@ pub enum Kind {
     Node,
     /// A privilege of an application.
     Privilege,
-    /// An action that a rule permits, with its tests.
+    /// An action that a rule permits, with its tests, or a user group that an admin may assign.
     Action,
 }
 
@@ -170,7 +170,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
     for row in privileges {
         held(&mut all, Kind::Privilege, row.privilege.to_string(), &[], row.bounds);
     }
-    for right in actions.iter().filter(|right| right.rule.is_some()) {
+    for right in actions.iter().filter(|right| right.rule.is_some() || right.assigns.is_some()) {
         held(&mut all, Kind::Action, right.to_string(), &right.places, right.bounds);
     }
     all

@@ -4,8 +4,8 @@
 //! A decision follows from these facts and the called endpoint, so if no fact differs, no decision
 //! does. Conversely, each fact shows in some decision. So facts that can't show are left out: a
 //! place within another one, an own scope if a scope for all instances is held as well, and a
-//! privilege that permits nothing. One fact is about administration instead of decisions: where an
-//! admin manages standard users.
+//! privilege that permits nothing. Two facts are about administration instead of decisions: where an
+//! admin manages standard users, and which user groups they may assign.
 
 use std::collections::BTreeSet;
 

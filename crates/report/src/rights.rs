@@ -77,6 +77,7 @@ pub fn rights(
             builder.rights.omitted += truncate(&mut builder.rights.inherited_sets);
             builder.add_holdings(&can, &held);
             builder.add_rules(user);
+            builder.add_assignable(user);
             builder.add_scheduled_placements(user);
         }
         Subject::Application(id) => {
@@ -266,6 +267,18 @@ impl Builder<'_> {
         }
         self.rights.omitted += truncate(&mut self.rights.scopes);
         self.rights.omitted += truncate(&mut self.rights.scheduled);
+    }
+
+    fn add_assignable(&mut self, user: &User) {
+        if self.rights.closed.is_some() {
+            return;
+        }
+
+        for held in self.org.assignable_by(user, self.state.clock) {
+            let source = self.source(self.user_group_name(held.through), &held.places, held.bounds);
+            let name = format!("may assign {}", self.user_group_name(held.target));
+            add_right(&mut self.rights.privileges, &name, "to the users whom they manage", source);
+        }
     }
 
     fn add_scheduled_placements(&mut self, user: &User) {

@@ -567,7 +567,7 @@ fn check_reported(
     let states = if row.later { later } else { &present };
 
     let examples = row.lost_examples.iter().chain(&row.gained_examples);
-    for entry in examples.filter(|entry| entry.what != What::StandardUsers) {
+    for entry in examples.filter(|entry| !entry.what.manages_users()) {
         let is_confirmed = states.iter().any(|(before, after)| {
             Answers::new(before, after, now.org).everywhere().confirms(subject, entry)
         });

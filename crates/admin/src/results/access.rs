@@ -8,6 +8,7 @@ use bailiwick_policy::ids::{
     ControlId, EndpointId, ModuleId, PrivilegeId, Revision, RoleId, ScopeId, SetId, UserGroupId,
 };
 use bailiwick_policy::place::Place;
+use bailiwick_policy::report::actions::ActionRight;
 use bailiwick_policy::report::what_can::EndpointCan;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
@@ -70,6 +71,10 @@ pub struct WhatCanReport {
     /// count them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub actions: Vec<ConditionalAction>,
+    /// The user groups that an admin may assign without holding their rights. They are listed and
+    /// counted like `actions`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub may_assign: Vec<AssignableGroup>,
     /// The number of rows, including those beyond the limit.
     pub total: u64,
     /// Whether the limit cut the lists short.
@@ -85,6 +90,29 @@ impl WhatCanReport {
         let has_actions = self.closed.is_none() && !of.nodes && of.cursor.is_none();
         has_actions.then(|| actions_request(of, self.revision))
     }
+
+    /// Adds the reply to [`Self::actions_request`].
+    pub fn add_actions(&mut self, rights: &[ActionRight]) {
+        for right in rights {
+            match &right.assigns {
+                Some(group) => self.may_assign.push(AssignableGroup {
+                    group: group.to_string(),
+                    places: right.places.iter().map(ToString::to_string).collect(),
+                    validity: right.bounds.into(),
+                }),
+                None => self.actions.push(right.into()),
+            }
+        }
+    }
+}
+
+/// A user group that an admin may assign to the users whom they manage.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct AssignableGroup {
+    pub group: String,
+    pub places: Vec<String>,
+    #[serde(flatten)]
+    pub validity: Validity,
 }
 
 impl From<WhatCanReply> for WhatCanReport {
@@ -108,6 +136,7 @@ impl From<WhatCanReply> for WhatCanReport {
         });
         Self {
             actions: Vec::new(),
+            may_assign: Vec::new(),
             closed: can.closed.map(|reason| reason.as_str()),
             endpoints: can.endpoints.into_iter().map(Into::into).collect(),
             permissions: permissions.collect(),

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access_rule::RuleAction;
 use crate::action_table::STAND_IN_PREFIX;
-use crate::ids::{EntityId, RuleId};
+use crate::ids::{EntityId, RuleId, UserGroupId};
 use crate::place::{Bounds, Place};
 use crate::report::limit::Limit;
 
@@ -39,6 +39,9 @@ pub struct ActionRight {
     /// In a matrix with rules: the exceptions of a rule.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub except: Vec<Place>,
+    /// If requested: the user group that an admin may assign. The right is then no row and no rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assigns: Option<UserGroupId>,
 }
 
 /// Actions × user groups.
@@ -113,6 +116,7 @@ impl ActionRight {
             bounds: Bounds::ALWAYS,
             at: Vec::new(),
             except: Vec::new(),
+            assigns: None,
         }
     }
 
@@ -135,6 +139,10 @@ impl ActionRight {
 
 impl fmt::Display for ActionRight {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(group) = &self.assigns {
+            return write!(f, "may-assign user-group:{group}");
+        }
+
         let own = if self.own_only { "own " } else { "" };
         write!(f, "{} {own}{}", self.action, self.entity)?;
         if self.conditions.is_empty() { Ok(()) } else { write!(f, " if {}", self.conditions) }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{EndpointId, EntityId, ScopeId};
+use crate::ids::{EndpointId, EntityId, ScopeId, UserGroupId};
 use crate::permission::Permission;
 use crate::place::Place;
 use crate::platform::ScopeLevel;
@@ -34,12 +34,26 @@ pub enum What {
 /// [`What`] is released, so an action of a table or a rule is reported as a node with this prefix.
 /// No node's ID has a space.
 const ACTION: &str = "action ";
+/// Likewise for a user group that an admin may assign.
+const ASSIGN: &str = "may-assign ";
 
 impl What {
     /// Returns whether this is an action of an action table or a rule.
     #[doc(hidden)]
     pub fn is_action(&self) -> bool {
         matches!(self, Self::Node(name) if name.starts_with(ACTION))
+    }
+
+    /// The right to assign a user group without holding its rights (UM-46).
+    #[doc(hidden)]
+    pub fn assign(group: &UserGroupId) -> Self {
+        Self::Node(format!("{ASSIGN}user-group:{group}").into())
+    }
+
+    /// Returns whether this is about managing users, and so decides no request.
+    #[doc(hidden)]
+    pub fn manages_users(&self) -> bool {
+        *self == Self::StandardUsers || matches!(self, Self::Node(name) if name.starts_with(ASSIGN))
     }
 
     /// Returns whether one includes the other. A scope with an entity includes the same scope
@@ -72,7 +86,9 @@ impl fmt::Display for Entitlement {
             What::Everything => f.write_str("everything, as owner"),
             What::Scope(scope, ..) => write!(f, "scope {scope}"),
             What::Permission(permission) => write!(f, "permission {permission}"),
-            What::Node(action) if self.what.is_action() => f.write_str(action),
+            What::Node(text) if self.what.is_action() || self.what.manages_users() => {
+                f.write_str(text)
+            }
             What::Node(node) => write!(f, "node {node}"),
             What::Endpoint(endpoint) => write!(f, "{endpoint}"),
             What::StandardUsers => f.write_str("admin rights over standard users"),

@@ -100,8 +100,8 @@ impl Held<'_> {
 fn administers(what: &What) -> bool {
     match what {
         What::Permission(permission) => permission.module.as_str().starts_with(ADMINISTRATION),
-        What::StandardUsers => true,
-        What::Everything | What::Scope(..) | What::Node(_) | What::Endpoint(_) => false,
+        What::StandardUsers | What::Node(_) => what.manages_users(),
+        What::Everything | What::Scope(..) | What::Endpoint(_) => false,
     }
 }
 
@@ -109,7 +109,7 @@ fn is_read(what: &What) -> bool {
     match what {
         What::Scope(_, _, level) => matches!(level, Some(ScopeLevel::Read | ScopeLevel::ReadOwn)),
         What::Permission(permission) => permission.action == Action::View,
-        What::Node(_) => true,
+        What::Node(_) => !what.manages_users(),
         What::Everything | What::Endpoint(_) | What::StandardUsers => false,
     }
 }

@@ -34,6 +34,7 @@ impl Relevance {
         let defaults = platform.defaults_of(Audience::Employee);
         match &right.what {
             What::Everything | What::StandardUsers => Self::Administration,
+            What::Node(_) if right.what.manages_users() => Self::Administration,
             What::Node(_) if right.what.is_action() => Self::Action,
             What::Permission(_) => Self::Permission,
             What::Scope(scope, ..) if !defaults.contains(scope) => Self::Scope,

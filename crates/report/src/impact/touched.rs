@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use bailiwick_decide::evaluate::MatchedEndpoint;
-use bailiwick_model::ids::{ApplicationId, UserGroupId, UserId};
+use bailiwick_model::ids::{ApplicationId, ObjectId, UserGroupId, UserId};
 use bailiwick_model::object::CredentialKind;
-use bailiwick_model::stored::{Delta, Grants, Stored};
+use bailiwick_model::stored::{AttachmentValue, Delta, Grants, Stored};
 use imbl::{OrdMap, OrdSet};
 
 use super::Side;
@@ -90,7 +90,13 @@ impl Touched {
                 // These change how a subject is recognised, not what it may do. The plan warns of
                 // them instead.
                 Grants::Identity(_) | Grants::Tokens(_) => {}
-                Grants::Nothing => {}
+                Grants::Nothing => {
+                    if let (AttachmentValue::MayAssign(_), ObjectId::UserGroup(_, group)) =
+                        (&attachment.value, &attachment.target)
+                    {
+                        self.users.extend(members(group));
+                    }
+                }
             },
             Stored::Role(role) => {
                 self.users.extend(holders([&old.role_users, &new.role_users], &role.id));

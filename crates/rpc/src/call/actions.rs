@@ -31,6 +31,8 @@ pub struct ActionsRequest {
     pub at: At,
     #[serde(default, skip_serializing_if = "Not::not")]
     pub with_rules: bool,
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub with_may_assign: bool,
 }
 
 impl ActionMatrixRequest {
@@ -49,7 +51,13 @@ impl ActionMatrixRequest {
 impl ActionsRequest {
     /// Creates the request.
     pub fn new(org: Option<OrgCode>, subject: String, place: Option<String>, at: At) -> Self {
-        Self { org, subject, place, at, with_rules: false }
+        Self { org, subject, place, at, with_rules: false, with_may_assign: false }
+    }
+
+    /// Also requests the user groups that the subject may assign.
+    #[must_use]
+    pub fn with_may_assign(self) -> Self {
+        Self { with_may_assign: true, ..self }
     }
 
     /// Also requests the rules that the subject holds.

@@ -116,6 +116,9 @@ impl<'a> Held<'a> {
         if user.user_type == UserType::Admin {
             self.add(What::StandardUsers, &own_places, Obligations::empty());
         }
+        for held in self.org.assignable_by(user, self.state.clock) {
+            self.add(What::assign(held.target), &held.places, Obligations::empty());
+        }
         self.own_places = own_places;
     }
 

@@ -226,8 +226,7 @@ async fn what_can(
     let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
     let mut report = WhatCanReport::from(reply);
     if let Some(actions) = report.actions_request(request) {
-        report.actions =
-            call.service().read(call.caller(), actions).await?.iter().map(Into::into).collect();
+        report.add_actions(&call.service().read(call.caller(), actions).await?);
     }
     Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(report, next)))
 }
