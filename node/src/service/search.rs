@@ -28,8 +28,9 @@ async fn page(cx: Context, request: SearchRequest) -> Result<SearchReply, Error>
     if !request.is_filter() {
         ensure_search_right(&cx)?;
     }
-    let now = cx.service.pdp.reader().now();
-    cx.run_blocking(move || request.run(&read, &viewer, &org, now)).await
+    let pdp = cx.service.pdp.clone();
+    let now = pdp.reader().now();
+    cx.run_blocking(move || request.run(&read, &viewer, &org, now, pdp.usage())).await
 }
 
 /// The right is looked up in the latest view, so that a page token does not outlast it. Call this

@@ -1,12 +1,13 @@
 //! Searches: decides every candidate as an evaluation would, and lists the permitted ones in the
-//! order of their IDs. A search is a report, so it records neither uses nor denials.
+//! order of their IDs. A search is a report, so it records neither uses nor denials. A filter
+//! takes the place of checks, so it records uses.
 
 use std::ops::Bound;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::request::{Subject, Verdict};
+use bailiwick_policy::decide::request::{Request, Subject, Verdict};
 use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, Tick, TillCode};
 use bailiwick_policy::report::cancel;
 use bailiwick_policy::report::holders::candidate_users;
@@ -27,6 +28,7 @@ use super::{Selection, subjects};
 use crate::Error;
 use crate::check::PLACES_MAX;
 use crate::consistency::ReadView;
+use crate::usage::UsageRecorder;
 
 /// The hex digits of a search's digest that its page tokens contain.
 const DIGEST_CHARS: usize = 16;
@@ -149,6 +151,7 @@ impl SearchRequest {
         viewer: &Viewer,
         org: &OrgCode,
         now: Tick,
+        usage: &UsageRecorder,
     ) -> Result<SearchReply, Error> {
         let (state, page) = (&read.view.state, &self.search.page);
         let stored = state.orgs.get(org).ok_or_else(|| Error::org_not_found(org))?;
@@ -162,7 +165,8 @@ impl SearchRequest {
         let mut is_incomplete = false;
         let (found, ids, has_more): (_, Vec<String>, _) = match &self.search.criteria {
             Criteria::Filter { subject, action, resource, lists_stores, supports_operands } => {
-                let mut clauses = scan.filter(subject, action, resource).unwrap_or_default();
+                let usage = Some(usage).filter(|_| !matches!(self.at(), At::AtExactly(_)));
+                let mut clauses = scan.filter(subject, action, resource, usage).unwrap_or_default();
                 if !supports_operands {
                     is_incomplete = clauses.iter().any(FilterClause::has_operands);
                     clauses.retain(|clause| !clause.has_operands());
@@ -384,13 +388,23 @@ impl Scan<'_> {
         subject: &Entity,
         action: &str,
         resource: &Entity,
+        usage: Option<&UsageRecorder>,
     ) -> Option<Vec<FilterClause>> {
         let (view, subject) = (&self.read.view, self.subject(subject)?);
         let mapped = self.target(action, ResourceType::parse(&resource.kind), &resource.id)?;
         let target = mapped.target(&self.search.properties, || self.now);
         let may_check =
             |place: String| self.viewer.may_check(&view.state, self.org, subject, Some(&place));
-        let mut clauses = filter::clauses(view, self.org, subject, &target, self.now);
+        let on_use = |request: &Request<'_>| {
+            if let Some(usage) = usage
+                && self.viewer.may_check(&view.state, self.org, subject, request.context.place)
+            {
+                usage.note(view, request);
+            }
+        };
+
+        let mut clauses =
+            filter::clauses_noting(view, self.org, subject, &target, self.now, &on_use);
         clauses.retain_mut(|clause| {
             clause.places.retain(|place| may_check(place.to_string()));
             clause.except_stores.retain(|store| may_check(format!("store:{store}")));

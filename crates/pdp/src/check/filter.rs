@@ -41,7 +41,8 @@ impl Searcher for Pdp {
 
             let now = self.reader().now();
             let earliest = self.reader().earliest_time();
-            let run = move |time| request.run(&read, &caller, &org, time);
+            let pdp = self.clone();
+            let run = move |time| request.run(&read, &caller, &org, time, pdp.usage());
             self.admission().pool().run_blocking(move || run_at_both(run, now, earliest)).await?
         })
     }

@@ -51,11 +51,18 @@ impl UsageRecorder {
     /// minute.
     #[inline]
     pub(crate) fn decide(&self, view: &PolicyView, request: &Request<'_>) -> Decision {
+        let decision = self.note(view, request);
+        self.traffic.count(&view.state, request.org, decision.verdict() == Verdict::Deny);
+        decision
+    }
+
+    /// Like [`Self::decide`], for a request that does not count as a check.
+    #[inline]
+    pub(crate) fn note(&self, view: &PolicyView, request: &Request<'_>) -> Decision {
         let (decision, is_new) = decide_noting(&view.index, request, &self.filter);
         if is_new {
             self.record(Use::Request(view.revision, Box::new(OwnedRequest::new(request))));
         }
-        self.traffic.count(&view.state, request.org, decision.verdict() == Verdict::Deny);
         decision
     }
 

@@ -58,6 +58,19 @@ pub fn clauses(
     target: &Target<'_>,
     now: Tick,
 ) -> Vec<FilterClause> {
+    clauses_noting(view, org, subject, target, now, &|_| {})
+}
+
+/// Like [`clauses`]. Passes to `on_use` the checks whose permits the filter rests on.
+#[doc(hidden)]
+pub fn clauses_noting(
+    view: &PolicyView,
+    org: &str,
+    subject: Subject<'_>,
+    target: &Target<'_>,
+    now: Tick,
+    on_use: &dyn Fn(&Request<'_>),
+) -> Vec<FilterClause> {
     let facts = target.facts(subject);
     let context = Context { place: None, assigned_to: None, ..target.context() };
     let mut all = Vec::new();
@@ -65,7 +78,7 @@ pub fn clauses(
         cancel::checkpoint();
         if let Some(residual) = Residual::of(&clause, &facts) {
             let request = Request { org, subject, ask, context };
-            all.extend(alternative_clauses(view, &request, &residual, now));
+            all.extend(alternative_clauses(view, &request, &residual, now, on_use));
         }
     }
     all.dedup();
@@ -77,6 +90,7 @@ fn alternative_clauses(
     request: &Request<'_>,
     residual: &Residual<'_>,
     now: Tick,
+    on_use: &dyn Fn(&Request<'_>),
 ) -> Vec<FilterClause> {
     let Some(org) = view.state.orgs.get(request.org) else { return Vec::new() };
     let subject = request.subject.to_string();
@@ -84,6 +98,9 @@ fn alternative_clauses(
     for created_by in [None, Some(subject.as_str())] {
         let context = Context { instance: true, created_by, ..request.context };
         for (place, obligations) in permits(view, org, &Request { context, ..*request }) {
+            let text = place.to_string();
+            on_use(&Request { context: Context { place: Some(&text), ..context }, ..*request });
+
             let is_own = created_by.is_some() || obligations.contains(Obligations::OWN_ONLY);
             by_terms.entry((is_own, obligations - Obligations::OWN_ONLY)).or_default().push(place);
         }

@@ -99,6 +99,9 @@ pub fn of_credential(state: &State, id: &CredentialId) -> BTreeSet<Used> {
             used.extend(permissions);
         }
     }
+
+    let assignable = org.assignable_by(user, state.clock).into_iter();
+    used.extend(assignable.map(|held| Used::Membership(user.id.clone(), held.through.clone())));
     used
 }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{ReviewId, Tick};
+use crate::object::User;
+use crate::reach::Reach;
 use crate::report::reviews::{ItemFilter, ReviewItem, ReviewPage};
 use crate::report::usage::Used;
 use crate::review::{LastUse, ReviewStatus, RightKind};
@@ -38,7 +40,7 @@ impl ReviewPage {
     ) {
         let is_open = is_open(org, id);
         for item in self.items.iter_mut().filter(|item| is_open && item.right.is_held()) {
-            item.right.last_use = last_use(org, item, usage);
+            item.right.last_use = last_use(org, id, item, usage);
         }
         if let Some(days) = filter.unused_days {
             let cutoff = (days > 0).then(|| Tick(now.0.saturating_sub(u64::from(days) * DAY_MS)));
@@ -51,7 +53,12 @@ fn is_open(org: &OrgState, id: &ReviewId) -> bool {
     org.records.review(id).is_some_and(|(_, review)| review.status == ReviewStatus::Open)
 }
 
-fn last_use(org: &OrgState, item: &ReviewItem, usage: &ObservedUsage) -> LastUse {
+fn last_use(
+    org: &OrgState,
+    review: &ReviewId,
+    item: &ReviewItem,
+    usage: &ObservedUsage,
+) -> LastUse {
     let grants = grants(item);
     let is_partial = item.right.key.kind == RightKind::PermissionSet && item.right.more_places > 0;
     if grants.is_empty() || is_partial {
@@ -59,10 +66,25 @@ fn last_use(org: &OrgState, item: &ReviewItem, usage: &ObservedUsage) -> LastUse
     }
     let last = grants.iter().filter_map(|grant| usage.last.get(grant)).max();
     match (last, usage.since, org.users.get(&item.user)) {
+        (Some(_), _, Some(user)) if is_also_held_elsewhere(org, review, user, item) => {
+            LastUse::Unknown
+        }
         (Some(last), _, _) => LastUse::At(*last),
         (None, Some(since), Some(user)) => LastUse::NoneSince(since.max(user.meta.created_at)),
         (None, _, _) => LastUse::Unknown,
     }
+}
+
+/// A user's memberships of a group are recorded together, so a use may be that of one which the
+/// review does not cover.
+fn is_also_held_elsewhere(org: &OrgState, id: &ReviewId, user: &User, item: &ReviewItem) -> bool {
+    let Some((_, review)) = org.records.review(id) else { return false };
+    let reviewed = Reach::of_places(std::slice::from_ref(&review.place));
+
+    let key = &item.right.key;
+    let mut memberships = org.memberships_of(user).filter(|it| it.group.as_str() == &*key.id);
+    key.kind == RightKind::UserGroup
+        && memberships.any(|it| !reviewed.may_meet(org, &it.reach(user)))
 }
 
 /// The grants that make up a right. Being an admin is not tracked, so it has none.
