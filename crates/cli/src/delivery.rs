@@ -3,8 +3,9 @@
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::ids::Revision;
+use bailiwick_reads::delivery::describe;
 use bailiwick_rpc::api::At;
-use bailiwick_rpc::call::{FollowersRequest, UndeliveredRequest};
+use bailiwick_rpc::call::{FollowersReply, FollowersRequest, UndeliveredRequest};
 use tokio::time::sleep;
 
 use crate::context::Context;
@@ -22,14 +23,14 @@ pub(crate) async fn wait(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let failure = match find_unreached(context, changes, limit).await {
-        Ok(ids) if ids.is_empty() => {
+        Ok(reply) if reply.all().next().is_none() => {
             out.note("all followers that the change concerns have it")?;
             return Ok(Exit::Done);
         }
-        Ok(ids) => format!(
+        Ok(reply) => format!(
             "the change is applied, but has not reached {}: `bailiwick follower show ID` lists who \
              can still act there",
-            ids.join(", ")
+            describe(reply.all())
         ),
         Err(error) => format!("the change is applied, but its delivery is unknown: {error}"),
     };
@@ -42,7 +43,7 @@ async fn find_unreached(
     context: &Context<'_>,
     changes: Option<[Revision; 2]>,
     limit: Duration,
-) -> Result<Vec<String>, CliError> {
+) -> Result<FollowersReply, CliError> {
     let started = Instant::now();
     let org = Some(context.org().await?);
     let request = match changes {
@@ -60,7 +61,7 @@ async fn find_unreached(
             Err(error) => error.is_temporary(),
         };
         if !is_pending || started.elapsed() >= limit {
-            return Ok(result?.all().map(|row| format!("`{}`", row.id)).collect());
+            return Ok(result?);
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -30,13 +30,19 @@ async fn list_visible(
     code: &OrgCode,
 ) -> Result<FollowersReply, Error> {
     let mut reply = list(cx, state, code).await?;
-
-    let latest = cx.latest();
-    let org = latest.state.orgs.get(code).ok_or_else(|| Error::org_not_found(code))?;
     for rows in [&mut reply.followers, &mut reply.revoked] {
-        fleet::retain_visible(rows, cx.viewer(), &latest.state, org);
+        hide_names(cx, code, rows)?;
+        rows.retain(|row| !row.is_hidden);
     }
     Ok(reply)
+}
+
+/// Removes what the caller does not see with their present rights.
+pub fn hide_names(cx: &Context, code: &OrgCode, rows: &mut [FollowerRow]) -> Result<(), Error> {
+    let latest = cx.latest();
+    let org = latest.state.orgs.get(code).ok_or_else(|| Error::org_not_found(code))?;
+    fleet::hide_names(rows, cx.viewer(), &latest.state, org);
+    Ok(())
 }
 
 async fn list(cx: &Context, state: &State, code: &OrgCode) -> Result<FollowersReply, Error> {

@@ -9,6 +9,7 @@ pub use bailiwick_model::follower::Follower;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::limits::FOLLOWER_OFFLINE_MS_MAX;
 use bailiwick_model::object::Meta;
+use bailiwick_model::place::Place;
 pub use bailiwick_model::report::fleet::{
     Contact, CopyUser, FollowerRow, FollowerStatus, Machine, Standing,
 };
@@ -72,25 +73,31 @@ pub fn revoked_rows(
         .collect()
 }
 
-/// Keeps the followers that decide for a viewer's places, without the users and the credentials
-/// that the viewer does not see.
+/// Removes the users and the credentials that a viewer does not see, and everything that identifies
+/// a follower which decides for none of their places. Such a follower stays, because whether a change
+/// has arrived must not depend on who asks.
 #[doc(hidden)]
-pub fn retain_visible(rows: &mut Vec<FollowerRow>, viewer: &Viewer, state: &State, org: &OrgState) {
+pub fn hide_names(rows: &mut [FollowerRow], viewer: &Viewer, state: &State, org: &OrgState) {
     let code = &org.org.org;
     if viewer.sees_all(state, code.as_str()) {
         return;
     }
-    let user = viewer.user().and_then(|id| org.users.get(id));
-    let Some(admin) = user.filter(|_| viewer.administers(state)) else { return rows.clear() };
 
-    rows.retain(|row| {
-        let place = &row.settings.place;
-        viewer.knows_place(state, &place.to_string())
-            || admin.more().places.iter().any(|own| place.covers(org, own))
-    });
+    let user = viewer.user().and_then(|id| org.users.get(id));
+    let admin = user.filter(|_| viewer.administers(state));
+    let sees_place = |place: &Place| {
+        admin.is_some_and(|admin| {
+            viewer.knows_place(state, &place.to_string())
+                || admin.more().places.iter().any(|own| place.covers(org, own))
+        })
+    };
 
     let sees = |id: ObjectId| visible(viewer, state, &id);
     for row in rows {
+        if !sees_place(&row.settings.place) {
+            row.hide();
+        }
+
         row.settings.enforcement_points.retain(|id| sees(ObjectId::Credential(id.clone())));
         row.keys.clear();
         if let Some(contact) = &mut row.contact {

@@ -57,7 +57,7 @@ fn render_missed(copy: &CopyRecord, text: &mut Text) {
 }
 
 fn render_users(copy: &CopyRecord, text: &mut Text) {
-    if copy.users.is_empty() {
+    if copy.users_total == 0 {
         return;
     }
 

@@ -99,7 +99,10 @@ fn of_change(org: &OrgState, change: &Delta) -> Urgency {
         (_, Some(Stored::Attachment(it))) => of_value(org, &it.target, &it.value),
         (_, Some(Stored::Rule(rule))) => of_rule(org, &rule.id),
         (_, Some(Stored::Hours(hours))) => urgent_if(hours.opening.is_closed(), Growth),
-        (Some(Stored::Attachment(_) | Stored::Rule(_)), None) => Urgent,
+        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+            urgent_if(old.active && !new.active, Growth)
+        }
+        (Some(Stored::Attachment(_) | Stored::Rule(_) | Stored::User(_)), None) => Urgent,
         _other => Growth,
     }
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::follower::Follower;
 use crate::ids::{CredentialId, Revision, Tick, UserId};
 use crate::limits::FOLLOWER_OFFLINE_MS_MIN;
+use crate::place::Place;
 
 /// What a follower last told a node. A later contact compares as greater.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
@@ -85,6 +86,9 @@ pub struct FollowerRow {
     /// The credentials of its valid keys, oldest first.
     #[serde(default)]
     pub keys: Vec<CredentialId>,
+    /// Whether the caller does not see the follower. Its ID and its settings are then placeholders.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_hidden: bool,
 }
 
 impl FollowerStatus {
@@ -121,7 +125,15 @@ impl FollowerRow {
             decides_until: None,
             is_revoked: false,
             keys: Vec::new(),
+            is_hidden: false,
         }
+    }
+
+    /// Removes everything but the status, and until when the follower decides.
+    pub fn hide(&mut self) {
+        let Ok(id) = "hidden".parse() else { return };
+        let blank = Self::new(id, Follower::new(Place::Org), self.status);
+        *self = Self { decides_until: self.decides_until, is_hidden: true, ..blank };
     }
 
     /// Whether it is expected to fetch a change at once.

@@ -286,12 +286,12 @@ fn an_admin_sees_the_followers_that_decide_for_their_shop() {
 
     let seen_by = |user| {
         let mut rows = fleet::rows(&world.state, world.acme_state(), &Contacts::new(), Tick(0));
-        fleet::retain_visible(&mut rows, &viewer(&world, user), &world.state, world.acme_state());
+        fleet::hide_names(&mut rows, &viewer(&world, user), &world.state, world.acme_state());
         Vec::from_iter(rows.iter().map(|row| row.id.to_string()))
     };
     assert_eq!(seen_by("zzowner"), ["county", "elsewhere", "shop"]);
-    assert_eq!(seen_by("max"), ["county", "shop"]);
-    assert!(seen_by("kit").is_empty());
+    assert_eq!(seen_by("max"), ["county", "hidden", "shop"]);
+    assert_eq!(seen_by("kit"), ["hidden"; 3]);
 }
 
 #[test]
@@ -311,12 +311,15 @@ fn an_old_copy_names_a_leaver_only_to_those_who_saw_them() {
     assert!(copy.misses(&removal) && !copy.misses(&elsewhere));
 
     let standing = |seen_by: &str, user: &str| {
-        let users = copy.users(&viewer(&world, seen_by), Tick(0));
+        let (users, _) = copy.users(&viewer(&world, seen_by), Tick(0));
         users.iter().find(|it| it.id.as_str() == user).map(|it| it.standing)
     };
     assert_eq!(standing("max", "lou"), Some(Standing::Removed));
     assert_eq!(standing("zzowner", "kit"), Some(Standing::Unchanged));
     assert_eq!(standing("max", "kit"), None, "kit also works at another admin's store");
+
+    let total = |seen_by| copy.users(&viewer(&world, seen_by), Tick(0)).1;
+    assert_eq!(total("max"), total("zzowner"), "hidden users are counted");
 }
 
 #[test]

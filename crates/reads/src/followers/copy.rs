@@ -65,8 +65,7 @@ fn compare(
     let viewer = snapshot.viewer()?;
     let Some(copy) = OldCopy::new(then, state, org, row) else { return Ok(None) };
 
-    let mut users = copy.users(&viewer, snapshot.now);
-    let users_total = users.len() as u64;
+    let (mut users, users_total) = copy.users(&viewer, snapshot.now);
     users.truncate(PAGE_ROWS_MAX);
     let mut report = FollowerCopy::new(users, users_total, Vec::new(), 0);
 

@@ -13,7 +13,8 @@ use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{FollowersReply, UndeliveredRequest};
 
-use super::{leftovers, list_visible};
+pub use super::hide_names;
+use super::{leftovers, list};
 use crate::{Context, Read};
 
 /// The start of a [`warning`]. Warnings have no codes, so clients recognise it by this text.
@@ -24,12 +25,13 @@ impl Read for UndeliveredRequest {
         let snapshot = cx.snapshot(&At::Linearizable).await?;
         let org = snapshot.caller.resolve_org(self.org)?;
 
-        let mut reply = list_visible(&cx, snapshot.state(), &org).await?;
+        let mut reply = list(&cx, snapshot.state(), &org).await?;
         for rows in [&mut reply.followers, &mut reply.revoked] {
             rows.retain(|row| !row.has_received(self.last));
             if let Some(first) = self.first {
                 *rows = concerned(&cx, org.clone(), rows.clone(), [first, self.last], true).await?;
             }
+            hide_names(&cx, &org, rows)?;
         }
         Ok(reply)
     }
@@ -48,7 +50,7 @@ pub(crate) async fn preview_warning(
         return Ok(None);
     }
 
-    let mut rows = Vec::from_iter(list_visible(cx, &before, &org).await?.all().cloned());
+    let mut rows = Vec::from_iter(list(cx, &before, &org).await?.all().cloned());
     rows.retain(|row| !row.is_reachable() && (takes_access || row.decides_until.is_some()));
     if rows.is_empty() {
         return Ok(None);
@@ -60,10 +62,13 @@ pub(crate) async fn preview_warning(
         Ok([before, after])
     };
     let states = cx.run_blocking(apply).await?;
-    Ok(warning(&affected(cx, states, org, rows, takes_access).await?))
+    let mut rows = affected(cx, states, org.clone(), rows, takes_access).await?;
+    hide_names(cx, &org, &mut rows)?;
+    Ok(warning(&rows))
 }
 
-/// Keeps the followers whose copies the changes from `first` to `last` alter.
+/// Keeps the followers whose copies the changes from `first` to `last` alter, whether or not the
+/// caller sees them.
 pub async fn concerned(
     cx: &Context,
     org: OrgCode,
@@ -86,18 +91,27 @@ pub fn warning(rows: &[FollowerRow]) -> Option<String> {
         return None;
     }
 
-    let named = rows.iter().take(EXAMPLES_MAX);
-    let mut names = Vec::from_iter(named.map(|it| format!("`{}` ({})", it.id, it.settings.place)));
-    if rows.len() > EXAMPLES_MAX {
-        names.push("and others".to_owned());
-    }
-
     let count = counted(rows.len() as u64, "follower");
-    let warning = format!("{UNREACHABLE} {count} now: {}", names.join(", "));
+    let warning = format!("{UNREACHABLE} {count} now: {}", describe(rows));
     Some(match rows.iter().filter_map(|row| row.decides_until).max() {
         Some(end) => format!("{warning}; the old policy can apply there until {}", moment(end)),
         None => warning,
     })
+}
+
+/// Names the first followers with their places, and counts those that the caller does not see.
+pub fn describe<'a>(rows: impl IntoIterator<Item = &'a FollowerRow>) -> String {
+    let (hidden, seen): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.is_hidden);
+
+    let named = seen.iter().take(EXAMPLES_MAX);
+    let mut names = Vec::from_iter(named.map(|it| format!("`{}` ({})", it.id, it.settings.place)));
+    if seen.len() > EXAMPLES_MAX {
+        names.push(format!("{} more", seen.len() - EXAMPLES_MAX));
+    }
+    if !hidden.is_empty() {
+        names.push(format!("{} that you cannot see", counted(hidden.len() as u64, "shop")));
+    }
+    names.join(", ")
 }
 
 /// `states` are those before and after the changes.

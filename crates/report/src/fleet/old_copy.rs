@@ -57,15 +57,17 @@ impl<'a> OldCopy<'a> {
             || entry.changes.iter().filter_map(Delta::id).any(|id| self.outdated.contains(&id))
     }
 
-    /// The users who can still act by this copy, as far as the viewer sees them, by standing.
-    pub fn users(&self, viewer: &Viewer, now: Tick) -> Vec<CopyUser> {
-        let Some(copy_ends) = self.row.decides_until else { return Vec::new() };
+    /// The users who can still act by this copy, by standing, and their number. The list lacks those
+    /// whom the viewer does not see.
+    pub fn users(&self, viewer: &Viewer, now: Tick) -> (Vec<CopyUser>, u64) {
         let blocked = self.row.contact.as_ref().map(|it| &it.machine.blocked);
 
         let mut users = Vec::new();
+        let mut total = 0;
         for user in self.then.copy.users.values() {
-            let until = self.end_of_loans(user).map_or(copy_ends, |end| end.min(copy_ends));
-            if !user.active || until <= now || !self.is_visible(viewer, user) {
+            let Some(until) = self.then.end_of_access(self.row, user, now) else { continue };
+            total += 1;
+            if !self.is_visible(viewer, user) {
                 continue;
             }
 
@@ -80,7 +82,7 @@ impl<'a> OldCopy<'a> {
         }
 
         users.sort_by_key(|user| user.standing);
-        users
+        (users, total)
     }
 
     fn is_visible(&self, viewer: &Viewer, user: &User) -> bool {
@@ -106,20 +108,6 @@ impl<'a> OldCopy<'a> {
             Some(_) => Standing::Unchanged,
         }
     }
-
-    /// When a user who is only lent to the place leaves it. `None` for those who stay.
-    fn end_of_loans(&self, user: &User) -> Option<Tick> {
-        let copy = &self.then.copy;
-        if !copy.permanent_places(user).is_empty() {
-            return None;
-        }
-
-        let places = copy.temporary_places(&user.id).iter().map(|it| it.bounds.not_after);
-        let memberships = copy.attachments.placed_memberships(&user.id);
-        let ends: Option<Vec<Tick>> =
-            places.chain(memberships.iter().map(|it| it.bounds.not_after)).collect();
-        ends?.into_iter().max()
-    }
 }
 
 impl<'a> Side<'a> {
@@ -131,6 +119,27 @@ impl<'a> Side<'a> {
         let parts = selections.map(|it| it.redact());
         let copy = assemble(parts.each_ref(), state.revision, state.clock).orgs.remove(code)?;
         Some(Self { state, org, parts, copy })
+    }
+
+    /// Until when a user can act by the copy, apart from blocks. `None` if they cannot.
+    fn end_of_access(&self, row: &FollowerRow, user: &User, now: Tick) -> Option<Tick> {
+        let copy_ends = row.decides_until?;
+        let until = self.end_of_loans(user).map_or(copy_ends, |end| end.min(copy_ends));
+        (user.active && until > now).then_some(until)
+    }
+
+    /// When a user who is only lent to the place leaves it. `None` for those who stay.
+    fn end_of_loans(&self, user: &User) -> Option<Tick> {
+        let copy = &self.copy;
+        if !copy.permanent_places(user).is_empty() {
+            return None;
+        }
+
+        let places = copy.temporary_places(&user.id).iter().map(|it| it.bounds.not_after);
+        let memberships = copy.attachments.placed_memberships(&user.id);
+        let ends: Option<Vec<Tick>> =
+            places.chain(memberships.iter().map(|it| it.bounds.not_after)).collect();
+        ends?.into_iter().max()
     }
 
     fn objects(&self) -> BTreeMap<ObjectId, &Stored> {

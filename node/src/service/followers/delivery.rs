@@ -7,7 +7,7 @@ use bailiwick_pdp::task::urgently;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::report::fleet::{self, Contacts, FollowerRow, FollowerStatus};
 use bailiwick_policy::state::OrgState;
-use bailiwick_reads::delivery::{concerned, warning};
+use bailiwick_reads::delivery::{concerned, hide_names, warning};
 use bailiwick_rpc::api::{At, Receipt};
 use tokio::time::{sleep, timeout};
 
@@ -83,7 +83,9 @@ impl Delivery<'_> {
         let mut unreached = Vec::new();
         for org in self.changed_orgs().await? {
             let rows = if waits { self.unconfirmed(&org).await } else { self.offline(&org) };
-            unreached.extend(concerned(&reads, org, rows, [self.revision; 2], waits).await?);
+            let mut rows = concerned(&reads, org.clone(), rows, [self.revision; 2], waits).await?;
+            hide_names(&reads, &org, &mut rows)?;
+            unreached.extend(rows);
         }
         Ok(unreached)
     }
@@ -122,7 +124,6 @@ impl Delivery<'_> {
 
         let mut rows = fleet::offline_rows(&view.state, org, &self.overdue(), now);
         rows.retain(|row| !row.has_received(self.revision));
-        fleet::retain_visible(&mut rows, self.cx.viewer(), &view.state, org);
         rows
     }
 
@@ -149,7 +150,6 @@ impl Delivery<'_> {
         let mut rows = fleet::rows(&view.state, org, contacts, now);
         rows.extend(fleet::revoked_rows(&view.state, org, contacts, now));
         rows.retain(|row| !row.has_received(self.revision));
-        fleet::retain_visible(&mut rows, self.cx.viewer(), &view.state, org);
         rows
     }
 }
