@@ -16,7 +16,7 @@ pub use bailiwick_model::report::fleet::{
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::AttachmentKind;
 
-pub use self::old_copy::OldCopy;
+pub use self::old_copy::{OldCopy, access_in_copy};
 use super::projection::{Projector, Selection};
 
 /// How long before its expiry a follower's certificate needs attention.

@@ -60,6 +60,7 @@ macro_rules! with_calls {
                 "may_assign": RowsRequest<MayAssignFilter> => RowsReply<MayAssignRow>,
                 "notices": NoticesRequest => NoticesReply,
                 "object_history": HistoryRequest => HistoryReply,
+                "offline_access": OfflineAccessRequest => FollowersReply,
                 "outcome": OutcomeRequest => OutcomeReply,
                 "overview": OverviewRequest => OverviewReply,
                 "overview_in_use": InUse<OverviewRequest> => OverviewReply,

@@ -22,7 +22,7 @@ use bailiwick_rpc::api::{
 };
 use bailiwick_rpc::call::{
     ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FollowerReply,
-    FollowerRequest, FollowersReply, FollowersRequest, ScheduleObjectsReply,
+    FollowerRequest, FollowersReply, FollowersRequest, OfflineAccessRequest, ScheduleObjectsReply,
     ScheduleObjectsRequest, SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
 };
 use bailiwick_rpc::token::Token;
@@ -72,6 +72,7 @@ pub enum Read {
     ZoneGroups(ZoneGroupsRequest),
     Followers(FollowersRequest),
     Follower(FollowerRequest),
+    OfflineAccess(OfflineAccessRequest),
     ActionMatrix(ActionMatrixRequest),
     Actions(ActionsRequest),
     RevisionAt(RevisionAtRequest),

@@ -393,6 +393,7 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Hours(request) => api.call(request).await.map(Response::Hours),
         Read::ScheduleObjects(request) => api.call(request).await.map(Response::ScheduleObjects),
         Read::Follower(request) => api.call(request).await.map(Box::new).map(Response::Follower),
+        Read::OfflineAccess(request) => api.call(request).await.map(Response::Followers),
         Read::Followers(request) => api.call(request).await.map(Response::Followers),
         Read::ZoneGroups(request) => api.call(request).await.map(Response::ZoneGroups),
         Read::ActionMatrix(request) => api.call(request).await.map(Response::ActionMatrix),

@@ -1,15 +1,19 @@
-//! What one follower's copy holds, rebuilt from the audit log.
+//! What the copies of followers hold, rebuilt from the audit log.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::authority::visibility::visible;
+use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::report::fleet::{Contact, FollowerRow, OldCopy};
+use bailiwick_policy::report::fleet::{Contact, FollowerRow, OldCopy, access_in_copy};
 use bailiwick_policy::report::overview::{LISTED, summarize_change};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{ApiError, At};
-use bailiwick_rpc::call::{FollowerCopy, FollowerReply, FollowerRequest};
+use bailiwick_rpc::call::{
+    FollowerCopy, FollowerReply, FollowerRequest, FollowersReply, OfflineAccessRequest,
+};
 
-use super::list_visible;
+use super::leftovers::retain_by_copy;
+use super::{hide_names, list, list_visible};
 use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of};
 use crate::history::last_by;
 use crate::{Context, Read, Snapshot};
@@ -41,6 +45,38 @@ impl Read for FollowerRequest {
         reply.copy =
             cx.read_audit(move |audit| compare(&snapshot, audit, &then, &org, &row)).await?;
         Ok(reply)
+    }
+}
+
+impl Read for OfflineAccessRequest {
+    async fn serve(self, cx: Context) -> Result<FollowersReply, Error> {
+        let snapshot = cx.snapshot(&At::Local).await?;
+        let org = snapshot.caller.resolve_org(self.org)?;
+        let id = ObjectId::User(org.clone(), self.user.clone());
+        let state = snapshot.state().clone();
+        let viewer = snapshot.viewer()?;
+        let user = state.orgs.get(&org).and_then(|org| org.users.get(&self.user));
+        let Some(user) = user.filter(|_| visible(&viewer, &state, &id)) else {
+            return Err(Error::NotFound(format!("user `{}` not found", self.user)));
+        };
+
+        let fleet = list(&cx, &state, &org).await?;
+        let offline = fleet.all().filter(|row| !row.is_reachable() && row.decides_until.is_some());
+        let knows_suspension =
+            |row: &FollowerRow| !user.active && row.has_received(user.meta.revision);
+        let offline = Vec::from_iter(offline.filter(|row| !knows_suspension(row)).cloned());
+
+        let (code, now) = (org.clone(), snapshot.now);
+        let search = move |audit: &dyn AuditLog| {
+            retain_by_copy(audit, &state, &code, offline, |then, row| {
+                row.decides_until = access_in_copy(then, &code, row, &self.user, now);
+                row.decides_until.is_some()
+            })
+        };
+        let mut rows = cx.read_audit(search).await?;
+
+        hide_names(&cx, &org, &mut rows)?;
+        Ok(FollowersReply::new(rows, fleet.silent, fleet.revision))
     }
 }
 

@@ -1,5 +1,5 @@
-//! Finds the offline followers that a change concerns only through what they should no longer hold,
-//! such as a cashier who was moved to another shop before being dismissed.
+//! Finds the offline followers whose copies hold what they no longer should, such as a cashier who
+//! was moved to another shop before being dismissed.
 
 use std::collections::BTreeSet;
 
@@ -16,26 +16,39 @@ use crate::audit::{AuditLog, AuditPage, Order, subjects_of};
 /// How many changed objects are undone to rebuild old copies. An older copy counts as concerned.
 const REWOUND_CHANGES: usize = 20_000;
 
-/// Keeps the followers with a leftover object that differs between two states. One pass back through
-/// the audit log rebuilds all their copies.
+/// Keeps the followers with a leftover object that differs between two states.
 pub(super) fn concerned(
     audit: &dyn AuditLog,
     [before, after]: [&State; 2],
     org: &OrgCode,
-    mut rows: Vec<FollowerRow>,
+    rows: Vec<FollowerRow>,
 ) -> Result<Vec<FollowerRow>, Error> {
-    let mut concerned = Vec::new();
-    let mut past = before.clone();
+    retain_by_copy(audit, before, org, rows, |past, row| {
+        let held = copied_objects(past, org, &row.id);
+        let due = copied_objects(before, org, &row.id);
+        held.difference(&due).any(|id| before.get(id) != after.get(id))
+    })
+}
+
+/// Keeps the followers that `is_kept` selects by the state of their copy, and those whose copy is too
+/// old to rebuild. One pass back through the audit log rebuilds all states.
+pub(super) fn retain_by_copy(
+    audit: &dyn AuditLog,
+    present: &State,
+    org: &OrgCode,
+    mut rows: Vec<FollowerRow>,
+    is_kept: impl Fn(&State, &mut FollowerRow) -> bool,
+) -> Result<Vec<FollowerRow>, Error> {
+    let mut kept = Vec::new();
+    let mut past = present.clone();
     let mut rewound = 0;
 
-    let page = AuditPage { from: before.revision, order: Order::Down, max: REWOUND_CHANGES };
+    let page = AuditPage { from: present.revision, order: Order::Down, max: REWOUND_CHANGES };
     for entry in audit.about(&subjects_of(Some(org)), page)? {
         let entry = entry?;
-        for row in rows.extract_if(.., |row| has_entry(row, &entry)) {
-            let held = copied_objects(&past, org, &row.id);
-            let due = copied_objects(before, org, &row.id);
-            if held.difference(&due).any(|id| before.get(id) != after.get(id)) {
-                concerned.push(row);
+        for mut row in rows.extract_if(.., |row| has_entry(row, &entry)) {
+            if is_kept(&past, &mut row) {
+                kept.push(row);
             }
         }
 
@@ -46,8 +59,8 @@ pub(super) fn concerned(
         entry.changes.iter().rev().for_each(|change| past.apply(&change.inverse()));
     }
 
-    concerned.extend(rows);
-    Ok(concerned)
+    kept.extend(rows);
+    Ok(kept)
 }
 
 /// After a restart of all nodes, only the time of a contact is known.

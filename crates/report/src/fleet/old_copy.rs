@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::follower::Follower;
-use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserId};
 use bailiwick_model::object::User;
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::fleet::FollowerRow;
@@ -22,6 +22,25 @@ pub struct OldCopy<'a> {
     then: Side<'a>,
     present: Side<'a>,
     outdated: BTreeSet<ObjectId>,
+}
+
+/// Until when a follower's copy of an earlier state lets a user act. `None` if it does not, or if the
+/// shop has blocked the user.
+#[doc(hidden)]
+pub fn access_in_copy(
+    then: &State,
+    org: &OrgCode,
+    row: &FollowerRow,
+    user: &UserId,
+    now: Tick,
+) -> Option<Tick> {
+    if row.contact.as_ref().is_some_and(|it| it.machine.blocked.contains(user)) {
+        return None;
+    }
+
+    let settings = then.orgs.get(org)?.attachments.followers().get(&row.id);
+    let side = Side::new(then, org, settings.unwrap_or(&row.settings))?;
+    side.end_of_access(row, side.copy.users.get(user)?, now)
 }
 
 struct Side<'a> {

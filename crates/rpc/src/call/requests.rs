@@ -1,7 +1,7 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
 use bailiwick_model::ids::{
-    ApplicationId, CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick,
+    ApplicationId, CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick, UserId,
 };
 use bailiwick_model::report::actions::{ActionMatrix, ActionRight};
 use bailiwick_model::report::fleet::{CopyUser, FollowerRow};
@@ -90,6 +90,8 @@ requests! {
     NoticesRequest { org: Option<OrgCode>, ahead_ms: u64, after: Option<String> }
     /// A page of notices, sorted by key.
     NoticesReply { notices: Vec<Notice>, has_more: bool }
+    /// Lists the unreachable followers whose copies let a user act. `decides_until` is when that ends.
+    OfflineAccessRequest { org: Option<OrgCode>, user: UserId }
     /// Returns the outcome of an earlier change by the same credential.
     OutcomeRequest { id: RequestId }
     /// Returns how long the audit log is kept.

@@ -265,6 +265,7 @@ fn revoke(model: &mut Model) {
 /// The follower's place, in the form that [`names`] replaces.
 fn place_of(row: &FollowerRow) -> String {
     match &row.settings.place {
+        _ if row.is_hidden => "a shop that you cannot see".to_owned(),
         Place::Org => "all stores".to_owned(),
         place => place.to_string(),
     }

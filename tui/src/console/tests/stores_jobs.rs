@@ -89,7 +89,7 @@ fn job_find_the_offline_shop_that_still_permits_a_leaver() {
     owner.press("3 /").type_text("ruth").press("enter A");
     apply(&mut owner);
     owner.seconds(1).press("3 enter");
-    assert_shows(&owner, &["Can still act at Dover until"], &["may still permit"]);
+    assert_shows(&owner, &["May still act at Dover until"], &["may still permit"]);
 
     let after = owner.world.org(ORG);
     let changed = after.users.values().filter(|user| before.users.get(&user.id) != Some(*user));

@@ -2,42 +2,34 @@
 
 use bailiwick_policy::object::User;
 use bailiwick_policy::report::fleet::{CopyUser, FollowerRow, Standing};
-use bailiwick_rpc::call::{FollowerCopy, FollowerReply, FollowerRequest};
+use bailiwick_rpc::call::{FollowerCopy, FollowerReply, FollowerRequest, OfflineAccessRequest};
 
-use super::{all, place_of, silent_nodes};
+use super::{REFRESH_MS, all, place_of, silent_nodes};
 use crate::console::screens::prelude::*;
 
-/// The query for the copy of the selected follower. Those for a user's record follow it.
-const SELECTED: u8 = 1;
-/// The most copies that are searched for a user. A node rebuilds each one from the audit log.
-const SEARCHED_MAX: usize = 4;
+const SELECTED: QueryKey = QueryKey::Data(View::Followers, 1);
+const OF_USER: QueryKey = QueryKey::Data(View::Followers, 2);
 
-/// The queries that find the offline shops in which a suspended user is still active.
-pub fn user_queries(model: &Model, user: &User) -> Vec<Query> {
-    let searched = (SELECTED + 1..).zip(outdated_for(model, user)).take(SEARCHED_MAX);
-    searched.map(|(slot, row)| copy_query(model, slot, row)).chain(super::query(model)).collect()
+/// The query that finds the offline shops in which a suspended user is still active.
+pub fn user_query(model: &Model, user: &User) -> Query {
+    Query::read(OF_USER, read_access(model, user), Fresh::Every(REFRESH_MS))
 }
 
 /// The warnings for the record of a suspended user.
 pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
-    let outdated = outdated_for(model, user);
-    let mut unknown = outdated.len() as u64;
     let mut warnings = Vec::new();
-
-    for (slot, row) in (SELECTED + 1..).zip(outdated).take(SEARCHED_MAX) {
-        let Some(copy) = reply(model, slot, row).and_then(|it| it.copy.as_ref()) else { continue };
-        unknown -= 1;
-
-        if let Some(active) = copy.users.iter().find(|it| it.id == user.id && !it.is_blocked) {
-            let until = styled::date_and_time(active.until);
-            warnings.push(format!("▲ Can still act at {} until {until}", place_of(row)));
+    if let Some((asked, Response::Followers(reply))) = model.requests.reply(OF_USER)
+        && *asked == read_access(model, user)
+    {
+        for row in reply.all() {
+            let until = row.decides_until.map(styled::date_and_time).unwrap_or_default();
+            warnings.push(format!("▲ May still act at {} until {until}", place_of(row)));
         }
     }
 
-    if unknown > 0 {
-        warnings.push(format!("▲ {} may still permit this user", counted(unknown, "offline shop")));
-    }
-    if model.requests.error(super::ROWS).is_some_and(CallError::is_temporary) {
+    // Nodes of earlier releases cannot answer, which matters only if there are shops.
+    let error = model.requests.error(OF_USER);
+    if error.is_some_and(|it| it.is_temporary() || !all(model).is_empty()) {
         warnings.push("▲ The offline shops cannot be checked now".to_owned());
     }
     warnings
@@ -45,7 +37,8 @@ pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
 
 /// The query for the selected follower, unless it is current or has no copy.
 pub(super) fn query(model: &Model, row: &FollowerRow) -> Option<Query> {
-    (!row.is_reachable() && row.contact.is_some()).then(|| copy_query(model, SELECTED, row))
+    (!row.is_reachable() && row.contact.is_some())
+        .then(|| Query::read(SELECTED, read(model, row), Fresh::OnChange))
 }
 
 /// Describes the copy of the selected follower.
@@ -71,12 +64,12 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
             theme.bad,
         ));
     }
-    if let Some(error) = model.requests.error(key(SELECTED)) {
+    if let Some(error) = model.requests.error(SELECTED) {
         lines.push((format!("▲ The shop's copy cannot be read: {error}"), theme.warn));
         return lines;
     }
 
-    match reply(model, SELECTED, row).map(|it| &it.copy) {
+    match reply(model, row).map(|it| &it.copy) {
         Some(Some(copy)) => {
             lines.extend(describe_leavers(model, copy));
             lines.extend(describe_missed(model, copy));
@@ -106,6 +99,12 @@ fn describe_leavers(model: &Model, copy: &FollowerCopy) -> Vec<TextLine> {
             theme.text,
         ));
     }
+
+    let unlisted = copy.users_total.saturating_sub(copy.users.len() as u64);
+    if unlisted > 0 {
+        let users = counted(unlisted, "more user");
+        lines.push((format!("{users} can act here, whom this list does not show."), theme.text));
+    }
     lines
 }
 
@@ -129,31 +128,17 @@ fn describe_missed(model: &Model, copy: &FollowerCopy) -> Vec<TextLine> {
     lines
 }
 
-/// The followers that decide without a user's last change, those of the user's own places first.
-fn outdated_for<'a>(model: &'a Model, user: &User) -> Vec<&'a FollowerRow> {
-    let mut rows = all(model);
-    rows.retain(|row| {
-        !row.is_reachable() && row.decides_until.is_some() && !row.has_received(user.meta.revision)
-    });
-    rows.sort_by_key(|row| !user.more().places.contains(&row.settings.place));
-    rows
-}
-
-fn key(slot: u8) -> QueryKey {
-    QueryKey::Data(View::Followers, slot)
+fn read_access(model: &Model, user: &User) -> Read {
+    Read::OfflineAccess(OfflineAccessRequest::new(model.org.clone(), user.id.clone()))
 }
 
 fn read(model: &Model, row: &FollowerRow) -> Read {
     Read::Follower(FollowerRequest::new(model.org.clone(), row.id.clone(), model.at()))
 }
 
-fn copy_query(model: &Model, slot: u8, row: &FollowerRow) -> Query {
-    Query::read(key(slot), read(model, row), Fresh::OnChange)
-}
-
-/// The reply in a slot; `None` while the last one is about another follower.
-fn reply<'a>(model: &'a Model, slot: u8, row: &FollowerRow) -> Option<&'a FollowerReply> {
-    match model.requests.reply(key(slot))? {
+/// The copy of a follower; `None` while the last reply is about another one.
+fn reply<'a>(model: &'a Model, row: &FollowerRow) -> Option<&'a FollowerReply> {
+    match model.requests.reply(SELECTED)? {
         (asked, Response::Follower(reply)) if *asked == read(model, row) => Some(&**reply),
         _ => None,
     }

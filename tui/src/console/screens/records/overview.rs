@@ -59,7 +59,10 @@ pub fn heading(model: &Model, item: &Item) -> Spans {
 pub(super) fn queries(model: &Model) -> Vec<Query> {
     match record(model).filter(|_| matches!(shown_tab(model), Some(Tab::Overview))) {
         Some(Item::Store { store, .. }) => store::queries(model, store),
-        Some(Item::User { user }) if !user.active => followers::copy::user_queries(model, user),
+        Some(Item::User { user }) if !user.active => {
+            let access = followers::copy::user_query(model, user);
+            [access].into_iter().chain(followers::query(model)).collect()
+        }
         _ => Vec::new(),
     }
 }
