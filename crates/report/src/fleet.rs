@@ -8,10 +8,11 @@ use bailiwick_decide::authority::visibility::{Viewer, visible};
 pub use bailiwick_model::follower::Follower;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::limits::FOLLOWER_OFFLINE_MS_MAX;
+use bailiwick_model::moment::moment;
 use bailiwick_model::object::Meta;
 use bailiwick_model::place::Place;
 pub use bailiwick_model::report::fleet::{
-    Contact, CopyUser, FollowerRow, FollowerStatus, Machine, Standing,
+    Contact, CopyUser, FollowerRow, FollowerStatus, Machine, Processes, Standing,
 };
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::AttachmentKind;
@@ -156,6 +157,7 @@ impl<'a> Fleet<'a> {
         if let Some(contact) = &mut contact {
             // The follower may not know of an erasure yet.
             contact.machine.blocked.retain(|user| self.org.users.contains_key(user));
+            self.allow_for_clone(contact, settings);
         }
 
         let last = contact.as_ref();
@@ -184,6 +186,24 @@ impl<'a> Fleet<'a> {
         row.keys = self.state.follower_keys(self.org, id);
         row.contact = contact;
         row
+    }
+
+    /// While a clone may be deciding, what one process reports says nothing of the other's copy.
+    fn allow_for_clone(&self, contact: &mut Contact, settings: &Follower) {
+        let offline_seconds = contact.offline_seconds.unwrap_or(0).max(settings.offline_seconds);
+        let offline_ms = offline_seconds.saturating_mul(1_000).saturating_add(CONTACT_ERROR_MS);
+        let seen_at = contact.clone_seen_at(offline_ms, self.now);
+        contact.processes = Processes::default();
+
+        let Some(seen_at) = seen_at else { return };
+        contact.revision = None;
+        contact.is_wiped = false;
+        contact.machine.blocked.clear();
+        contact.confirmed_at = Some(contact.confirmed_at.map_or(seen_at, |at| at.min(seen_at)));
+        contact.problem = Some(format!(
+            "cloned: two servers used its key at {}, so create a follower for each",
+            moment(seen_at)
+        ));
     }
 
     fn status(&self, contact: &Contact, offline_ms: u64) -> FollowerStatus {

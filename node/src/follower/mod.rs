@@ -230,6 +230,7 @@ fn describe_machine(has_hardware_clock: bool) -> Machine {
     let mut machine = Machine::default();
     machine.build = Some(format!("{} ({})", build.version_text(), build.commit_text()));
     machine.lacks_hardware_clock = !has_hardware_clock;
+    machine.process = Some(rand::random());
     machine
 }
 

@@ -1,7 +1,11 @@
 //! The status of followers, and the users whose rights differ in an old copy.
 
+mod processes;
+
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use self::processes::Processes;
 use crate::follower::Follower;
 use crate::ids::{CredentialId, Revision, Tick, UserId};
 use crate::limits::FOLLOWER_OFFLINE_MS_MIN;
@@ -28,6 +32,8 @@ pub struct Contact {
     pub is_wiped: bool,
     /// The credential of the key that it used.
     pub key: Option<CredentialId>,
+    #[doc(hidden)]
+    pub processes: Processes,
 }
 
 /// What a follower says of itself. The first followers say none of it.
@@ -45,6 +51,9 @@ pub struct Machine {
     /// The first of the users whom the shop has blocked, and the number of all.
     pub blocked: Vec<UserId>,
     pub blocked_count: u64,
+    /// A random ID of its process, by which nodes notice a clone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub process: Option<u64>,
 }
 
 /// Whether changes reach a follower.
@@ -108,6 +117,12 @@ impl Contact {
     pub fn is_current(&self, now: Tick) -> bool {
         let age_ms = self.confirmed_at.map(|at| now.0.saturating_sub(at.0));
         self.problem.is_none() && age_ms.is_some_and(|age| age <= FOLLOWER_OFFLINE_MS_MIN)
+    }
+
+    /// When a clone last polled, if it can still be deciding by that copy.
+    #[doc(hidden)]
+    pub fn clone_seen_at(&self, offline_ms: u64, now: Tick) -> Option<Tick> {
+        self.processes.last_overlap().filter(|at| now.0 < at.0.saturating_add(offline_ms))
     }
 }
 

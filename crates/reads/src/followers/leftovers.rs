@@ -63,11 +63,11 @@ pub(super) fn retain_by_copy(
     Ok(kept)
 }
 
-/// After a restart of all nodes, only the time of a contact is known.
+/// After a restart of all nodes, and for a clone, only the time of a copy is known.
 fn has_entry(row: &FollowerRow, entry: &AuditRow) -> bool {
     row.contact.as_ref().is_none_or(|contact| match contact.revision {
         Some(revision) => entry.revision <= revision,
-        None => entry.at <= contact.at,
+        None => entry.at <= contact.confirmed_at.unwrap_or(contact.at),
     })
 }
 

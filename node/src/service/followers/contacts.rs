@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
-use bailiwick_policy::report::fleet::{Contact, Contacts};
+use bailiwick_policy::limits::FOLLOWER_OFFLINE_MS_MAX;
+use bailiwick_policy::report::fleet::{Contact, Contacts, Processes};
 use bailiwick_policy::state::OrgState;
 use bailiwick_policy::usage::Used;
 use parking_lot::Mutex;
@@ -49,8 +50,14 @@ impl Entry {
 
 impl ContactLog {
     /// Records a poll of this node.
-    pub fn record(&self, id: CredentialId, contact: Contact) {
-        self.0.lock().insert(id, Entry { contact, unanswered: None });
+    pub fn record(&self, id: CredentialId, mut contact: Contact) {
+        contact.processes = Processes::of_poll(contact.machine.process, contact.at);
+
+        let mut entries = self.0.lock();
+        if let Some(known) = entries.get(&id) {
+            contact.processes.merge(&known.contact.processes);
+        }
+        entries.insert(id, Entry { contact, unanswered: None });
     }
 
     /// Starts or stops comparing the terms that a follower holds with the offers for it.
@@ -70,15 +77,22 @@ impl ContactLog {
     /// The contacts that are not current. Every change looks at these, which are usually few.
     pub fn overdue(&self, now: Tick) -> Contacts {
         let entries = self.0.lock();
-        let overdue = entries
-            .iter()
-            .filter(|(_, entry)| !entry.contact.is_wiped && !entry.contact.is_current(now));
+        let is_overdue = |contact: &Contact| {
+            contact.clone_seen_at(FOLLOWER_OFFLINE_MS_MAX, now).is_some()
+                || (!contact.is_wiped && !contact.is_current(now))
+        };
+        let overdue = entries.iter().filter(|(_, entry)| is_overdue(&entry.contact));
         overdue.map(|(id, entry)| (id.clone(), entry.contact.clone())).collect()
     }
 
     /// Adopts a contact from elsewhere, unless the known one is as recent.
-    fn merge(&self, id: CredentialId, contact: Contact) {
+    fn merge(&self, id: CredentialId, mut contact: Contact) {
         let mut entries = self.0.lock();
+        if let Some(known) = entries.get_mut(&id) {
+            contact.processes.merge(&known.contact.processes);
+            known.contact.processes = contact.processes.clone();
+        }
+
         match entries.get_mut(&id) {
             Some(known) if known.contact >= contact => {}
             Some(known) if known.contact.at == contact.at => known.contact = contact,
