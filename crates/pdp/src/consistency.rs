@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decide::request::Reason;
+use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::state::OrgState;
 use bailiwick_rpc::api::{ApiError, At, Receipt};
 use futures::future::BoxFuture;
 use tokio::time::timeout;
@@ -57,6 +58,16 @@ pub trait StateSource: Send + Sync + 'static {
     /// an error. A request must then be permitted at both times.
     fn earliest_time(&self) -> Option<Tick> {
         None
+    }
+
+    /// Whether this copy suspends any user whom the cluster may permit.
+    fn has_blocks(&self) -> bool {
+        false
+    }
+
+    /// Whether this copy suspends a user, whatever the cluster's policy says.
+    fn is_blocked(&self, _user: &str) -> bool {
+        false
     }
 
     /// Waits until the view contains every change acknowledged before this call. Returns `None` if
@@ -256,6 +267,17 @@ impl Reader {
     /// See [`StateSource::earliest_time`].
     pub(crate) fn earliest_time(&self) -> Option<Tick> {
         self.source.earliest_time()
+    }
+
+    /// See [`StateSource::has_blocks`].
+    pub(crate) fn has_blocks(&self) -> bool {
+        self.source.has_blocks()
+    }
+
+    /// Whether a subject is a user who is blocked, and whom `org` already has as suspended.
+    pub(crate) fn is_blocked(&self, org: &OrgState, subject: Subject<'_>) -> bool {
+        let Subject::User(id) = subject else { return false };
+        org.users.get(id).is_some_and(|user| !user.active) && self.source.is_blocked(id)
     }
 
     /// How stale the latest view can be, or `None` if that is unknown.

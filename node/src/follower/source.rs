@@ -190,6 +190,14 @@ impl StateSource for Source {
         Some(anchor.steady_time()).filter(|it| it.0 + CLOCK_TOLERANCE_MS < anchor.time().0)
     }
 
+    fn has_blocks(&self) -> bool {
+        !self.restrictions.lock().blocks().is_empty()
+    }
+
+    fn is_blocked(&self, user: &str) -> bool {
+        self.restrictions.lock().blocks().contains(user)
+    }
+
     fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
         Box::pin(async move { None })
     }

@@ -125,6 +125,15 @@ impl SearchRequest {
         matches!(self.search.criteria, Criteria::Filter { .. })
     }
 
+    /// The subject of a list filter. `None` for a search.
+    pub(crate) fn filter_subject(&self) -> Option<&Entity> {
+        if let Criteria::Filter { subject, .. } = &self.search.criteria {
+            Some(subject)
+        } else {
+            None
+        }
+    }
+
     /// The size of the request in bytes.
     pub fn size(&self) -> usize {
         self.bytes

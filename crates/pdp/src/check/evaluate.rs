@@ -16,7 +16,7 @@ use super::{PLACES_MAX, cooperate, is_historical, loggable_path, resolve_org};
 use crate::admission::Tenant;
 use crate::authn::Authenticated;
 use crate::authzen::mapping::{Mapped, ResourceType};
-use crate::authzen::request::{Evaluation, Evaluations};
+use crate::authzen::request::{Entity, Evaluation, Evaluations};
 use crate::authzen::response::{
     Answer, EvaluationsBody, EvaluationsReply, OBLIGATIONS_UNSUPPORTED,
 };
@@ -74,7 +74,9 @@ impl Pdp {
         let _timer = request.batch.is_none().then(|| self.metrics().time_check());
         let org = resolve_org(authenticated, org.as_ref().map(OrgCode::as_str))?;
 
-        let read = self.read_for_check(authenticated, at, deadline).await.inspect_err(|error| {
+        let entities = request.items.iter().flatten().map(subject_of);
+        let read = self.read_for_subjects(authenticated, org, entities, at, deadline).await;
+        let read = read.inspect_err(|error| {
             if let ReadError::Indeterminate(reason) = error {
                 request.items.iter().for_each(|_| self.metrics().count_decision((*reason).into()));
             }
@@ -271,6 +273,10 @@ fn permits_more(selected: &Selected<'_>, other: &Target<'_>, view: &PolicyView) 
     let request = selected.request;
     let other = other.select(request.org, request.subject, |it| decide(&view.index, it));
     limits(selected).is_some_and(|own| Some(own) != limits(&other))
+}
+
+fn subject_of(evaluation: &Evaluation) -> &Entity {
+    &evaluation.subject
 }
 
 fn reply(body: EvaluationsBody, read: &ReadView) -> EvaluationsReply {

@@ -23,10 +23,10 @@ impl Searcher for Pdp {
     ) -> BoxFuture<'a, Result<SearchReply, Error>> {
         Box::pin(async move {
             let caller = self.admit_checks(caller, 1)?;
-            if !request.is_filter() {
+            let Some(subject) = request.filter_subject() else {
                 let message = "a follower has only a part of the policy: send searches to a node";
                 return Err(Error::Forbidden(message.to_owned()));
-            }
+            };
             let org = request.org().or(caller.org()).cloned().ok_or_else(Error::org_required)?;
             let (at, pinned) = match request.at() {
                 At::AtExactly(revision) => (At::Local, Some(revision)),
@@ -34,7 +34,9 @@ impl Searcher for Pdp {
             };
             let _permit =
                 self.acquire(Tenant::from_viewer(&caller), Work::Query, QUEUE_WAIT_MAX).await?;
-            let read = self.read_for_check(&caller, &at, Instant::now() + QUEUE_WAIT_MAX).await?;
+            let deadline = Instant::now() + QUEUE_WAIT_MAX;
+            let read =
+                self.read_for_subjects(&caller, org.as_str(), [subject], &at, deadline).await?;
             if pinned.is_some_and(|revision| revision != read.view.revision) {
                 return Err(ReadError::Indeterminate(Reason::Compacted).into());
             }

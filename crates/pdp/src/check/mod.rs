@@ -16,7 +16,7 @@ use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Context, Decision, Reason, Subject};
 use bailiwick_policy::decide::target::{Asked, Selected, Target};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::state::State;
+use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::{
     At, CHECKS_MAX, CheckContext, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest,
 };
@@ -24,6 +24,8 @@ use bailiwick_rpc::identity::CallerIdentity;
 
 use crate::admission::{Permit, Tenant, Work};
 use crate::authn::{Authenticated, invitation_forbidden};
+use crate::authzen::request::Entity;
+use crate::authzen::subjects;
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
@@ -185,6 +187,34 @@ impl Pdp {
         // The credential may have been looked up before its expiry was applied.
         self.reauthenticate(authenticated)?;
         Ok(stale)
+    }
+
+    /// Like [`Self::read_for_check`], for the subjects of AuthZEN requests. If all of them are
+    /// blocked, no later policy permits them, so the local view satisfies any level. A refusal would
+    /// send the client to a node, which does not know the blocks.
+    async fn read_for_subjects<'a>(
+        &self,
+        authenticated: &Authenticated,
+        org: &str,
+        entities: impl IntoIterator<Item = &'a Entity>,
+        at: &At,
+        deadline: Instant,
+    ) -> Result<ReadView, ReadError> {
+        let is_blocked = |org: &OrgState, entity: &Entity| {
+            let kind = subjects::kind(&entity.kind);
+            let subject = kind.and_then(|kind| subjects::find(Some(org), kind, &entity.id));
+            subject.is_some_and(|subject| self.reader().is_blocked(org, subject))
+        };
+
+        if !matches!(at, At::Local | At::AtExactly(_))
+            && self.reader().has_blocks()
+            && let Ok(read) = self.read_for_check(authenticated, &At::Local, deadline).await
+            && let Some(org) = read.view.state.orgs.get(org)
+            && entities.into_iter().all(|entity| is_blocked(org, entity))
+        {
+            return Ok(read);
+        }
+        self.read_for_check(authenticated, at, deadline).await
     }
 
     /// Authenticates the caller, applies its check rate, and verifies that it may check at all.
