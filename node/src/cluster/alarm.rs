@@ -58,6 +58,7 @@ alarm_kinds! {
     FollowerOutdated = "follower_outdated",
     FollowerCertificate = "follower_certificate",
     FollowerClock = "follower_clock",
+    FollowerBlock = "follower_block",
     Clock = "clock",
     OpenFiles = "open_files",
     Quota = "quota",

@@ -118,7 +118,9 @@ impl Source {
 
         machine.clock_error_ms = Some(held.anchor.clock_error_ms());
 
-        let blocked = self.restrictions.lock().blocks().users(&held.copy.view.state);
+        // Head office most needs to know of those whom it has not suspended.
+        let mut blocked = self.restrictions.lock().blocks().users(&held.copy.view.state);
+        blocked.sort_by_key(|user| !user.active);
         machine.blocked_count = blocked.len() as u64;
         machine.blocked = blocked.iter().take(BLOCKS_NAMED).map(|user| user.id.clone()).collect();
         machine

@@ -4,6 +4,7 @@ use bailiwick_policy::moment::moment;
 use bailiwick_policy::report::fleet::{
     self, CERTIFICATE_NOTICE_MS, CLOCK_NOTICE_MS, FollowerStatus,
 };
+use bailiwick_policy::state::{OrgState, State};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
@@ -42,6 +43,13 @@ pub(in crate::service) fn alarms(service: &Inner) -> Vec<Alarm> {
         )));
     }
 
+    if state.orgs.values().any(|org| has_block_without_suspension(service, state, org)) {
+        alarms.push(AlarmKind::FollowerBlock.alarm(
+            "a shop has blocked a user whom nodes and other shops still permit: find the user with \
+             `bailiwick follower list`, and suspend or unblock them",
+        ));
+    }
+
     let clock_errors = machines.iter().filter_map(|it| it.clock_error_ms).map(i64::unsigned_abs);
     if let Some(error_ms) = clock_errors.max().filter(|ms| *ms > CLOCK_NOTICE_MS) {
         alarms.push(AlarmKind::FollowerClock.alarm(format!(
@@ -51,6 +59,12 @@ pub(in crate::service) fn alarms(service: &Inner) -> Vec<Alarm> {
         )));
     }
     alarms
+}
+
+fn has_block_without_suspension(service: &Inner, state: &State, org: &OrgState) -> bool {
+    let contacts = state.followers(org).filter_map(|(id, _)| service.followers.contacts.get(id));
+    let mut blocked = contacts.flat_map(|contact| contact.machine.blocked);
+    blocked.any(|id| org.users.get(&id).is_some_and(|user| user.active))
 }
 
 /// Counts the followers of the whole cluster by status.
