@@ -57,7 +57,9 @@ pub(crate) async fn export(
     json: bool,
 ) -> Result<Exported, CliError> {
     let (kind, to) = match what {
-        Export::Org { file } => return files::export(context, file.as_deref(), json).await,
+        Export::Org { file, without_people } => {
+            return files::export(context, file.as_deref(), *without_people, json).await;
+        }
         Export::Users { with_sets: false, to } => (ExportKind::Users, to),
         Export::Users { with_sets: true, to } => (ExportKind::UsersWithSets, to),
         Export::Stores { group, selector, to } => {

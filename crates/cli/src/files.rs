@@ -44,13 +44,19 @@ use crate::{attachments, confirm, new_file, rows, versions};
 pub(crate) async fn export(
     context: &Context<'_>,
     file: Option<&Path>,
+    without_people: bool,
     json: bool,
 ) -> Result<Exported, CliError> {
     let file = new_file::named(file);
     let org = context.org().await?;
-    let (state, revision) = read_state(context, &org).await?;
+    let (mut state, revision) = read_state(context, &org).await?;
+    if versions::has_version(context, ClusterVersion::V4).await? {
+        state.cluster_version = ClusterVersion::V4;
+    }
+
     let who = context.api.call(WhoAmIRequest::new()).await?;
     let text = policy_file::export((&who).into(), &state, &org).and_then(|policy| {
+        let policy = if without_people { policy.without_people() } else { policy };
         Ok(match (json, file) {
             (false, _) => policy.to_yaml(revision)?,
             (true, None) => safe_json(&policy.to_json()?) + "\n",

@@ -1,11 +1,14 @@
 //! Exports an organisation's policy.
 
-use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::ids::{OrgCode, Revision, Tick};
+use bailiwick_policy::moment::moment;
 use bailiwick_policy::object::{Control, UserType};
 use bailiwick_policy::report::document::Document;
 use bailiwick_policy::scopes;
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::WhoAmI;
+use serde_json::Value;
 
 use super::{FOOTER, HEADER, PolicyFileError, find_org};
 
@@ -36,7 +39,23 @@ pub struct PolicyExport<'a> {
     document: Document,
     state: &'a State,
     org: &'a OrgState,
+    has_people: bool,
 }
+
+/// The sections and fields that are omitted while they are empty, below cluster version 4. Earlier
+/// releases refuse some of them. `*` stands for any key.
+const NEWER_FIELDS: [&[&str]; 10] = [
+    &["action-tables"],
+    &["hours"],
+    &["modules"],
+    &["rules"],
+    &["applications", "*", "external-id"],
+    &["org", "issuer-options", "*", "sign-in"],
+    &["user-groups", "*", "may-assign"],
+    &["user-groups", "*", "permission-sets"],
+    &["users", "*", "external-id"],
+    &["users", "*", "groups-at"],
+];
 
 /// Exports a policy for an operator or an owner of the organisation. Other callers see only part
 /// of it, and applying such an export would remove the rest.
@@ -56,17 +75,26 @@ pub fn export<'a>(
     if !is_allowed {
         return Err(PolicyFileError::ExportForbidden(code.clone()));
     }
-    Ok(PolicyExport { document: Document::from_org(org), state, org })
+    Ok(PolicyExport { document: Document::from_org(org), state, org, has_people: true })
 }
 
 impl PolicyExport<'_> {
-    /// The policy as JSON.
-    pub fn to_json(&self) -> Result<serde_json::Value, PolicyFileError> {
-        serde_json::to_value(&self.document)
-            .map_err(|error| PolicyFileError::Serialize(error.to_string()))
+    /// Omits the section `users`, so that applying the file leaves all users as they are.
+    #[must_use]
+    pub fn without_people(mut self) -> Self {
+        self.document.users.clear();
+        Self { has_people: false, ..self }
     }
 
-    /// The policy as YAML, with a header, a footer, and comments that list implied scopes.
+    /// The policy as JSON.
+    pub fn to_json(&self) -> Result<Value, PolicyFileError> {
+        let mut value = serde_json::to_value(&self.document)
+            .map_err(|error| PolicyFileError::Serialize(error.to_string()))?;
+        self.omitted_if_empty().for_each(|path| remove_if_empty(&mut value, path));
+        Ok(value)
+    }
+
+    /// The policy as YAML, with a header, a footer, and comments that give dates and implied scopes.
     pub fn to_yaml(&self, revision: Revision) -> Result<String, PolicyFileError> {
         let plain = serde_saphyr::to_string(&self.document)
             .map_err(|error| PolicyFileError::Serialize(error.to_string()))?;
@@ -75,28 +103,97 @@ impl PolicyExport<'_> {
              with the org.\n",
             self.org.org.org
         );
-        let (mut section, mut control) = ("", None);
+
+        let mut outline = Outline::default();
         for line in plain.lines() {
+            let entry = outline.read(line);
+            if entry.as_ref().is_some_and(|(path, value)| self.is_omitted(path, value)) {
+                continue;
+            }
+
             text.push_str(line);
-            let indent = line.len() - line.trim_start().len();
-            let key = line.trim().trim_end_matches(':').trim_matches(['"', '\'']);
-            match (indent, section) {
-                (0, _) => section = key,
-                (2, "access-controls") => control = self.org.controls.get(key),
-                (4, "access-controls") if line.trim() == "scopes:" => {
-                    text.extend(control.and_then(|control| self.implied_comment(control)));
-                }
-                _ => {}
+            if let Some(comment) = entry.and_then(|(path, value)| self.comment(&path, value)) {
+                text.push_str(&format!(" # {comment}"));
             }
             text.push('\n');
         }
         Ok(text + FOOTER + "\n")
     }
 
+    fn omitted_if_empty(&self) -> impl Iterator<Item = &'static [&'static str]> {
+        let is_older = self.state.cluster_version < ClusterVersion::V4;
+        let newer = NEWER_FIELDS.into_iter().filter(move |_| is_older);
+        newer.chain((!self.has_people).then_some(&["users"][..]))
+    }
+
+    fn is_omitted(&self, path: &[&str], value: &str) -> bool {
+        let matches = |pattern: &[&str]| {
+            pattern.len() == path.len()
+                && pattern.iter().zip(path).all(|(wanted, key)| *wanted == "*" || wanted == key)
+        };
+        matches!(value, "[]" | "{}" | "null") && self.omitted_if_empty().any(matches)
+    }
+
+    fn comment(&self, path: &[&str], value: &str) -> Option<String> {
+        match path {
+            ["access-controls", id, "scopes"] => self.implied_comment(self.org.controls.get(*id)?),
+            [.., "from" | "until"] => Some(moment(Tick(value.parse().ok()?))),
+            _other => None,
+        }
+    }
+
     fn implied_comment(&self, control: &Control) -> Option<String> {
         let held = scopes::closure(&self.state.platform, self.org, control.scopes.iter());
         let implied: Vec<&str> =
             held.iter().filter(|(_, by)| by.is_some()).map(|(scope, _)| scope.as_str()).collect();
-        (!implied.is_empty()).then(|| format!(" # implied: {}", implied.join(", ")))
+        (!implied.is_empty()).then(|| format!("implied: {}", implied.join(", ")))
+    }
+}
+
+fn remove_if_empty(value: &mut Value, path: &[&str]) {
+    let Some(fields) = value.as_object_mut() else { return };
+    match path {
+        [] => {}
+        [name] => fields.retain(|key, value| key != name || !is_empty(value)),
+        [name, rest @ ..] => {
+            let selected = fields.iter_mut().filter(|(key, _)| *name == "*" || key == name);
+            selected.for_each(|(_, value)| remove_if_empty(value, rest));
+        }
+    }
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        Value::Bool(_) | Value::Number(_) | Value::String(_) => false,
+    }
+}
+
+/// Follows the keys of the block-style YAML that the serialiser writes, line by line.
+#[derive(Default)]
+struct Outline<'a> {
+    /// The enclosing keys, with their indentation.
+    keys: Vec<(usize, &'a str)>,
+    /// Whether the last key has a text that continues on the following lines.
+    is_in_text: bool,
+}
+
+impl<'a> Outline<'a> {
+    /// Returns the path and the value of a line that has a key.
+    fn read(&mut self, line: &'a str) -> Option<(Vec<&'a str>, &'a str)> {
+        let content = line.trim_start_matches([' ', '-']);
+        let indent = line.len() - content.len();
+        let spaces = line.len() - line.trim_start().len();
+        if self.is_in_text && self.keys.last().is_some_and(|(own, _)| *own < spaces) {
+            return None;
+        }
+
+        let (key, value) = content.split_once(": ").or(content.strip_suffix(':').zip(Some("")))?;
+        self.keys.retain(|(outer, _)| *outer < indent);
+        self.keys.push((indent, key.trim_matches(['"', '\''])));
+        self.is_in_text = value.starts_with(['>', '|']);
+        Some((self.keys.iter().map(|(_, key)| *key).collect(), value))
     }
 }

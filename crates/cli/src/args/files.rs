@@ -230,6 +230,9 @@ Example:
     Org {
         /// Output file [default: standard output]
         file: Option<PathBuf>,
+        /// Omit the users, so that `diff` and `apply` leave them and their assignments as they are
+        #[arg(long)]
+        without_people: bool,
     },
     /// Export users with their groups, places, statuses and external IDs, in the format of
     /// `import users`
@@ -282,7 +285,7 @@ impl Export {
     /// The output file, or `None` for standard output.
     pub fn file(&self) -> Option<&Path> {
         match self {
-            Self::Org { file } => file.as_deref(),
+            Self::Org { file, .. } => file.as_deref(),
             Self::Stores { to, .. }
             | Self::Users { to, .. }
             | Self::Zones { to }

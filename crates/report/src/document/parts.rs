@@ -199,17 +199,13 @@ parts! {
         scopes: BTreeMap<ScopeId, ScopePart>,
         /// Names of custom entities, by id.
         entities: BTreeMap<EntityId, Name>,
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         action_tables: BTreeMap<EntityId, ActionTablePart>,
         access_controls: BTreeMap<ControlId, ControlPart>,
         user_groups: BTreeMap<UserGroupId, UserGroupPart>,
         /// `None` removes a rule.
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         rules: BTreeMap<RuleId, Option<RulePart>>,
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         hours: BTreeMap<Place, HoursPart>,
         /// The actions of the sub-modules that the org defines.
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         modules: BTreeMap<ModuleId, Actions>,
         permission_sets: BTreeMap<SetId, SetPart>,
         roles: BTreeMap<RoleId, RolePart>,
@@ -253,7 +249,6 @@ parts! {
         email_verification: Option<EmailVerification>,
         #[serde(skip_serializing_if = "Option::is_none")]
         audience_claim: Option<Arc<str>>,
-        #[serde(skip_serializing_if = "Option::is_none")]
         sign_in: Option<SignIn>
     }
 
@@ -308,9 +303,7 @@ parts! {
         description: Arc<str>,
         audience: Audience,
         controls: Vec<AssignedPart>,
-        #[serde(skip_serializing_if = "Vec::is_empty")]
         permission_sets: Vec<AssignedPart>,
-        #[serde(skip_serializing_if = "BTreeSet::is_empty")]
         may_assign: BTreeSet<UserGroupId>
     }
 
@@ -357,7 +350,6 @@ parts! {
     {
         audience: Audience,
         email: Option<Arc<str>>,
-        #[serde(skip_serializing_if = "Option::is_none")]
         external_id: Option<Arc<str>>,
         #[serde(skip_serializing_if = "is_false")]
         service_account: bool,
@@ -367,7 +359,6 @@ parts! {
         places: Vec<Place>,
         designation: Option<Designation>,
         groups: Vec<AssignedPart>,
-        #[serde(skip_serializing_if = "Vec::is_empty")]
         groups_at: Vec<AssignedPart>,
         permission_sets: Vec<AssignedPart>,
         roles: Vec<AssignedPart>
@@ -391,7 +382,6 @@ parts! {
         access_group: Option<GroupId>,
         source: Option<Arc<str>>,
         external: bool,
-        #[serde(skip_serializing_if = "Option::is_none")]
         external_id: Option<Arc<str>>
     }
 }

@@ -120,6 +120,7 @@ impl Service {
         org: OrgCode,
         at: At,
         format: ExportFormat,
+        without_people: bool,
     ) -> Result<Exported, FileError> {
         let export = move |seen: &OrgView| {
             let caller = match &seen.viewer.principal {
@@ -129,6 +130,7 @@ impl Service {
             };
             let revision = seen.view.revision;
             let policy = policy_file::export(caller, &seen.view.state, &seen.org)?;
+            let policy = if without_people { policy.without_people() } else { policy };
             let text = match format {
                 ExportFormat::Json => format!("{:#}\n", policy.to_json()?),
                 ExportFormat::Yaml => policy.to_yaml(revision)?,

@@ -254,7 +254,7 @@ fn export_form(model: &mut Model) {
         }
         let to = || Destination { file: Some(PathBuf::from(&file)), delimiter: None };
         let exports = [
-            ("org", Export::Org { file: to().file }),
+            ("org", Export::Org { file: to().file, without_people: false }),
             ("stores", Export::Stores { group: None, selector: None, to: to() }),
             ("tills", Export::Tills { selector: None, to: to() }),
             ("zones", Export::Zones { to: to() }),

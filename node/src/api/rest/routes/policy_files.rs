@@ -44,6 +44,9 @@ pub fn register(api: &mut Api) {
 struct ExportQuery {
     /// The default is `json`.
     format: Option<PolicyFormat>,
+    /// Omits the users, so that applying the file leaves them as they are.
+    #[serde(default)]
+    without_people: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -79,7 +82,8 @@ async fn export(
         Some(PolicyFormat::Json) | None => (ExportFormat::Json, JSON),
         Some(PolicyFormat::Yaml) => (ExportFormat::Yaml, YAML),
     };
-    let file = call.service().export_policy(call.caller(), org, at, format).await?;
+    let file =
+        call.service().export_policy(call.caller(), org, at, format, query.without_people).await?;
     Ok(formats::download(&call, media_type, file))
 }
 
