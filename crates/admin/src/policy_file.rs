@@ -10,6 +10,7 @@ mod export_tests;
 #[cfg(test)]
 mod fault_tests;
 mod locate;
+mod omissions;
 mod other_org;
 #[cfg(test)]
 mod rule_tests;
@@ -27,9 +28,9 @@ use bailiwick_policy::report::document::{BadDocument, Document};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::ApiError;
 
-pub use self::batches::warnings;
 pub use self::export::{Caller, PolicyExport, export};
 pub use self::locate::locate_rejection;
+pub use self::omissions::uncompared;
 pub use self::source::{Source, load};
 pub use self::standalone::Standalone;
 use crate::submit::{TOO_LARGE, can_be_previewed};
@@ -142,6 +143,13 @@ pub fn plan(
         return Err(PolicyFileError::PruneTooLarge);
     }
     Ok(commands)
+}
+
+/// The warnings about the commands from [`plan`] that the cluster cannot derive from each of them.
+pub fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
+    let mut warnings = batches::warnings(state, commands);
+    warnings.extend(omissions::ended_loans(commands));
+    warnings
 }
 
 /// Returns the changes and the impact of the commands from [`plan`], without validating them. The

@@ -41,6 +41,8 @@ struct FileDiff {
     revision: Revision,
     changes: Vec<ChangeRecord>,
     changes_total: u64,
+    /// The grants that were not compared.
+    warnings: Vec<String>,
 }
 
 /// Compares the policy with a file, or two of its revisions.
@@ -80,15 +82,23 @@ async fn with_file(
         }
     }
     let (file, changes_total) = (file.display().to_string(), changes.len() as u64);
-    Ok(FileDiff { file, revision: planned.revision, changes, changes_total })
+    Ok(FileDiff {
+        file,
+        revision: planned.revision,
+        changes,
+        changes_total,
+        warnings: planned.uncompared,
+    })
 }
 
 impl Render for DiffResult {
     fn render(&self, text: &mut Text) {
-        let FileDiff { file, revision, changes, changes_total } = match &self.differences {
+        let FileDiff { file, revision, changes, changes_total, warnings } = match &self.differences
+        {
             Differences::Revisions(diff) => return diff.render(text),
             Differences::File(diff) => diff,
         };
+        warnings.iter().for_each(|warning| text.note(format!("warning: {warning}")));
         if changes.is_empty() {
             return text.line(format!("no differences: the policy matches {file}"));
         }

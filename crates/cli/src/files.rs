@@ -202,6 +202,8 @@ pub(crate) struct Planned {
     /// The revision that the file was compared with.
     pub revision: Revision,
     pub text: PolicyText,
+    /// Warnings about the grants that the comparison does not cover.
+    pub uncompared: Vec<String>,
     /// The policy at that revision, as far as the caller sees it.
     state: State,
 }
@@ -251,10 +253,11 @@ pub(crate) async fn plan(
     if file.lists_issuers() && versions::has_version_2(context).await? {
         state.cluster_version = ClusterVersion::V2;
     }
+    let uncompared = policy_file::uncompared(&file, &state, &org, options.prune);
     let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
     require_support(context, &commands).await?;
     let text = PolicyText { path: path.to_owned(), bytes };
-    Ok(Planned { commands, revision, text, state })
+    Ok(Planned { commands, revision, text, uncompared, state })
 }
 
 /// Fails before the first batch if the cluster cannot store an object of a later one.

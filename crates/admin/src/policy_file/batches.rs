@@ -39,7 +39,7 @@ pub(super) fn split(org: &OrgState, changes: Vec<Delta>) -> Result<Vec<Command>,
 
 /// Warns if one of the batches from [`plan`](super::plan) gives or takes access, and a later one
 /// reverses that. The impact of the whole change does not show such access.
-pub fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
+pub(super) fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
     if commands.len() <= 1 || !has_transient_access(state, commands) {
         return Vec::new();
     }

@@ -1,0 +1,87 @@
+//! Warns of what a policy file does, or fails to compare, by what it omits.
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::impact::among;
+use bailiwick_policy::report::document::PolicyFile;
+use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::Grants;
+
+use super::Source;
+use super::batches::changes_of;
+
+/// Warns of the grants that a comparison with a file does not cover.
+pub fn uncompared(source: &Source, state: &State, org: &OrgCode, prune: bool) -> Vec<String> {
+    let Some(org) = state.orgs.get(org) else { return Vec::new() };
+
+    let temporary = org.users.keys().filter(|id| !org.temporary_places(id).is_empty());
+    let mut inexpressible = Vec::from_iter(temporary.map(|id| format!("places of `user:{id}`")));
+    inexpressible.extend(org.overrides.keys().map(|code| format!("break-glass at `store:{code}`")));
+
+    let omitted = if prune { omitted_grants(&source.file, org) } else { Vec::new() };
+    let warnings = [
+        warn(
+            "a policy file cannot express temporary access, so it is not compared",
+            &inexpressible,
+        ),
+        warn("the file omits these fields, so their grants are not compared", &omitted),
+    ];
+    warnings.into_iter().flatten().collect()
+}
+
+/// Warns of the placed memberships that a file ends. An older export lacks the later ones.
+pub(super) fn ended_loans(commands: &[Command]) -> Option<String> {
+    let mut ended = Vec::new();
+    for change in commands.iter().flat_map(changes_of) {
+        let sides = [&change.before, &change.after];
+        let [before, after] = sides.map(|it| it.as_ref().map(|it| it.attached_grants()));
+        let Some(Grants::PlacedMemberships(user, had)) = before else { continue };
+
+        for old in had {
+            let is_kept = matches!(after, Some(Grants::PlacedMemberships(_, has))
+                if has.iter().any(|it| it.group == old.group && it.place == old.place));
+            if !is_kept {
+                ended.push(format!("`user:{user} in {} at {}`", old.group, old.place));
+            }
+        }
+    }
+    warn("the file does not list these placed memberships, so they end", &ended)
+}
+
+/// The paths of the fields and sections that the file omits, and that grant something.
+fn omitted_grants(file: &PolicyFile, org: &OrgState) -> Vec<String> {
+    let mut omitted = Vec::new();
+    let mut note = |is_omitted: bool, has_grants: bool, path: String| {
+        omitted.extend((is_omitted && has_grants).then(|| format!("`{path}`")));
+    };
+
+    note(file.rules.is_none(), !org.rules.is_empty(), "rules".to_owned());
+    note(file.hours.is_none(), !org.hours.is_empty(), "hours".to_owned());
+    note(file.action_tables.is_none(), org.tables().next().is_some(), "action-tables".to_owned());
+
+    for (id, group) in file.user_groups.iter().flatten().flatten() {
+        note(
+            group.as_ref().is_none_or(|it| it.may_assign.is_none()),
+            !org.attachments.may_assign(id).is_empty(),
+            format!("user-groups.{id}.may-assign"),
+        );
+        note(
+            group.as_ref().is_none_or(|it| it.permission_sets.is_none()),
+            !org.attachments.group_sets(id).is_empty(),
+            format!("user-groups.{id}.permission-sets"),
+        );
+    }
+
+    for (id, user) in file.users.iter().flatten().flatten() {
+        note(
+            user.as_ref().is_none_or(|it| it.groups_at.is_none()),
+            !org.attachments.placed_memberships(id).is_empty(),
+            format!("users.{id}.groups-at"),
+        );
+    }
+    omitted
+}
+
+fn warn(message: &str, items: &[String]) -> Option<String> {
+    (!items.is_empty()).then(|| format!("{message}: {}", among(items, items.len() as u64)))
+}
