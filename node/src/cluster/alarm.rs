@@ -52,6 +52,7 @@ alarm_kinds! {
     CertificateReload = "certificate_reload",
     CredentialExpiry = "credential_expiry",
     LastOwner = "last_owner",
+    DirectoryRefused = "directory_refused",
     IssuerKeys = "issuer_keys",
     ScheduleFailed = "schedule_failed",
     TestMisleading = "test_misleading",

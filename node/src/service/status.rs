@@ -70,6 +70,7 @@ pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
     alarms.extend(followers::alarms(service));
     let view = service.views.policy();
     alarms.extend(AlarmKind::LastOwner.each(service.provisioning.alarm(&view.state)));
+    alarms.extend(AlarmKind::DirectoryRefused.each(service.provisioning.refusal_alarm()));
     if !view.state.failed_schedules.is_empty() {
         alarms.push(AlarmKind::ScheduleFailed.alarm(
             "a scheduled change has failed: see `bailiwick schedule list`, and cancel the schedule \

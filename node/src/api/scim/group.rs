@@ -29,7 +29,7 @@ pub fn replace(operations: Operations) -> Result<GroupEdit, ScimError> {
     edit.remove_all_members();
     operations.into_iter().try_for_each(|operation| apply(&mut edit, &operation?))?;
     if edit.name.is_none() {
-        return Err(ScimError::invalid_value("`displayName` is required"));
+        edit.invalid.get_or_insert_with(|| "`displayName` is required".to_owned());
     }
     Ok(edit)
 }
@@ -47,8 +47,14 @@ fn apply(edit: &mut GroupEdit, operation: &Operation) -> Result<(), ScimError> {
         ("displayname", None) if operation.verb == Verb::Remove => {
             return Err(ScimError::mutability("`displayName` is required, and cannot be removed"));
         }
-        ("displayname", None) => edit.name = Some(text("displayName", value)?.unwrap_or_default()),
-        ("externalid", None) => edit.external_id = Some(text("externalId", value)?),
+        ("displayname", None) => match text("displayName", value) {
+            Ok(name) => edit.name = Some(name.unwrap_or_default()),
+            Err(error) => edit.invalid = Some(error.to_string()),
+        },
+        ("externalid", None) => match text("externalId", value) {
+            Ok(id) => edit.external_id = Some(id),
+            Err(error) => edit.invalid = Some(error.to_string()),
+        },
         ("members", None | Some("value")) => change_members(edit, operation)?,
         _not_stored => {}
     }

@@ -23,6 +23,8 @@ pub struct GroupEdit {
     pub name: Option<String>,
     /// `Some(None)` clears the external ID.
     pub external_id: Option<Option<String>>,
+    /// Why an attribute of the request cannot be read. Only the removals are then made.
+    pub invalid: Option<String>,
     /// Whether all members but those in `add` are removed.
     replaces_members: bool,
     add: BTreeSet<String>,
@@ -51,6 +53,10 @@ impl GroupEdit {
         view: &DirectoryView,
         current: Option<&LinkedGroup>,
     ) -> Result<DirectoryGroup, ProvisionError> {
+        if let Some(cause) = &self.invalid {
+            return Err(ProvisionError::Invalid(cause.clone()));
+        }
+
         let before = current.map(|group| &group.attributes);
         let name = self.name.as_deref().or(before.map(|group| group.name.as_str()));
         let name = name.unwrap_or_default().parse::<Name>();
@@ -110,10 +116,6 @@ impl GroupEdit {
         ))
     }
 
-    fn skipped(&self, view: &DirectoryView, group: &UserGroupId) -> impl Iterator<Item = String> {
-        self.unknown_members(view, group).into_iter().chain(self.excluded_members(view, group))
-    }
-
     /// The current members to remove.
     fn removals(&self, view: &DirectoryView, group: &UserGroupId) -> Vec<UserId> {
         if self.replaces_members {
@@ -160,11 +162,13 @@ impl DirectorySession {
         };
         let later = batches(&id, None, &edit.additions(&view, Some(&id)), &[]);
         let view = self.commit_all(view, later).await?;
-        edit.skipped(&view, &id).for_each(|it| self.report_skipped(it));
+        // The provider needs the ID, so the request succeeds without the omitted members.
+        self.report_omitted(&view, &id, &edit);
         Ok((id, view))
     }
 
-    /// Changes a group, and returns a view that includes the change.
+    /// Changes a group, and returns a view that includes the change. A member must not stay because
+    /// of another detail, so the removals are committed even if the rest is refused.
     pub async fn edit_group(
         &self,
         id: &str,
@@ -172,13 +176,64 @@ impl DirectorySession {
     ) -> Result<DirectoryView, ProvisionError> {
         let view = self.read().await?;
         let current = view.group(id)?;
-        let (id, group) = (&current.id, edit.attributes(&view, Some(&current))?);
-        let group = Some(group).filter(|group| *group != current.attributes);
-        let changes =
-            batches(id, group, &edit.additions(&view, Some(id)), &edit.removals(&view, id));
-        let view = self.commit_all(view, changes).await?;
-        edit.skipped(&view, id).for_each(|it| self.report_skipped(it));
-        Ok(view)
+        let id = &current.id;
+        let removals = edit.removals(&view, id);
+
+        let refusal = match self.commit_edit(view.clone(), &current, &edit, &removals).await {
+            Err(error) if error.is_refusal() => error,
+            Err(error) => return Err(error),
+            Ok(view) => return self.check_complete(view, id, &edit),
+        };
+
+        self.commit_all(view, batches(id, None, &[], &removals)).await?;
+        self.report_refused(format!(
+            "a change of `user-group:{id}` was refused, apart from its removals of members ({}): \
+             {refusal}",
+            removals.len()
+        ));
+        Err(refusal)
+    }
+
+    async fn commit_edit(
+        &self,
+        view: DirectoryView,
+        current: &LinkedGroup,
+        edit: &GroupEdit,
+        removals: &[UserId],
+    ) -> Result<DirectoryView, ProvisionError> {
+        let id = &current.id;
+        let group = Some(edit.attributes(&view, Some(current))?);
+        let group = group.filter(|group| *group != current.attributes);
+
+        let changes = batches(id, group, &edit.additions(&view, Some(id)), removals);
+        self.commit_all(view, changes).await
+    }
+
+    /// Reports the members that a committed edit has left out. An exclusion fails the request, since
+    /// providers repeat only failures, and the conflicting membership may be about to end.
+    fn check_complete(
+        &self,
+        view: DirectoryView,
+        id: &UserGroupId,
+        edit: &GroupEdit,
+    ) -> Result<DirectoryView, ProvisionError> {
+        match self.report_omitted(&view, id, edit) {
+            Some(excluded) => Err(ProvisionError::Invalid(excluded)),
+            None => Ok(view),
+        }
+    }
+
+    /// Returns the report of the members whom an exclusion has kept out, if there are any.
+    fn report_omitted(
+        &self,
+        view: &DirectoryView,
+        id: &UserGroupId,
+        edit: &GroupEdit,
+    ) -> Option<String> {
+        if let Some(unknown) = edit.unknown_members(view, id) {
+            self.report_skipped(unknown);
+        }
+        edit.excluded_members(view, id).inspect(|it| self.report_refused(it.clone()))
     }
 
     /// Removes a group, which ends the memberships of the directory's users.

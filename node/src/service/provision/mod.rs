@@ -111,6 +111,12 @@ impl DirectorySession {
         service.directory_activity.record_skipped(&self.org, skipped);
     }
 
+    /// Like [`Self::report_skipped`], for a part that an owner must look into. It raises an alarm.
+    fn report_refused(&self, message: String) {
+        self.cx.service.provisioning.record_refusal();
+        self.report_skipped(message);
+    }
+
     /// Fails if the policy would reject any of a sequence of changes.
     async fn ensure_valid(&self, changes: &[Provision]) -> Result<(), ProvisionError> {
         let commands: Vec<Command> = changes.iter().cloned().map(|it| self.command(it)).collect();

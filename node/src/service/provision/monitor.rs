@@ -1,4 +1,4 @@
-//! The metrics and the alarm of provisioning.
+//! The metrics and the alarms of provisioning.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -14,6 +14,9 @@ use tracing::warn;
 /// How long the alarm outlasts a refusal. The directory may since have reactivated the user, which
 /// it would not have to tell this node.
 const ALARM_DURATION: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// How long the alarm for a refused change lasts. Providers repeat a failed request within a day.
+const REFUSAL_ALARM_DURATION: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// How a SCIM request ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,6 +60,8 @@ pub struct Monitor {
     requests: Family<[(&'static str, &'static str); 1], Counter>,
     /// The owners whom a directory could not deprovision, and when it last tried.
     last_owners: Mutex<HashMap<(OrgCode, UserId), Instant>>,
+    /// When a change of any directory was last refused.
+    last_refusal: Mutex<Option<Instant>>,
 }
 
 impl Monitor {
@@ -80,6 +85,18 @@ impl Monitor {
              access: see the node's log for the user, invite another owner, then suspend the user"
                 .to_owned()
         })
+    }
+
+    /// The alarm for a change that was refused recently, wholly or in part.
+    pub fn refusal_alarm(&self) -> Option<String> {
+        self.last_refusal.lock().filter(|at| at.elapsed() < REFUSAL_ALARM_DURATION)?;
+        let message = "a change from a directory was refused within the last day, so the policy \
+                       differs from the directory: see `bailiwick directory show`";
+        Some(message.to_owned())
+    }
+
+    pub(super) fn record_refusal(&self) {
+        *self.last_refusal.lock() = Some(Instant::now());
     }
 
     pub(super) fn count(&self, outcome: ScimOutcome) {

@@ -83,7 +83,7 @@ impl DirectorySession {
                 DirectoryUser { active: false, active_unassigned: false, ..before.clone() };
             match self.replace(&user.id, before, inactive).await {
                 Err(ProvisionError::Conflict) => {}
-                result => return Ok(result.inspect(|_| self.report_skipped(message))?),
+                result => return Ok(result.inspect(|_| self.report_refused(message))?),
             }
         }
         Err(ProvisionError::Conflict.into())
