@@ -101,11 +101,17 @@ fn apply(user: &mut DirectoryUser, operation: &Operation) -> Result<(), ScimErro
         ("phonenumbers", _) => {
             let mut mobile = Slot { value: user.profile.mobile.clone(), is_secondary: false };
             mobile.apply(&PHONE_NUMBERS, operation)?;
-            user.profile.mobile = mobile.value;
+            user.profile.mobile = mobile.value.as_deref().map(without_direction_marks);
         }
         _not_stored => {}
     }
     Ok(())
+}
+
+/// A number that was copied from a contact card has invisible marks, which cannot be stored.
+fn without_direction_marks(number: &str) -> Arc<str> {
+    let is_mark = |it: char| matches!(it, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    number.replace(is_mark, "").into()
 }
 
 /// A name, truncated to the longest that can be stored. Refusing it would leave out the user.
