@@ -2,7 +2,9 @@
 //! with a directory's deactivation. `authority::directories` decides who may change them.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use bailiwick_decide::authority::rights::can_administer;
 use bailiwick_model::directory::{Directory, Link};
 use bailiwick_model::ids::{ObjectId, OrgCode};
 use bailiwick_model::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
@@ -16,6 +18,7 @@ use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta
 
 use super::draft::Draft;
 use super::invariants::Transition;
+use super::objects::list_items;
 use super::{applications, users};
 
 /// Completes a requested link from the state. Linking again to the same directory keeps the
@@ -244,4 +247,25 @@ fn check_active(user: &User, link: &Link) -> Result<(), Rejection> {
 
 fn invalid(message: String) -> Rejection {
     Rejection::new(NewerCode::DirectoryInvalid, message)
+}
+
+/// Warns of newly linked administrators without an external ID, which their directory cannot set.
+pub(super) fn warn_of_missing_external_ids(
+    org: Transition<'_>,
+    changes: &[Delta],
+) -> Option<Arc<str>> {
+    let mut users = Vec::new();
+    for change in changes.iter().filter(|change| change.before.is_none()) {
+        if let Some((AttachmentKind::Link, target)) = change.attachment_key()
+            && let ObjectId::User(_, id) = &target
+            && org.new.attachments.link(&target).is_some_and(|link| link.external_id.is_none())
+            && org.new.users.get(id).is_some_and(|user| can_administer(org.after, org.new, user))
+        {
+            users.push(target);
+        }
+    }
+
+    let problem = "a directory cannot set the external ID of a user with administrative rights, so \
+                   it may fail to update these users: link them with their external IDs";
+    (!users.is_empty()).then(|| format!("{problem}: {}", list_items(users)).into())
 }

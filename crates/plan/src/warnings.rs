@@ -15,9 +15,9 @@ use bailiwick_model::stored::Delta;
 
 use super::invariants::Transition;
 use super::{
-    Origin, Plan, action_tables, applications, exclusions, follower_keys, followers, groups, hours,
-    issuer_options, issuers, may_assign, periods, placed_memberships, proposals, rules, sets,
-    sign_in_risks, sign_ins, users,
+    Origin, Plan, action_tables, applications, directories, exclusions, follower_keys, followers,
+    groups, hours, issuer_options, issuers, may_assign, periods, placed_memberships, proposals,
+    rules, sets, sign_in_risks, sign_ins, users,
 };
 
 /// The command's own warnings, and those about its changes.
@@ -82,6 +82,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(rules::warnings(org, changes, actor));
     all.extend(hours::warnings(org, changes, actor));
     all.extend(may_assign::warnings(org.old, org.new, changes));
+    all.extend(directories::warn_of_missing_external_ids(org, changes));
     all.extend(sign_in_risks::warnings(org, changes));
     all.extend(placed_memberships::warnings(org, changes, actor));
     all

@@ -336,3 +336,12 @@ fn version_1_has_no_directories() {
         assert!(world.rejection(command).message.contains("requires cluster version 2"));
     }
 }
+
+#[test]
+fn linking_an_admin_without_an_external_id_warns() {
+    for (user, warnings) in [("adm", 1), ("sid", 0)] {
+        let done = world().ok(link("okta", user_id(user)));
+        let found = done.warnings.iter().filter(|it| it.contains("cannot set the external ID"));
+        assert_eq!(found.count(), warnings, "{user}: {:?}", done.warnings);
+    }
+}
