@@ -1,7 +1,7 @@
-//! When certificate credentials expire: the date in lists, the alarm and the metric.
+//! When credentials expire: the date in lists, the alarm and the metric.
 //!
-//! The date is stored in the credential if it was known at registration. Otherwise it comes from
-//! the certificates that the credential's holder has presented.
+//! The date is stored in the credential if it was known at its creation. Otherwise it comes from the
+//! certificates that the credential's holder has presented.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,8 +11,9 @@ use bailiwick_pdp::authn::seen_certificates::SeenCertificate;
 use bailiwick_policy::credential::CertificateName;
 use bailiwick_policy::ids::{CredentialId, Tick};
 use bailiwick_policy::moment::moment;
-use bailiwick_policy::object::{Credential, Secret};
+use bailiwick_policy::object::{Credential, CredentialKind, Secret};
 use bailiwick_policy::report::list::Item;
+use bailiwick_policy::state::State;
 
 use super::Inner;
 use super::peer_requests::ask_members;
@@ -30,15 +31,17 @@ const AFTERMATH_MS: u64 = 7 * DAY_MS;
 /// How long a certificate counts as current after its last use. Its holder may since have presented
 /// a renewed one to another node.
 const CURRENT_MS: u64 = DAY_MS;
+/// The longest lifetime of a key that is meant to expire without a successor.
+const TEMPORARY_MS: u64 = 7 * DAY_MS;
 
-/// When a certificate credential stops working, and from when that needs attention.
+/// When a credential stops working, and from when that needs attention.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Expiry {
     at: Tick,
     alarm_from: Tick,
 }
 
-/// The earliest expiry of a certificate credential, as far as this node knows.
+/// The earliest expiry of a credential that needs a successor, as far as this node knows.
 pub(super) fn earliest(service: &Inner, now: Tick) -> Option<Tick> {
     expiries(service, now).into_iter().map(|expiry| expiry.at).min()
 }
@@ -51,9 +54,9 @@ pub(super) fn alarm(service: &Inner, now: Tick) -> Option<String> {
     let first = due.iter().map(|expiry| expiry.at).min()?;
     let (date, verb) = (moment(first), if first <= now { "expired" } else { "expires" });
     let what = match due.len() {
-        1 => format!("a certificate credential {verb} on {date}"),
+        1 => format!("a credential {verb} on {date}"),
         count => {
-            format!("{count} certificate credentials need renewal; the first {verb} on {date}")
+            format!("{count} credentials need renewal; the first {verb} on {date}")
         }
     };
     Some(format!("{what}: see `bailiwick credential list`, then renew, replace or revoke"))
@@ -97,8 +100,44 @@ fn has_certificate(credential: &Credential) -> bool {
 
 fn expiries(service: &Inner, now: Tick) -> Vec<Expiry> {
     let (view, seen) = (service.views.policy(), service.pdp.seen_certificates());
-    let credentials = view.state.credentials.values().filter(|one| has_certificate(one));
-    credentials.filter_map(|one| expiry_of(one, seen.get(&one.secret), now)).collect()
+    let expiry = |credential: &Credential| {
+        if has_certificate(credential) {
+            expiry_of(credential, seen.get(&credential.secret), now)
+        } else {
+            expiry_of_key(&view.state, credential)
+        }
+    };
+
+    let all = view.state.credentials.values().filter_map(|credential| expiry(credential));
+    all.filter(|expiry| now.0.saturating_sub(expiry.at.0) < AFTERMATH_MS).collect()
+}
+
+/// `None` for a key that is meant to end: an invitation, a sign-in, a short-lived key, or one that
+/// has a successor.
+fn expiry_of_key(state: &State, key: &Credential) -> Option<Expiry> {
+    let at = key.bounds.not_after.filter(|_| !key.revoked)?;
+    let lifetime = at.0.saturating_sub(key.meta.created_at.0);
+
+    let is_temporary = lifetime <= TEMPORARY_MS
+        || matches!(key.kind, CredentialKind::Invitation { .. })
+        || state.sign_in_of(key).is_some();
+    if is_temporary || has_successor(state, key) {
+        return None;
+    }
+    Some(Expiry { at, alarm_from: Tick(at.0 - NOTICE_MS.min(lifetime / 4)) })
+}
+
+/// Enforcement points and operators share their holder, so only a key of a user or an application
+/// has a known successor. Others are revoked once they are replaced.
+fn has_successor(state: &State, key: &Credential) -> bool {
+    let is_personal =
+        matches!(key.kind, CredentialKind::User { .. } | CredentialKind::Application { .. });
+    let outlasts = |other: &Credential| {
+        other.kind == key.kind
+            && !other.revoked
+            && other.bounds.not_after.is_none_or(|end| Some(end) > key.bounds.not_after)
+    };
+    is_personal && state.credentials_of(key.kind.holder()).any(|other| outlasts(other))
 }
 
 fn expiry_of(credential: &Credential, seen: Option<SeenCertificate>, now: Tick) -> Option<Expiry> {
@@ -121,8 +160,6 @@ fn expiry_of(credential: &Credential, seen: Option<SeenCertificate>, now: Tick) 
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::object::CredentialKind;
-
     use super::*;
 
     fn day(number: u64) -> Tick {
@@ -163,6 +200,28 @@ mod tests {
             assert_eq!(is_raised(&older, Some(100), today), expected, "day {today}");
             assert!(!is_raised(&older, None, today));
         }
+    }
+
+    #[test]
+    fn a_key_raises_the_alarm_unless_it_is_short_lived_or_has_a_successor() {
+        let key = |id: &str, days: u64| Credential {
+            id: id.parse().unwrap(),
+            kind: CredentialKind::Application {
+                org: "acme".parse().unwrap(),
+                application: "erp".parse().unwrap(),
+            },
+            secret: Secret::TokenHash([days as u8; 32]),
+            ..credential("Key", Some(days))
+        };
+        let alarm_from = |state: &State, key| Some(expiry_of_key(state, &key)?.alarm_from);
+
+        let mut state = State::default();
+        assert_eq!(alarm_from(&state, key("year", 365)), Some(day(335)));
+        assert_eq!(alarm_from(&state, key("month", 28)), Some(day(21)));
+        assert_eq!(alarm_from(&state, key("week", 7)), None);
+
+        state.put(&bailiwick_policy::stored::Stored::Credential(key("next", 400).into()));
+        assert_eq!(alarm_from(&state, key("year", 365)), None);
     }
 
     #[test]
