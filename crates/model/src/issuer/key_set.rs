@@ -33,6 +33,14 @@ struct JsonWebKey {
 }
 
 impl KeySet {
+    /// Drops the public keys for encryption, which providers such as Keycloak publish in the same set.
+    #[doc(hidden)]
+    pub fn without_encryption_keys(mut self) -> Self {
+        self.keys
+            .retain(|key| key.get("use").is_none_or(|it| it != "enc") || key.get("d").is_some());
+        self
+    }
+
     /// The keys that tokens can be verified with, and why the others can't.
     pub fn read(self) -> (Vec<PublicKey>, Vec<String>) {
         let (mut keys, mut others) = (Vec::new(), Vec::new());
@@ -138,6 +146,18 @@ mod tests {
         assert_eq!(keys[0].algorithm, Some(Algorithm::RS256));
         let named: Vec<&str> = others.iter().filter_map(|why| why.split('`').nth(1)).collect();
         assert_eq!(named, ["shared", "private", "enc", "short", "odd", "other"], "{others:?}");
+    }
+
+    #[test]
+    fn only_public_encryption_keys_are_dropped() {
+        let keys = serde_json::json!({"keys": [
+            {"kty": "RSA", "kid": "public", "use": "enc", "n": "a".repeat(342), "e": "AQAB"},
+            {"kty": "RSA", "kid": "private", "use": "enc", "d": "x"},
+        ]});
+        let set: KeySet = serde_json::from_value(keys).expect("a set");
+
+        let (_, others) = set.without_encryption_keys().read();
+        assert!(matches!(&others[..], [only] if only.contains("compromised")), "{others:?}");
     }
 
     #[test]
