@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::follower::{self, Follower};
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, StoreCode};
-use bailiwick_policy::impact::counted;
+use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
@@ -73,6 +73,7 @@ pub(crate) async fn prepare(context: &Context<'_>, args: &Enrol) -> Result<Enrol
 
     let mut plan = Plan::default();
     let mut shops = Vec::new();
+    let mut unusable_hosts = Vec::new();
     for store in missing {
         let follower: CredentialId = build::value("PREFIX", &format!("{}-{store}", args.prefix))?;
         let enforcement_point: CredentialId =
@@ -86,8 +87,18 @@ pub(crate) async fn prepare(context: &Context<'_>, args: &Enrol) -> Result<Enrol
         }
 
         let hosts = args.hosts.iter().map(|host| host.replace("{store}", store.as_str()));
-        let keys = directories.add(&follower, &Vec::from_iter(hosts))?;
+        let hosts = Vec::from_iter(hosts);
+        unusable_hosts.extend(hosts.iter().filter(|host| host.contains('_')).cloned());
+
+        let keys = directories.add(&follower, &hosts)?;
         shops.push(Shop { store, follower, enforcement_point, keys });
+    }
+
+    if !unusable_hosts.is_empty() {
+        plan.warnings.push(format!(
+            "some HTTP clients, such as Java's, refuse host names with an underscore: {}",
+            among(&unusable_hosts, unusable_hosts.len() as u64)
+        ));
     }
 
     for batch in shops.chunks(SHOPS_PER_BATCH) {
