@@ -141,6 +141,10 @@ pub struct Config {
     /// milliseconds. Maximum: 30000. If unset, the delay is one second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shutdown_delay_ms: Option<u64>,
+    /// How long an idle HTTP/1.1 connection stays open, in milliseconds. It must exceed the idle
+    /// timeout of a load balancer, which is 600 seconds for Google's. If unset, it is 75 seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub http_idle_timeout_ms: Option<NonZeroU64>,
     /// Log filter in the syntax of the `tracing` crate, such as `debug`. If unset, the level is
     /// `info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

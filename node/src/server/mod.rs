@@ -309,7 +309,9 @@ impl<'a> Layers<'a> {
         runtime: &Handle,
         stop: &CancellationToken,
     ) {
-        let server = http::Server::new(self.pdp.clone(), stop.clone());
+        let idle_timeout =
+            self.config.http_idle_timeout_ms.map(|ms| Duration::from_millis(ms.get()));
+        let server = http::Server::new(self.pdp.clone(), idle_timeout, stop.clone());
         let public_url = self.config.public_url.as_deref();
 
         if let Some(listener) = with_tls {

@@ -488,6 +488,7 @@ impl Cluster {
             decision_log: None,
             request_threads: None,
             shutdown_delay_ms: None,
+            http_idle_timeout_ms: None,
         };
         let path = directory.join(format!("{stem}.toml"));
         let mut table = toml::Table::try_from(&config).expect("a configuration is TOML");

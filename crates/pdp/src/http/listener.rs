@@ -46,7 +46,7 @@ const PLAIN_PENDING_MAX: usize = 512;
 /// Timeout for the TLS handshake on the HTTP listener.
 // limits.md: gateways
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Idle timeout of a connection on the HTTP listener.
+/// Default idle timeout of a connection on the HTTP listener.
 ///
 /// Also bounds the time to send a request's headers. Gateways keep idle connections for a minute;
 /// closing earlier would race with their next request.
@@ -73,14 +73,16 @@ const GRACE_PERIOD: Duration = Duration::from_secs(5);
 pub struct Server {
     pdp: Pdp,
     slots: Arc<Semaphore>,
+    idle_timeout: Duration,
     stop: CancellationToken,
 }
 
 impl Server {
     /// Creates a server whose listeners run until `stop` is cancelled and all of their connections
     /// have closed.
-    pub fn new(pdp: Pdp, stop: CancellationToken) -> Arc<Self> {
-        Arc::new(Self { pdp, slots: Arc::new(Semaphore::new(CONNECTIONS_MAX)), stop })
+    pub fn new(pdp: Pdp, idle_timeout: Option<Duration>, stop: CancellationToken) -> Arc<Self> {
+        let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        Arc::new(Self { pdp, slots, idle_timeout: idle_timeout.unwrap_or(IDLE_TIMEOUT), stop })
     }
 
     /// Serves `router` over TLS.
@@ -164,7 +166,7 @@ impl Server {
             request.extensions_mut().insert(connection.clone());
             respond(router.clone(), request, turns.should_yield())
         });
-        let builder = connection_builder(turns.clone());
+        let builder = connection_builder(turns.clone(), self.idle_timeout);
         let mut serving = pin!(builder.serve_connection(TokioIo::new(Unvectored(io)), service));
         let closing = async {
             tokio::select! {
@@ -208,12 +210,12 @@ fn is_loopback(address: &str) -> bool {
     address.parse::<SocketAddr>().is_ok_and(|address| address.ip().to_canonical().is_loopback())
 }
 
-fn connection_builder(turns: Turns) -> Builder<StreamExecutor> {
+fn connection_builder(turns: Turns, idle_timeout: Duration) -> Builder<StreamExecutor> {
     let mut builder = Builder::new(StreamExecutor(turns));
     builder
         .http1()
         .timer(TokioTimer::new())
-        .header_read_timeout(IDLE_TIMEOUT)
+        .header_read_timeout(idle_timeout)
         .max_buf_size(HEADER_BYTES_MAX as usize);
     builder
         .http2()

@@ -306,6 +306,7 @@ fn new_config(
         decision_log: None,
         request_threads: None,
         shutdown_delay_ms: None,
+        http_idle_timeout_ms: None,
     })
 }
 
