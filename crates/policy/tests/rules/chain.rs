@@ -7,6 +7,7 @@ mod memberships;
 mod restricted_groups;
 mod rules;
 mod sequences;
+mod warnings;
 
 use bailiwick_fixtures::chain::{
     chain, dated_hours, day, days, edit_rule, end_loan, loan, may_assign, move_store, parsed,

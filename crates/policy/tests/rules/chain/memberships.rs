@@ -159,7 +159,9 @@ fn um_43_removing_ends_both_kinds_unless_a_place_is_named() {
 #[test]
 fn um_43_setting_the_members_keeps_placed_ones() {
     let mut world = with_loan();
-    assert_warns(&mut world, staff("cashiers", Verb::Set, &["lee"]), "also has placed members");
+    let only_lee = || staff("cashiers", Verb::Set, &["lee"]);
+    assert_warns(&mut world, only_lee(), "remain: `user:kim in cashiers at store:deal`");
+    assert_warns(&mut world, only_lee(), "also has placed members");
     assert_eq!(refunds_at(&world, "kim"), "deal");
 
     world.ok(staff("cashiers", Verb::Remove, &["kim"]));
@@ -174,10 +176,11 @@ fn um_44_a_move_takes_along_the_memberships_at_the_old_place_and_an_edit_does_no
 
     let mut edited = world.clone();
     let edit = put_users(PutMode::Edit, vec![user_row("joe", &["store:nice"])]);
-    assert_warns(&mut edited, edit, "remain: `user:joe in cashiers at store:york`");
+    assert_warns(&mut edited, edit, "at store:deal`, `user:joe in cashiers at store:york`");
     assert_eq!(refunds_at(&edited, "joe"), "deal york");
 
-    assert_silent(&mut world, relocate("joe", "store:york", "store:nice"));
+    let relocation = relocate("joe", "store:york", "store:nice");
+    assert_warns(&mut world, relocation, "remain: `user:joe in cashiers at store:deal`");
     assert_eq!(refunds_at(&world, "joe"), "deal nice");
     assert_eq!(periods(&world, "joe"), [days(0, 4), days(0, 3)]);
 }

@@ -175,7 +175,7 @@ async fn dropping_a_member_from_a_list_warns_that_their_loan_ends() {
         lend(&node, "lee").await;
 
         let answer = node.send(request, body).await.expect(200);
-        assert!(answer.header("x-bailiwick-warnings").contains("also ends their placed"));
+        assert!(answer.header("x-bailiwick-warnings").contains("also ends these placed"));
         assert!(column(&node, "users/lee/placed-memberships", "place").await.is_empty());
     }
 }
