@@ -1,9 +1,9 @@
 //! Random histories in which all features meet. Every kind of mutation is drawn, by people, a
 //! directory, operators and the cluster, while proposals and schedules wait and time passes.
 //!
-//! Each accepted change is judged by five oracles: `gains`, `previews`, `reviewed`, `pending` and
-//! `identity`. `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed that repeats
-//! it.
+//! Each accepted change is judged by six oracles: `gains`, `previews`, `routes`, `reviewed`,
+//! `pending` and `identity`. `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed
+//! that repeats it.
 
 mod assignments;
 mod draw;
@@ -15,6 +15,7 @@ mod pending;
 mod periods;
 mod previews;
 mod reviewed;
+mod routes;
 mod work;
 
 use std::collections::BTreeMap;
@@ -162,6 +163,7 @@ struct Coverage {
     /// See [`reviewed::Ledger::overtaken`].
     overtaken: usize,
     previews: previews::Tally,
+    routes: routes::Tally,
 }
 
 impl Coverage {
@@ -190,7 +192,8 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
             assert_eq!(world.state.revision, before.state.revision, "seed {seed}: {mutation:?}");
             continue;
         };
-        let preview = preview(&before.state, &actor, &[command], Tick(world.now), true);
+        let preview =
+            preview(&before.state, &actor, std::slice::from_ref(&command), Tick(world.now), true);
         let step = Step {
             before: &before,
             after: &world,
@@ -203,6 +206,7 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
         let verdict = gains
             .judge(&step, &pending.responsible(&step))
             .and_then(|()| coverage.previews.judge(&step))
+            .and_then(|()| coverage.routes.judge(&step, &command))
             .and_then(|()| reviewed.judge(&step))
             .and_then(|()| pending.judge(&step))
             .and_then(|()| identity.judge(&step));
@@ -248,5 +252,6 @@ fn no_history_gets_past_a_guard() {
     }
     assert!(coverage.overtaken * 100 >= coverage.changes(), "too little overlap: {coverage:?}");
     assert!(coverage.previews.has_compared_most(), "too many skipped previews: {coverage:?}");
+    assert!(coverage.routes.has_repeated_many(coverage.changes()), "too few routes: {coverage:?}");
     println!("from seed {first} on: {coverage:?}");
 }

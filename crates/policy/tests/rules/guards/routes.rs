@@ -1,0 +1,79 @@
+//! The same change of objects gives the same warnings by every route: its command, its preview, a
+//! compound change as REST sends one, and a policy file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bailiwick_fixtures::attachments::compound;
+use bailiwick_fixtures::world::id;
+use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::stored::Delta;
+
+use super::{Step, Verdict, ensure};
+
+/// The warnings that say how a result differs from its request, by a part of their text. Another
+/// request for the same result has no such difference.
+const ABOUT_THE_REQUEST: &[&str] = &[
+    "also has placed members",
+    "already end later",
+    "not copied",
+    "other assignments also apply at the added places",
+    "removed too",
+    "do not exist, so they are not removed",
+    "is not shortened",
+    "keeps its period",
+    "replacing the roles removes",
+    "policy files contain no keys",
+];
+
+/// How many changes were repeated by each route.
+#[derive(Default, Debug)]
+pub struct Tally(BTreeMap<&'static str, usize>);
+
+impl Tally {
+    pub fn judge(&mut self, step: &Step<'_>, command: &Command) -> Verdict {
+        let is_for_people =
+            !matches!(step.mutation, Mutation::Provision { .. } | Mutation::SignIn { .. });
+        if *step.actor == Actor::System || !is_for_people {
+            return Ok(());
+        }
+
+        let unseen = step.warnings.iter().find(|it| !step.preview.warnings.contains(it));
+        ensure(unseen.is_none(), || format!("the preview lacks the warning {unseen:?}"))?;
+
+        let file = Mutation::Apply { org: id("acme"), changes: step.changes.to_vec() };
+        self.compare(step, "file", file.into_command())?;
+        self.compare(step, "compound", compound(vec![command.clone()], Vec::new()))
+    }
+
+    /// Whether each route has repeated a good part of the changes.
+    pub fn has_repeated_many(&self, changes: usize) -> bool {
+        self.0.len() == 2 && self.0.values().all(|repeated| repeated * 10 > changes)
+    }
+
+    /// A route that cannot make the same change is skipped.
+    fn compare(&mut self, step: &Step<'_>, route: &'static str, command: Command) -> Verdict {
+        let executed = step.before.clone().try_as(step.actor.clone(), command);
+        let Outcome::Committed { warnings, .. } = executed.outcome else { return Ok(()) };
+        if changed_objects(&executed.changes) != changed_objects(step.changes) {
+            return Ok(());
+        }
+
+        *self.0.entry(route).or_default() += 1;
+        let [own, other] = [step.warnings, &warnings].map(about_the_result);
+        let differing = Vec::from_iter(own.symmetric_difference(&other));
+        ensure(differing.is_empty(), || format!("a {route} has other warnings: {differing:#?}"))
+    }
+}
+
+fn changed_objects(changes: &[Delta]) -> BTreeSet<ObjectId> {
+    changes.iter().filter_map(Delta::id).collect()
+}
+
+fn about_the_result(warnings: &[Arc<str>]) -> BTreeSet<&str> {
+    let all = warnings.iter().map(|warning| &**warning);
+    all.filter(|warning| !ABOUT_THE_REQUEST.iter().any(|part| warning.contains(part))).collect()
+}
