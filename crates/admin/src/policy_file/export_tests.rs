@@ -230,3 +230,58 @@ fn any_export_loads_without_a_cluster_and_decides_alike() {
         assert!(seen.contains(expected), "no history had `{expected}`: {seen:?}");
     }
 }
+
+/// What an organisation grants to users, read from its objects and not from a document.
+fn grants(org: &OrgState) -> BTreeSet<String> {
+    let mut all = BTreeSet::new();
+    for (id, user) in &org.users {
+        all.extend(org.memberships_of(user).map(|it| format!("{id} {it:?}")));
+        all.extend(user.more().sets.iter().map(|it| format!("{id} {it:?}")));
+
+        let external_id =
+            org.attachments.external_id(&ObjectId::User(user.org.clone(), id.clone()));
+        all.extend(external_id.map(|it| format!("{id} {it:?}")));
+    }
+    for id in org.user_groups.keys() {
+        all.extend(org.attachments.group_sets(id).iter().map(|it| format!("{id} {it:?}")));
+        all.extend(org.attachments.may_assign(id).iter().map(|it| format!("{id} assigns {it}")));
+    }
+
+    all.extend(org.rules.iter().map(|it| format!("{} {:?}", it.id, it.terms)));
+    all.extend(org.hours.values().map(|it| format!("{} {:?}", it.place, it.opening)));
+    all.extend(org.tables().map(|it| format!("{it:?}")));
+    all.extend(org.custom_modules().iter().map(|it| format!("{it:?}")));
+    all
+}
+
+#[test]
+fn applying_an_export_rolls_back_every_later_grant() {
+    let mut rolled_back = 0;
+    for seed in 1..=4 {
+        let mut rng = SeededRng::new(seed);
+        let mut year = Year::new("year", seed, START, (HOUR, 150 * HOUR));
+        year.mirror.state.cluster_version = VersionRange::SUPPORTED.max;
+        year.build(SIZE, &[]);
+
+        for _ in 0..30 {
+            let before = year.mirror.state.clone();
+            let exported = export(Caller::Operator, &before, &org()).unwrap();
+            let yaml = exported.to_yaml(before.revision).unwrap();
+            let (kind, commands) = draw_file(&mut rng, &before, year.mirror.now);
+            commands.into_iter().for_each(|command| drop(year.mirror.operate(command)));
+
+            let state = &year.mirror.state;
+            let source = load(yaml.as_bytes(), Budget::LOCAL).unwrap();
+            let options = ApplyOptions { prune: true, ..ApplyOptions::default() };
+            let rollback = plan(source, state, &org(), options).unwrap();
+            let changes = Vec::from_iter(rollback.iter().flat_map(batches::changes_of));
+
+            let restored = batches::applied(state, &changes);
+            let [old, new, restored] = [&before, state, &restored].map(|it| grants(&it.orgs[ORG]));
+            let differing = Vec::from_iter(restored.symmetric_difference(&old));
+            assert!(differing.is_empty(), "seed {seed}, after {}: {differing:#?}", FILES[kind]);
+            rolled_back += usize::from(new != old);
+        }
+    }
+    assert!(rolled_back > 30, "too few changes granted anything: {rolled_back}");
+}

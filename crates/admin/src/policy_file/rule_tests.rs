@@ -151,7 +151,9 @@ fn a_pruned_rule_goes_before_new_members_join_its_group() {
 fn a_released_export_keeps_everything_whichever_client_applies_it() {
     let state = chain().cluster().state.clone();
     let released = released_view(&state);
-    let file = exported(&released).to_string();
+    let mut older = released.clone();
+    older.cluster_version = ClusterVersion::V3;
+    let file = exported(&older).to_string();
 
     for key in ["\"rules\"", "\"hours\"", "may-assign", "groups-at"] {
         assert!(!file.contains(key), "{key}");
@@ -174,4 +176,49 @@ fn no_client_can_prune_an_excepted_store_or_the_host_of_a_loan() {
             assert!(rejection.code_name().ends_with("_in_use"), "{rejection}");
         }
     }
+}
+
+#[test]
+fn only_an_export_of_cluster_version_4_has_empty_grants() {
+    for (version, has_them) in [(ClusterVersion::V3, false), (ClusterVersion::V4, true)] {
+        let backend = empty();
+        apply(&backend, "user-groups: {staff: {name: Staff}}", false);
+        backend.cluster().state.cluster_version = version;
+
+        let state = &backend.cluster().state;
+        let policy = export(Caller::Operator, state, &acme()).unwrap();
+        let yaml = policy.to_yaml(state.revision).unwrap();
+        let json = policy.to_json().unwrap().to_string();
+        for field in ["groups-at", "may-assign", "rules", "hours", "action-tables", "external-id"] {
+            assert_eq!([yaml.contains(field), json.contains(field)], [has_them; 2], "{field}");
+        }
+    }
+}
+
+#[test]
+fn an_export_gives_times_as_comments_and_can_omit_the_people() {
+    let backend = chain();
+    let state = &backend.cluster().state;
+    let policy = export(Caller::Operator, state, &acme()).unwrap();
+    let yaml = policy.to_yaml(state.revision).unwrap();
+    assert!(yaml.contains("until: 2209593600000 # 2040-01-08"), "{yaml}");
+
+    let policy = policy.without_people();
+    assert_eq!(policy.to_json().unwrap().get("users"), None);
+    let yaml = policy.to_yaml(state.revision).unwrap();
+    assert!(!yaml.contains("users") && commands(state, &yaml, true).is_empty(), "{yaml}");
+}
+
+#[test]
+fn a_file_warns_of_the_loans_that_it_ends_and_of_those_that_it_does_not_compare() {
+    let backend = chain();
+    let state = &backend.cluster().state;
+    let ending = commands(state, "users: {kim: {groups-at: []}}", false);
+    assert!(warnings(state, &ending).concat().contains("`user:kim in cashiers at store:dover`"));
+
+    let source = load(b"users: {kim: {}}\nhours: {}", Budget::LOCAL).unwrap();
+    assert!(uncompared(&source, state, &acme(), false).is_empty());
+    let warning = uncompared(&source, state, &acme(), true).concat();
+    assert!(warning.contains("`rules`") && warning.contains("`users.kim.groups-at`"), "{warning}");
+    assert!(!warning.contains("`hours`"), "{warning}");
 }
