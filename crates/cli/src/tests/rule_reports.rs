@@ -1,6 +1,6 @@
 //! Rules and loans in previews, `who-can`, `what-can`, `compare` and `matrix actions`.
 
-use bailiwick_rpc::api::At;
+use bailiwick_rpc::api::{At, ClusterVersion};
 use bailiwick_rpc::call::{ActionMatrixRequest, ActionsRequest};
 use futures::executor::block_on;
 use serde_json::json;
@@ -8,6 +8,7 @@ use serde_json::json;
 use super::assert_has;
 use super::in_acme::done;
 use super::rules::{field, shop};
+use crate::testing::Fake;
 
 const LOAN: &str = "user-group members add Cashiers max --place store:east-1 --until 7d";
 
@@ -60,4 +61,24 @@ fn the_requests_of_a_released_client_yield_no_rule() {
 
     let request: ActionMatrixRequest = serde_json::from_value(sent).unwrap();
     assert_eq!(block_on(fake.call(request)).unwrap().matrix.groups, []);
+}
+
+#[test]
+fn what_can_and_compare_show_the_groups_that_an_admin_may_assign() {
+    let fake = Fake::acme_at(ClusterVersion::V4);
+    for line in [
+        "user-group create Cashiers",
+        "user-group create Hiring",
+        "user-group may-assign add Hiring Cashiers",
+        "user create max --type admin --place store:north-7",
+        "user create may --type admin --place store:north-7",
+        "user-group members add Hiring max",
+    ] {
+        done(&fake, line);
+    }
+
+    let report = done(&fake, "what-can --subject user:max --json").json();
+    assert_eq!(report["may_assign"][0]["group"], "cashiers");
+    assert_eq!(report["may_assign"][0]["places"][0], "store:north-7");
+    assert_has(&done(&fake, "compare user:max user:may").stdout, "may-assign user-group:cashiers");
 }

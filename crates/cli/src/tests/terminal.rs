@@ -3,6 +3,7 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::version::ClusterVersion;
 use serde_json::Value;
 
 use super::{Exit, ReadLine, Seen, bailiwick_typing, shelled as bailiwick};
@@ -362,4 +363,19 @@ fn the_lint_gathers_findings_of_one_kind() {
         json.pointer("/findings").and_then(Value::as_array).map(Vec::len),
         json.get("total").and_then(Value::as_u64).map(|n| n as usize)
     );
+}
+
+#[test]
+fn a_warning_comes_before_the_prompt_and_again_in_the_result() {
+    let fake = Fake::acme_at(ClusterVersion::V4);
+    done(&fake, "follower create pc --place org");
+    let warning = "this revokes follower `pc`";
+
+    let declined = bailiwick_typing(&fake, "credential revoke pc", || Ok("no\n".to_owned()));
+    let (shown, _) = declined.stderr.split_once("Type `yes`").expect("a prompt");
+    assert!(declined.exit == Exit::Failed && shown.contains(warning), "{}", declined.stderr);
+
+    let accepted =
+        bailiwick_typing(&fake, "credential revoke pc --json", || Ok("yes\n".to_owned()));
+    assert!(accepted.json()["warnings"].to_string().contains(warning), "{}", accepted.stdout);
 }
