@@ -12,7 +12,7 @@ use crate::support::settings;
 
 const ORG: &str = "acme";
 const DAY: Duration = Duration::from_secs(24 * 3600);
-const ALARM: &str = "certificate credential";
+const ALARM: &str = "then renew, replace or revoke";
 
 /// Runs a command line and waits until every node has applied its change.
 async fn change(cluster: &Cluster, line: &str) {

@@ -59,6 +59,17 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     remote.until_reason("kim", 50, SUSPENDED).await;
     remote.until_reason("lee", 10, PERMIT).await;
 
+    let strict =
+        |user| format!("{} -H 'X-Bailiwick-Consistency: linearizable'", remote.refund(user, 50));
+    assert!(shell.output(&strict("kim")).contains(SUSPENDED));
+    assert!(!shell.output(&strict("lee")).contains("decision"), "only a node can decide this");
+
+    progress.phase("a block without a suspension raises an alarm");
+    shell.output("bailiwick-node block --data s2/data user:lee");
+    let alarms = "operator cluster status --json | grep -c 'a shop has blocked a user'";
+    until_printed(&shell, alarms, "1").await;
+    shell.output("bailiwick-node unblock --data s2/data user:lee");
+
     progress.phase("the link returns, and changes reach every shop again");
     let _link = start_haproxy(&cluster, &shell, "link", &link_config);
     let blocks = "operator --org acme follower list | grep -c 'blocked in the shop: user:kim'";

@@ -77,7 +77,7 @@ async fn a_request_without_a_difference_submits_nothing() {
 }
 
 #[tokio::test]
-async fn a_refused_request_removes_no_member() {
+async fn a_refused_request_still_removes_members() {
     let node = Node::new().await;
     let eve = node.hire("eve").await;
     let south = node.create("Groups", json!({"displayName": "South", "externalId": "s"})).await;
@@ -85,6 +85,7 @@ async fn a_refused_request_removes_no_member() {
     let put = format!("PUT Groups/{north}");
     for (group, status, scim_type) in [
         (json!({"displayName": "x".repeat(101)}), 400, "invalidValue"),
+        (json!({"displayName": true}), 400, "invalidValue"),
         (json!({"displayName": "south"}), 409, "uniqueness"),
         (json!({"displayName": "North", "externalId": "s"}), 409, "uniqueness"),
     ] {
@@ -93,8 +94,12 @@ async fn a_refused_request_removes_no_member() {
             .expect(200);
         let detail = node.send(&put, group).await.error(status, scim_type);
         assert_eq!(detail.contains(&format!("`Groups/{south}`")), status == 409, "{detail}");
-        assert_eq!(node.members(&north).await, [eve.as_str()]);
+        assert!(node.members(&north).await.is_empty());
+        assert!(node.skipped().await[0].contains(&detail), "{detail}");
     }
+
+    let status = node.fixture.service.node_status(&node.fixture.operator, false).await.unwrap();
+    assert!(status.alarms.concat().contains("from a directory was refused"));
 }
 
 #[tokio::test]

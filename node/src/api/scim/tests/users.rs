@@ -233,3 +233,14 @@ async fn a_rehire_is_told_of_the_inactive_user_and_each_remedy_works() {
         assert_ne!(node.create("Users", rehire).await, eve);
     }
 }
+
+#[tokio::test]
+async fn direction_marks_are_stripped_from_a_mobile_number() {
+    let node = Node::new().await;
+    let number = json!({"type": "mobile", "value": "\u{202a}+44 7700 900123\u{202c}"});
+    let user = node.create("Users", json!({"userName": "eve", "phoneNumbers": [number]})).await;
+    assert_eq!(
+        node.get(&format!("Users/{user}")).await["phoneNumbers"][0]["value"],
+        "+44 7700 900123"
+    );
+}
