@@ -505,7 +505,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: bailiwick }
             exp_annotations:
-              summary: A certificate credential of bailiwick expires soon
+              summary: A credential of bailiwick expires soon
               runbook: docs/operations/credentials.md#expiry
       - { alertname: BailiwickCredentialExpiryImminent, eval_time: 30m }
       - alertname: BailiwickCredentialExpiryImminent
@@ -513,7 +513,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: bailiwick }
             exp_annotations:
-              summary: A certificate credential of bailiwick has less than 3 days left
+              summary: A credential of bailiwick has less than 3 days left
               runbook: docs/operations/credentials.md#expiry
 
   - name: occasional failures to authenticate, and then constant ones

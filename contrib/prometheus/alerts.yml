@@ -214,7 +214,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "A certificate credential of {{ $labels.job }} expires soon"
+          summary: "A credential of {{ $labels.job }} expires soon"
           runbook: docs/operations/credentials.md#expiry
 
       - alert: BailiwickCredentialExpiryImminent
@@ -226,7 +226,7 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "A certificate credential of {{ $labels.job }} has less than 3 days left"
+          summary: "A credential of {{ $labels.job }} has less than 3 days left"
           runbook: docs/operations/credentials.md#expiry
 
       - alert: BailiwickLastOwnerNotDeprovisioned

@@ -164,7 +164,7 @@ fn register_gauges(
         ),
         (
             "credential_expiry_timestamp_seconds",
-            "Earliest known expiry of a certificate credential, or +Inf if none is known",
+            "Earliest known expiry of a credential that needs renewal, or +Inf if none is known",
             credential_expiry::earliest(service, wall_clock())
                 .map_or(f64::INFINITY, |at| at.0 as f64 / 1e3),
         ),
