@@ -98,3 +98,18 @@ fn an_ordinary_membership_keeps_its_released_fingerprint_and_a_placed_one_differ
     world.ok(loan("kim", "cashiers", "store:york", Bounds::ALWAYS));
     assert_ne!(&*item(&world, KIM).right.fingerprint, RELEASED);
 }
+
+#[test]
+fn a_use_that_may_be_at_another_place_is_not_shown_as_that_of_a_loan() {
+    for (reviewed, expected) in [("store:deal", LastUse::Unknown), ("org", LastUse::At(Tick(7)))] {
+        let world = lending(reviewed);
+        let (org, review) = (world.acme_state(), id("q4"));
+        let mut page = page(&world, "ann").unwrap();
+        let mut usage = ObservedUsage::default();
+        usage.last.extend(page.grants(org, &review).into_iter().map(|grant| (grant, Tick(7))));
+
+        page.add_usage(org, &review, &usage, &ItemFilter::default(), Tick(8));
+        let kim = page.items.iter().find(|item| item.target().to_string() == KIM).unwrap();
+        assert_eq!(kim.right.last_use, expected, "{reviewed}");
+    }
+}

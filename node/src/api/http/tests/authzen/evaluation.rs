@@ -348,3 +348,15 @@ async fn discovery_names_the_public_url_or_else_the_requested_host() {
     assert_eq!(node.send(request()).await.status, 404);
     assert_eq!(reason(&node, &alice_reads()).await, "permit_scope");
 }
+
+#[tokio::test]
+async fn a_filter_counts_as_a_use_and_a_search_does_not() {
+    let node = Node::start().await;
+    let body = evaluation("alice", "read", "record", "");
+
+    node.post(&node.owner, "search/action", &[], &alice_reads()).await.json();
+    assert_eq!(grants_used(&node), 0);
+
+    node.ask("filter", &body).await.json();
+    assert_eq!(grants_used(&node), 1);
+}
