@@ -1,8 +1,8 @@
-//! Shows a change's impact before it is made, and asks for confirmation if it affects many or has
-//! warnings.
+//! Shows a change's impact before it is made, and asks for confirmation if it affects many.
 
 use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_conflict};
 use bailiwick_policy::command::Command;
+use bailiwick_policy::follower::REVOKES_FOLLOWER;
 use bailiwick_policy::impact::{Impact, counted};
 use bailiwick_policy::limits::EXAMPLES_MAX;
 use bailiwick_rpc::api::PreviewReply;
@@ -109,8 +109,9 @@ async fn show_and_ask(
         return Ok(false);
     }
 
+    let ends_follower = reply.warnings.iter().any(|it| it.starts_with(REVOKES_FOLLOWER));
     let must_confirm =
-        is_interactive(context) && (affects_many(&reply.impact) || !reply.warnings.is_empty());
+        is_interactive(context) && (affects_many(&reply.impact) || (ends_follower && out.bars));
     if must_confirm || (show_impact && !out.json) {
         let lines = write::impact_lines(reply);
         lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
@@ -134,7 +135,7 @@ async fn show_and_ask(
     Ok(true)
 }
 
-fn note_warnings(warnings: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
+pub(crate) fn note_warnings(warnings: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
     let grouped = show::warnings::grouped(warnings, EXAMPLES_MAX);
     grouped.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))
 }

@@ -104,6 +104,10 @@ pub(crate) async fn execute(
     if let Some(index) = submitted.invalid_batch {
         note_dependent_proposal(context, index, commands.len(), out)?;
     }
+    if !matches!(submitted.outcome, SubmitOutcome::Committed { .. }) && is_batched {
+        confirm::note_warnings(options.warnings, out)?;
+    }
+
     Ok(ChangeResult::Submitted(Box::new(WriteResult {
         progress: progress(&submitted, expect.is_some()),
         outcome: with_warnings(submitted.outcome, preview.as_ref(), options.warnings),

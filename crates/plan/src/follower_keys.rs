@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_model::follower::FollowerKey;
+use bailiwick_model::follower::{FollowerKey, REVOKES_FOLLOWER};
 use bailiwick_model::ids::{CredentialId, ObjectId};
 use bailiwick_model::object::Credential;
 use bailiwick_model::outcome::Rejection;
@@ -69,7 +69,7 @@ pub(super) fn complete_revocation(draft: &mut Draft<'_>, revoked: &Credential) {
     }
 
     draft.warn(format!(
-        "this revokes follower `{id}` with all its keys, so its server deletes its copy and stops \
+        "{REVOKES_FOLLOWER} `{id}` with all its keys, so its server deletes its copy and stops \
          deciding: to replace only a key, rotate it instead"
     ));
     let added = org.attachments.added_keys(id);

@@ -195,7 +195,7 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
         stdout: &mut stdout,
         stderr: &mut stderr,
         json: cli.common.json,
-        bars: false,
+        bars: terminal.is_some(),
         columns: None,
         again: String::new(),
         verdict: Exit::Done,

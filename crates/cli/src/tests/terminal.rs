@@ -379,3 +379,12 @@ fn a_warning_comes_before_the_prompt_and_again_in_the_result() {
         bailiwick_typing(&fake, "credential revoke pc --json", || Ok("yes\n".to_owned()));
     assert!(accepted.json()["warnings"].to_string().contains(warning), "{}", accepted.stdout);
 }
+
+#[test]
+fn another_warning_does_not_stop_a_script_that_inherits_a_terminal() {
+    let fake = Fake::acme_at(ClusterVersion::V4);
+    let line = "hours set org --date 2001-12-24 --open 08:00-12:00";
+
+    let seen = bailiwick_typing(&fake, line, || Ok("no\n".to_owned()));
+    assert!(seen.exit == Exit::Done && seen.stderr.contains("warning: "), "{}", seen.stderr);
+}
