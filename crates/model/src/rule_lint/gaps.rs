@@ -31,6 +31,7 @@ pub fn warn_of_gaps(old: &OrgState, new: &OrgState, changes: &[Delta], now: Tick
         if let Some(Stored::Rule(replaced)) = &change.before
             && replaced.terms.bounds.hold(now)
             && let Some(gap) = Gap::find(new, &replaced.terms, now)
+            && gap.wider.id != replaced.id
         {
             warnings.push(format!("rule `{}` {gap}", replaced.id).into());
         }

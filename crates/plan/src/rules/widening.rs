@@ -43,13 +43,17 @@ fn warn_of_rule(org: &OrgState, old: &RuleTerms, rule: &AccessRule) -> Vec<Strin
     let kept = new.conditions();
 
     let tests = old.tests.iter().filter(|it| it.lowered().iter().any(|it| is_dropped(it, &kept)));
-    let places = old.at.iter().filter(|_| new.at.is_empty());
+    let covered = PlaceSet::new(org, &new.at);
+    let (left, widened): (Vec<_>, Vec<_>) = (old.at.iter())
+        .filter(|it| new.at.is_empty() || (it.is_known(org) && !new.at.contains(it)))
+        .partition(|it| !new.at.is_empty() && !covered.covers(it));
     let excepted = PlaceSet::new(org, &new.except);
     let exceptions = old.except.iter().filter(|it| it.is_known(org) && !excepted.covers(it));
 
     let losses = [
         ("no longer requires", list_items(tests)),
-        ("is no longer limited to these places", list_items(places)),
+        ("is no longer limited to these places", list_items(widened)),
+        ("no longer applies at these places", list_items(left)),
         ("no longer excepts these places", list_items(exceptions)),
     ];
     let losses = losses.into_iter().filter(|(_, items)| !items.is_empty());
@@ -115,7 +119,7 @@ fn warn_of_moves(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<S
     let new_areas = Area::of_rules(org.new, clock);
 
     let mut by_rules: BTreeMap<BTreeSet<&RuleId>, Vec<&Place>> = BTreeMap::new();
-    for place in &moved {
+    for place in with_exceptions_inside(org, &moved) {
         let had = Vec::from_iter(applying_at(&old_areas, place));
         let raising = applying_at(&new_areas, place).filter(|it| permits_more(it, &had, clock));
         let ids = BTreeSet::from_iter(raising.map(|rule| &rule.id));
@@ -131,6 +135,13 @@ fn warn_of_moves(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<S
         warnings.push(format!("moving {places} raises the limits there, through {rules}"));
     }
     warnings
+}
+
+/// The moved places, and the places within them that a rule excepted, whose limits are their own.
+fn with_exceptions_inside<'a>(org: Transition<'a>, moved: &'a [Place]) -> BTreeSet<&'a Place> {
+    let inside = PlaceSet::new(org.new, moved);
+    let excepted = org.old.rules.iter().flat_map(|rule| &rule.terms.except);
+    excepted.filter(|place| inside.covers(place)).chain(moved).collect()
 }
 
 /// Where a rule applies.

@@ -64,13 +64,13 @@ fn ac_26_raising_a_limit_names_only_the_tests_that_it_drops() {
 fn ac_26_a_row_that_loses_a_test_warns() {
     let table = |tests: &[&str]| {
         let row = json!({"action": "issue", "require": tests, "scopes": ["order.order_manage"]});
-        json!({"entities": {"refund": "Refund"}, "action-tables": {"refund": {"rows": [row]}}})
+        json!({"entities": {"voucher": "Voucher"}, "action-tables": {"voucher": {"rows": [row]}}})
     };
     let mut world = chain();
     world.ok(apply(&world, table(&["creator != subject"])));
 
     let file = apply(&world, table(&[]));
-    assert_warns(&mut world, file, "row 1 of `entity:refund` no longer requires: `creator !=");
+    assert_warns(&mut world, file, "row 1 of `entity:voucher` no longer requires: `creator !=");
 }
 
 #[test]
@@ -163,7 +163,7 @@ fn um_43_a_loan_that_outlasts_its_membership_is_named() {
 #[test]
 fn um_43_a_scheduled_removal_ends_a_loan_that_began_while_it_waited() {
     let mut world = with_limit();
-    let removal = schedules::at(day(2).0, staff("cashiers", Verb::Remove, &["kim"]));
+    let removal = staff("cashiers", Verb::Remove, &["kim"]);
     let schedule = schedules::schedule(&mut world, "acme-ann", removal);
     world.ok(loan("kim", "cashiers", "store:deal", days(0, 7)));
     world.ok(loan("kim", "managers", "store:deal", days(0, 7)));
@@ -209,4 +209,31 @@ fn um_46_the_right_to_assign_is_in_the_impact_and_counts_as_used() {
     assert!(!of_credential(&world.state, &id("acme-max")).contains(&membership));
     world.ok(command);
     assert!(of_credential(&world.state, &id("acme-max")).contains(&membership));
+}
+
+#[test]
+fn ac_26_replacing_the_places_of_a_rule_warns_and_a_deliberate_exception_does_not() {
+    let at = |place: &str| {
+        let terms = terms("cashiers", "refund/issue", &[]);
+        set_rule("local", RuleTerms { at: places(&[place]), ..terms })
+    };
+    let mut world = chain();
+    world.ok(at("store:nice"));
+    assert_both_warn(
+        &mut world,
+        at("store:york"),
+        "no longer applies at these places: `store:nice`",
+    );
+    assert_both_warn(
+        &mut world,
+        at("zone:north"),
+        "no longer limited to these places: `store:york`",
+    );
+
+    let mut world = with_limit();
+    let terms = terms("cashiers", "refund/issue", &LIMITED);
+    assert_silent(
+        &mut world,
+        set_rule("till", RuleTerms { except: places(&["zone:north"]), ..terms }),
+    );
 }
