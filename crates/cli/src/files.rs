@@ -37,6 +37,7 @@ use crate::input::file_error;
 use crate::out::Out;
 use crate::render::{Render, Text};
 use crate::show;
+use crate::widening::note_warnings;
 use crate::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions};
 use crate::{attachments, confirm, new_file, rows, versions};
 
@@ -99,6 +100,7 @@ impl Render for ApplyResult {
             Self::Unchanged(result) => {
                 let file = result.file.display();
                 text.line(format!("nothing to change: the policy already matches {file}"));
+                note_warnings(text, &result.warnings);
             }
             Self::Changed(result) => result.render(text),
         }
@@ -133,7 +135,7 @@ pub(crate) async fn apply(
             revision: planned.revision,
             receipt: None,
             changed: false,
-            warnings: Vec::new(),
+            warnings: planned.uncompared,
             request_id: None,
             impact: ImpactReport::from(&Impact::default()),
             file: args.file.clone(),
@@ -210,7 +212,7 @@ pub(crate) struct Planned {
 
 impl Planned {
     fn warnings(&self) -> Vec<String> {
-        policy_file::warnings(&self.state, &self.commands)
+        [policy_file::warnings(&self.state, &self.commands), self.uncompared.clone()].concat()
     }
 }
 

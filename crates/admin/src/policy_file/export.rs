@@ -44,12 +44,13 @@ pub struct PolicyExport<'a> {
 
 /// The sections and fields that are omitted while they are empty, below cluster version 4. Earlier
 /// releases refuse some of them. `*` stands for any key.
-const NEWER_FIELDS: [&[&str]; 10] = [
+const NEWER_FIELDS: [&[&str]; 11] = [
     &["action-tables"],
     &["hours"],
     &["modules"],
     &["rules"],
     &["applications", "*", "external-id"],
+    &["org", "issuer-options", "*", "audience-claim"],
     &["org", "issuer-options", "*", "sign-in"],
     &["user-groups", "*", "may-assign"],
     &["user-groups", "*", "permission-sets"],
@@ -75,7 +76,13 @@ pub fn export<'a>(
     if !is_allowed {
         return Err(PolicyFileError::ExportForbidden(code.clone()));
     }
-    Ok(PolicyExport { document: Document::from_org(org), state, org, has_people: true })
+
+    let mut document = Document::from_org(org);
+    if let Some(part) = document.org.as_mut().filter(|_| state.cluster_version < ClusterVersion::V4)
+    {
+        part.issuer_options.retain(|_, options| *options != Default::default());
+    }
+    Ok(PolicyExport { document, state, org, has_people: true })
 }
 
 impl PolicyExport<'_> {

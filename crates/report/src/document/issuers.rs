@@ -28,11 +28,7 @@ pub(super) fn options_parts(org: &OrgState) -> BTreeMap<IssuerId, IssuerOptionsP
         let email_verification = issuer.identifies_users().then_some(email_verification);
         (issuer.id.clone(), IssuerOptionsPart { email_verification, audience_claim, sign_in })
     };
-    org.issuers()
-        .iter()
-        .map(part)
-        .filter(|(_, part)| *part != IssuerOptionsPart::default())
-        .collect()
+    org.issuers().iter().map(part).collect()
 }
 
 /// Keeps the options that a file does not list out of its document, where they would outlive an

@@ -247,7 +247,6 @@ parts! {
         /// `None` keeps the setting. For an issuer that is new, it means `required`.
         #[serde(skip_serializing_if = "Option::is_none")]
         email_verification: Option<EmailVerification>,
-        #[serde(skip_serializing_if = "Option::is_none")]
         audience_claim: Option<Arc<str>>,
         sign_in: Option<SignIn>
     }

@@ -193,8 +193,11 @@ impl Service {
     ) -> Result<Planned, FileError> {
         let plan = move |seen: &OrgView| {
             let file = policy_file::load(&file, YAML_BUDGET)?;
-            let commands = policy_file::plan(file, seen.visible_state(), &seen.org, options)?;
-            let warnings = policy_file::warnings(seen.visible_state(), &commands);
+            let state = seen.visible_state();
+            let uncompared = policy_file::uncompared(&file, state, &seen.org, options.prune);
+            let commands = policy_file::plan(file, state, &seen.org, options)?;
+
+            let warnings = [policy_file::warnings(state, &commands), uncompared].concat();
             Ok(Planned { warnings, ..Planned::new(commands, seen, None) })
         };
         self.with_org_view(caller, org, at, plan).await
