@@ -27,9 +27,20 @@ pub fn replace(operations: Operations) -> Result<GroupEdit, ScimError> {
     let mut edit = GroupEdit::default();
     edit.external_id = Some(None);
     edit.remove_all_members();
-    operations.into_iter().try_for_each(|operation| apply(&mut edit, &operation?))?;
-    if edit.name.is_none() {
-        edit.invalid.get_or_insert_with(|| "`displayName` is required".to_owned());
+
+    let mut lists_members = false;
+    for operation in operations {
+        let operation = operation?;
+        lists_members |= operation.path.attribute == "members";
+        apply(&mut edit, &operation)?;
+    }
+
+    if edit.name.is_none() && edit.invalid.is_none() {
+        let problem = "`displayName` is required";
+        if !lists_members {
+            return Err(ScimError::invalid_value(problem));
+        }
+        edit.invalid = Some(problem.to_owned());
     }
     Ok(edit)
 }

@@ -98,6 +98,10 @@ async fn a_refused_request_still_removes_members() {
         assert!(node.skipped().await[0].contains(&detail), "{detail}");
     }
 
+    node.send(&put, json!({"displayName": "North", "members": [{"value": eve}]})).await.expect(200);
+    node.send(&put, json!({})).await.error(400, "invalidValue");
+    assert_eq!(node.members(&north).await, [eve], "an empty body asks for no removal");
+
     let status = node.fixture.service.node_status(&node.fixture.operator, false).await.unwrap();
     assert!(status.alarms.concat().contains("from a directory was refused"));
 }
