@@ -104,7 +104,7 @@ def test_the_error_has_every_failure(connect: Connect, serve: Serve) -> None:
 @pytest.mark.parametrize("response", [SILENCE, TRICKLE], ids=["silence", "trickle"])
 def test_the_deadline_ends_a_call(connect: Connect, serve: Serve, response: Response) -> None:
     with pytest.raises(CannotDecideError, match=r"timed out; .*not tried"):
-        connect(serve(response), serve(PERMIT), timeout=600, deadline=0.3).check(*CHECK)
+        connect(serve(response), serve(PERMIT), timeout=600, deadline=2).check(*CHECK)
 
 
 def test_a_failed_endpoint_is_last_for_a_while(
