@@ -3,7 +3,8 @@
 mod ending;
 mod validation;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserGroupId, UserId};
 use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
@@ -13,12 +14,14 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::reach::Reach;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
+use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for};
 
 pub(super) use self::ending::{follow, repeat_removals, warnings};
 pub(super) use self::validation::{check, validate};
 use super::draft::Draft;
+use super::invariants::Transition;
+use super::objects::list_items;
 use super::temporary_places::warn;
 use super::{org as org_of, periods, user_groups, users};
 
@@ -175,7 +178,6 @@ impl Batch<'_> {
             "these memberships already end later; to shorten one, remove it first",
             &longer,
         );
-        self.warn_of_idle_places(draft);
         Ok(())
     }
 
@@ -211,21 +213,31 @@ impl Batch<'_> {
             .filter(|it| it.place.is_none_or(|place| !self.places.contains(place)))
             .fold(Reach::At(Vec::new()), |reach, it| reach.or(it.reach(user)))
     }
+}
 
-    /// Warns if the group's assignments and rules all apply elsewhere.
-    fn warn_of_idle_places(&self, draft: &mut Draft<'_>) {
-        let Self { org, group, .. } = *self;
-        let reaches = org.places_granted_by(group).map(|(places, _)| Reach::of_grant(places));
-        let Some(granted) = reaches.reduce(Reach::or) else { return };
-
-        let mut idle = BTreeSet::new();
-        for &place in &self.places {
-            if !granted.may_meet(org, &Reach::of_places(std::slice::from_ref(place))) {
-                idle.insert(place.to_string());
-            }
+/// Warns of new placed memberships whose group's assignments and rules all apply elsewhere.
+pub(super) fn warn_of_idle_places(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> {
+    let mut added: BTreeMap<UserGroupId, BTreeSet<Place>> = BTreeMap::new();
+    for (user, held) in ending::planned_memberships(changes) {
+        for membership in held.difference(org.old.attachments.placed_memberships(&user)) {
+            added.entry(membership.group.clone()).or_default().insert(membership.place.clone());
         }
-        warn(draft, &format!("user group `{group}` grants nothing at these places"), &idle);
     }
+
+    let mut warnings = Vec::new();
+    for (group, mut places) in added {
+        let reaches = org.new.places_granted_by(&group).map(|(places, _)| Reach::of_grant(places));
+        let Some(granted) = reaches.reduce(Reach::or) else { continue };
+
+        places.retain(|it| !granted.may_meet(org.new, &Reach::of_places(std::slice::from_ref(it))));
+        if !places.is_empty() {
+            let places = list_items(places);
+            warnings.push(
+                format!("user group `{group}` grants nothing at these places: {places}").into(),
+            );
+        }
+    }
+    warnings
 }
 
 fn check_place_count(count: usize) -> Result<(), Rejection> {

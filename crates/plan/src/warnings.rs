@@ -84,6 +84,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(may_assign::warnings(org.old, org.new, changes));
     all.extend(directories::warn_of_missing_external_ids(org, changes));
     all.extend(sign_in_risks::warnings(org, changes));
+    all.extend(placed_memberships::warn_of_idle_places(org, changes));
     all.extend(placed_memberships::warnings(org, changes, actor));
     all
 }

@@ -216,7 +216,7 @@ fn list_visible(org: Transition<'_>, affected: &Affected<'_>, actor: &Actor) -> 
 }
 
 /// The placed memberships that some changes leave, for each user whose ones they change.
-fn planned_memberships(changes: &[Delta]) -> BTreeMap<UserId, PlacedMemberships> {
+pub(super) fn planned_memberships(changes: &[Delta]) -> BTreeMap<UserId, PlacedMemberships> {
     let mut planned = BTreeMap::new();
     for change in changes {
         if let Some(Grants::PlacedMemberships(user, all)) =
