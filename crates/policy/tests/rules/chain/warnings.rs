@@ -6,6 +6,8 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::lint;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::usage::{Used, of_credential};
+use proptest::prelude::*;
+use proptest::sample::{select, subsequence};
 use serde_json::json;
 
 use super::*;
@@ -236,4 +238,37 @@ fn ac_26_replacing_the_places_of_a_rule_warns_and_a_deliberate_exception_does_no
         &mut world,
         set_rule("till", RuleTerms { except: places(&["zone:north"]), ..terms }),
     );
+}
+
+/// The tests of a rule, its places, and whether it expires.
+type Restrictions = (Vec<&'static str>, &'static [&'static str], bool);
+
+fn restrictions() -> impl Strategy<Value = Restrictions> {
+    let places = vec![&[][..], &["zone:north"], &["store:york", "store:nice"]];
+    (subsequence(&LIMITED, 0..=LIMITED.len()), select(places), any::<bool>())
+}
+
+fn restricted_rule((tests, at, expires): &Restrictions) -> Command {
+    let bounds = if *expires { days(0, 7) } else { Bounds::ALWAYS };
+    let terms = terms("cashiers", "refund/issue", tests);
+    set_rule("till", RuleTerms { at: places(at), bounds, ..terms })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+
+    #[test]
+    fn ac_26_every_route_names_every_dropped_restriction(old in restrictions(), new in restrictions()) {
+        let mut world = with_limit();
+        world.ok(restricted_rule(&old));
+
+        let tests = old.0.iter().filter(|test| !new.0.contains(test));
+        let places = old.1.iter().filter(|place| !new.1.contains(place));
+        let mut dropped = Vec::from_iter(tests.chain(places).map(|it| format!("`{it}`")));
+        dropped.extend((old.2 && !new.2).then(|| "unlimited instead of".to_owned()));
+
+        for text in dropped {
+            assert_both_warn(&mut world.clone(), restricted_rule(&new), &text);
+        }
+    }
 }
