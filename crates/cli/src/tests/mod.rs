@@ -53,6 +53,7 @@ mod users;
 mod versions;
 mod workbooks;
 
+use bailiwick_policy::ids::Revision;
 use bailiwick_policy::version::ClusterVersion;
 use clap::Parser;
 use serde_json::Value;
@@ -216,8 +217,9 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
         proposing: None,
         scheduling: None,
     };
+    let first = Revision(fake.revision().0 + 1);
     let ended = runtime.block_on(async {
-        match &cli.verb {
+        let exit = match &cli.verb {
             Some(Verb::Subcommand(subcommand)) => {
                 run::subcommand(&context, subcommand, &mut out).await
             }
@@ -227,7 +229,10 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
             Some(Verb::Propose(args)) => run::propose(&context, args, &mut out).await,
             Some(Verb::Schedule(args)) => crate::scheduling::run(&context, args, &mut out).await,
             Some(Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour) | None => Ok(Exit::Done),
-        }
+        }?;
+
+        let Some(limit) = cli.common.wait_for_followers else { return Ok(exit) };
+        crate::delivery::wait(&context, Some([first, fake.revision()]), limit, &mut out).await
     });
     let exit = ended.unwrap_or_else(|trouble| start::report_error(&trouble, &mut out));
     Seen {
