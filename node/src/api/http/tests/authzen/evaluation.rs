@@ -358,5 +358,5 @@ async fn a_filter_counts_as_a_use_and_a_search_does_not() {
     assert_eq!(grants_used(&node), 0);
 
     node.ask("filter", &body).await.json();
-    assert_eq!(grants_used(&node), 1);
+    assert_eq!(grants_used(&node), 2, "one for any record, and one for her own");
 }
