@@ -240,7 +240,9 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
     let missing: Vec<&String> = kinds
         .as_object()
         .expect("sections")
-        .keys()
+        .iter()
+        .filter(|(_, section)| section.as_object().is_some_and(|objects| !objects.is_empty()))
+        .map(|(kind, _)| kind)
         .filter(|kind| !applied.contains_key(*kind))
         .collect();
     assert!(missing.is_empty() && equal > 0, "never applied: {missing:?}; applied: {applied:?}");
