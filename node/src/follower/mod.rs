@@ -109,7 +109,8 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         (<[Supervisor; 2]>::default(), CancellationToken::new());
     duties.spawn("blocks", runtime, reload_blocks(config.data.clone(), source.clone()));
 
-    let (server, net) = (http::Server::new(pdp.clone(), None, stop.clone()), host.net());
+    let server = http::Server::new(pdp.clone(), None, stop.clone());
+    let net = host.net();
     let bind = async |address: &str| {
         net.bind(address).await.map_err(|error| format!("cannot listen on `{address}`: {error}"))
     };

@@ -82,7 +82,8 @@ proptest! {
         polls in vec((any::<bool>(), 0..3_usize, 0..30_000_u64, 0..3_usize), 1..60),
     ) {
         let mut nodes: [Processes; 3] = Default::default();
-        let (mut process, mut now) = (0, 0);
+        let mut process = 0;
+        let mut now = 0;
         for (restarts, node, pause, peer) in polls {
             process += u64::from(restarts);
             now += pause;

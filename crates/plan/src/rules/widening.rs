@@ -71,7 +71,8 @@ fn warn_of_table(before: &Attachment, after: &Attachment) -> Vec<String> {
     for (number, row) in (1..).zip(&new.rows) {
         let dropped = dropped_from_row(old, row);
         if !dropped.is_empty() {
-            let (entity, tests) = (&after.target, list_items(dropped));
+            let entity = &after.target;
+            let tests = list_items(dropped);
             warnings.push(format!("row {number} of `{entity}` no longer requires: {tests}"));
         }
     }

@@ -66,7 +66,8 @@ impl Read for OfflineAccessRequest {
             |row: &FollowerRow| !user.active && row.has_received(user.meta.revision);
         let offline = Vec::from_iter(offline.filter(|row| !knows_suspension(row)).cloned());
 
-        let (code, now) = (org.clone(), snapshot.now);
+        let code = org.clone();
+        let now = snapshot.now;
         let search = move |audit: &dyn AuditLog| {
             retain_by_copy(audit, &state, &code, offline, |then, row| {
                 row.decides_until = access_in_copy(then, &code, row, &self.user, now);

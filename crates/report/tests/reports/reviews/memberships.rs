@@ -103,7 +103,8 @@ fn an_ordinary_membership_keeps_its_released_fingerprint_and_a_placed_one_differ
 fn a_use_that_may_be_at_another_place_is_not_shown_as_that_of_a_loan() {
     for (reviewed, expected) in [("store:deal", LastUse::Unknown), ("org", LastUse::At(Tick(7)))] {
         let world = lending(reviewed);
-        let (org, review) = (world.acme_state(), id("q4"));
+        let org = world.acme_state();
+        let review = id("q4");
         let mut page = page(&world, "ann").unwrap();
         let mut usage = ObservedUsage::default();
         usage.last.extend(page.grants(org, &review).into_iter().map(|grant| (grant, Tick(7))));
