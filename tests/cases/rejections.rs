@@ -374,6 +374,7 @@ async fn create_objects(caller: &Caller, owner_token: &Token, admin_token: &Toke
 
     for command in [
         seed::org("bare"),
+        seed::group("bare", "Kiosk", &[]),
         put_zones(PutMode::Create, zones),
         put_concepts(PutMode::Create, vec![concept("c1", None)]),
         in_places("s2"),

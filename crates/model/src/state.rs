@@ -433,6 +433,17 @@ impl OrgState {
 }
 
 impl State {
+    /// Whether an organisation's stores need a default access group (AG-26). From cluster version 4
+    /// on, they do not while it has no access groups of its own, allocates none, and has no endpoint
+    /// that one could grant.
+    #[doc(hidden)]
+    pub fn expects_default_group(&self, org: &OrgState) -> bool {
+        self.cluster_version < ClusterVersion::V4
+            || !org.resource_endpoints.is_empty()
+            || !org.allocated.is_empty()
+            || org.groups.values().any(|group| group.kind == GroupKind::Custom)
+    }
+
     /// The object with this id.
     pub fn get(&self, id: &ObjectId) -> Option<Stored> {
         let org = || id.org().and_then(|org| self.orgs.get(org));

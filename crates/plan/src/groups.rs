@@ -12,7 +12,7 @@ use bailiwick_model::name::Name;
 use bailiwick_model::not_found;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::state::{GROUP, OrgState};
+use bailiwick_model::state::{GROUP, OrgState, State};
 use bailiwick_model::stored::{Delta, Stored};
 
 use super::catalogue::resource_unknown;
@@ -378,8 +378,12 @@ pub(super) fn invalid_cell_warnings(
 }
 
 /// Warns of the stores that the changes leave with neither a group nor a default (AG-26).
-pub(super) fn warn_of_stores_without_group(org: &OrgState, changes: &[Delta]) -> Option<Arc<str>> {
-    if org.org.default_group.is_some() {
+pub(super) fn warn_of_stores_without_group(
+    state: &State,
+    org: &OrgState,
+    changes: &[Delta],
+) -> Option<Arc<str>> {
+    if org.org.default_group.is_some() || !state.expects_default_group(org) {
         return None;
     }
 

@@ -79,7 +79,7 @@ pub(super) fn put_stores(
         draft.put(Stored::Store(Arc::new(store)));
     }
 
-    if state.org.default_group.is_none() {
+    if state.org.default_group.is_none() && draft.state.expects_default_group(state) {
         check_without_default_group(created)?;
     }
     Ok(())

@@ -76,7 +76,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
 
     let Some(org) = Transition::of_changes(before, after, changes) else { return all };
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
-    all.extend(groups::warn_of_stores_without_group(org.new, changes));
+    all.extend(groups::warn_of_stores_without_group(after, org.new, changes));
     all.extend(sets::no_effect::warnings(org.new, changes, after.clock));
     all.extend(rules::widening::warnings(org, changes, actor));
     all.extend(rules::warnings(org, changes, actor));

@@ -47,3 +47,21 @@ fn columns_that_are_not_mapped_allocate_nothing() {
     let org = fake.org("acme");
     assert!(org.stores["pier-1"].group.is_none() && org.tills.len() == 1);
 }
+
+#[test]
+fn ag_26_a_chain_without_access_groups_needs_no_default() {
+    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V4);
+    let run = |line: &str| super::shelled(&fake, &format!("--org bare {line}"));
+    let import = |rows: &str| {
+        let path = fake.jobs.path().join("stores.csv");
+        std::fs::write(&path, format!("code,name\n{rows}")).unwrap();
+        run(&format!("import stores {}", path.display()))
+    };
+    run("org create bare --name Bare --owner bea");
+
+    let seen = import("a,A\nb,B\n");
+    assert!(seen.exit == super::Exit::Done && !seen.stderr.contains("warning"), "{}", seen.stderr);
+
+    run("allocate --group POS a");
+    assert!(import("c,C\nd,D\n").stderr.contains("default_group_required"));
+}
