@@ -1,6 +1,7 @@
 //! Opening hours of stores, zones and the organisation, which the test `store is open` reads.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -53,6 +54,20 @@ impl Opening {
         match self {
             Self::Weekly(_) => None,
             Self::Dated { date, .. } => Some(*date),
+        }
+    }
+
+    /// Describes what is valid in these hours, but probably a mistake.
+    #[doc(hidden)]
+    pub fn flaws(&self) -> Vec<String> {
+        match self {
+            Self::Weekly(windows) => {
+                let closings = windows.iter().filter_map(|it| doubtful_closing(it, it.hours()));
+                closings.chain(first_overlap(windows)).collect()
+            }
+            Self::Dated { windows, .. } => {
+                windows.iter().filter_map(|it| doubtful_closing(it, *it)).collect()
+            }
         }
     }
 
@@ -141,6 +156,22 @@ pub fn opens_beyond(own: &[&Arc<Hours>], other: &[&Arc<Hours>], from: Tick) -> b
         }))
     };
     differs_weekly || affected.filter(|date| *date >= first).any(differs_on)
+}
+
+fn doubtful_closing(window: &impl Display, hours: DayWindow) -> Option<String> {
+    let intended = hours.intended_closing_time()?;
+    Some(format!("`{window}` lasts until the next morning: did you mean {intended}?"))
+}
+
+/// Windows add up, although people often expect a later one to replace an earlier one.
+fn first_overlap(windows: &[Window]) -> Option<String> {
+    windows.iter().enumerate().find_map(|(index, later)| {
+        let earlier = windows.iter().take(index).find(|it| it.overlaps_on_a_day(later))?;
+        Some(format!(
+            "`{later}` overlaps `{earlier}`, and does not replace it: to give a day other hours, \
+             omit that day from the first window"
+        ))
+    })
 }
 
 fn entry<'a>(effective: &[&'a Arc<Hours>], date: Option<Date>) -> Option<&'a Arc<Hours>> {

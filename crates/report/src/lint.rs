@@ -185,6 +185,8 @@ codes! {
         LimitExpires = "limit_expires",
         /// A rule tests whether a store is open, but the store has no weekly hours.
         HoursMissing = "hours_missing",
+        /// Opening hours overlap, or seem to be on the 12-hour clock.
+        HoursSuspicious = "hours_suspicious",
     }
 }
 
@@ -432,6 +434,7 @@ pub fn all_without(state: &State, of: &OrgState, unused: &UnusedBuiltIns) -> Vec
     found.extend(conditions::violations(state, of));
     found.extend(conditions::time_zones(state, of));
     found.extend(conditions::missing_hours(state, of));
+    found.extend(conditions::flawed_hours(of));
     found.extend(conditions::flawed_rows(of));
     found.extend(conditions::flawed_rules(state, of));
 

@@ -97,3 +97,21 @@ fn an_error_names_its_flag_or_its_remedy() {
         assert_fails(&fake, line, exit, message);
     }
 }
+
+#[test]
+fn suspicious_hours_are_questioned_by_the_change_and_by_lint() {
+    for (windows, question) in [
+        ("--open 'Mon-Fri 9:00-5:30'", "did you mean 17:30?"),
+        ("--open 'Mon-Sat 08:00-20:00' --open 'Wed 08:00-12:00'", "does not replace it"),
+    ] {
+        let fake = super::rules::shop();
+        let change = done(&fake, &format!("hours set store:north-7 {windows}")).stderr;
+        let lint = done(&fake, "lint --json").stdout;
+        assert!(change.contains(question) && lint.contains(question), "{change}{lint}");
+
+        let usual =
+            "--open 'Mon-Fri 06:00-02:00' --open 'Sat 09:00-12:00' --open 'Sat 12:00-18:00'";
+        done(&fake, &format!("hours set store:north-7 {usual}"));
+        assert!(!done(&fake, "lint --json").stdout.contains("hours_suspicious"));
+    }
+}

@@ -14,6 +14,9 @@ use crate::name::abbreviate;
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 const DAY_MINUTES: u16 = 24 * 60;
 const WEEK_MINUTES: u16 = 7 * DAY_MINUTES;
+const NOON: u16 = DAY_MINUTES / 2;
+/// Many shops close an hour or two after midnight, but few that open in the morning close later.
+const LATE_NIGHT: u16 = 3 * 60;
 
 /// The minutes that a wall clock shows since Monday 00:00.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,6 +61,15 @@ impl Window {
         self.weekdays().any(|day| day == date.weekday()).then_some(self.hours)
     }
 
+    pub(crate) fn hours(&self) -> DayWindow {
+        self.hours
+    }
+
+    pub(crate) fn overlaps_on_a_day(&self, other: &Self) -> bool {
+        self.hours.overlaps(other.hours)
+            && self.weekdays().any(|day| other.weekdays().any(|it| it == day))
+    }
+
     /// The minutes at which the window opens or closes.
     pub(super) fn boundaries(&self) -> impl Iterator<Item = MinuteOfWeek> {
         let both = |start| [start, (start + self.hours.length()) % WEEK_MINUTES];
@@ -83,6 +95,16 @@ impl DayWindow {
     /// The window's minutes of the following day.
     pub(crate) fn after_midnight(self) -> Range<u16> {
         0..(self.from + self.length()).saturating_sub(DAY_MINUTES)
+    }
+
+    /// The closing time that was probably meant, if the window looks like `9:00-5:30`.
+    pub(crate) fn intended_closing_time(self) -> Option<String> {
+        let is_doubtful = LATE_NIGHT <= self.to && self.to < self.from && self.from <= NOON;
+        is_doubtful.then(|| clock(self.to + NOON))
+    }
+
+    fn overlaps(self, other: Self) -> bool {
+        self.from < other.from + other.length() && other.from < self.from + self.length()
     }
 
     fn length(self) -> u16 {

@@ -45,6 +45,7 @@ const PREREQUISITES: [Prerequisite; 2] = [
 
 pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let mut warnings = warn_of_past_dates(changes, org.after.tick);
+    warnings.extend(warn_of_flaws(changes));
     warnings.extend(warn_of_rules(org, changes, actor));
     warnings.into_iter().map(Arc::from).collect()
 }
@@ -58,6 +59,25 @@ fn warn_of_past_dates(changes: &[Delta], now: Tick) -> Vec<String> {
 
     let listed = past.into_iter().take(EXAMPLES_MAX);
     listed.map(|date| format!("{date} is in the past: check the year")).collect()
+}
+
+fn warn_of_flaws(changes: &[Delta]) -> Vec<String> {
+    let mut places: BTreeMap<String, BTreeSet<&Place>> = BTreeMap::new();
+    for change in changes {
+        let Some(Stored::Hours(hours)) = &change.after else { continue };
+        for flaw in hours.opening.flaws() {
+            places.entry(flaw).or_default().insert(&hours.place);
+        }
+    }
+
+    let unlisted = places.len().saturating_sub(EXAMPLES_MAX);
+    let listed = places.into_iter().take(EXAMPLES_MAX);
+    let mut warnings: Vec<String> =
+        listed.map(|(flaw, places)| format!("at {}, {flaw}", list_items(places))).collect();
+    if unlisted > 0 {
+        warnings.push(format!("{unlisted} more windows look mistaken: `lint` lists them"));
+    }
+    warnings
 }
 
 fn warn_of_rules(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<String> {

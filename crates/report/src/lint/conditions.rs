@@ -44,6 +44,13 @@ pub(super) fn missing_hours(state: &State, org: &OrgState) -> impl Iterator<Item
     stores.into_iter().map(move |store| NewerLintCode::HoursMissing.at(store.to_string(), text))
 }
 
+pub(super) fn flawed_hours(org: &OrgState) -> impl Iterator<Item = Finding> {
+    org.hours.values().flat_map(|hours| {
+        let flaws = hours.opening.flaws().into_iter();
+        flaws.map(|flaw| NewerLintCode::HoursSuspicious.at(hours.place.to_string(), flaw))
+    })
+}
+
 pub(super) fn flawed_rows(org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
     for (entity, table) in org.tables() {
