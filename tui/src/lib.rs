@@ -6,8 +6,8 @@
 use std::process::ExitCode;
 
 use bailiwick_admin::parse;
+use bailiwick_admin::time;
 use bailiwick_cli::{self as cli, api, built_ins, irreversible, limit_table, sentence, show};
-use bailiwick_policy::moment as time;
 
 pub mod console;
 

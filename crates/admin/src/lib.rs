@@ -23,6 +23,7 @@ pub mod schedule;
 pub mod sniff;
 pub mod submit;
 pub mod suggest;
+pub mod time;
 pub mod yaml;
 
 #[cfg(test)]

@@ -237,8 +237,8 @@ fn check_import_files(args: &Import) -> Result<(), CliError> {
 
 /// Builds a change from the newest state, not from the one that the console shows.
 async fn plan_change(api: &dyn Api, request: &Request) -> Result<Change, CliError> {
-    let Invocation { subcommand, common, .. } = &request.command;
-    let context = context(api, request, common)?;
+    let Invocation { subcommand, common, due, .. } = &request.command;
+    let context = Context { scheduling: due.as_ref(), ..context(api, request, common)? };
     let (Plan { commands, warnings, .. }, secret) = dispatch::plan_of(&context, subcommand).await?;
     if let Some(NewSecret { purpose: Purpose::Followers { .. }, .. }) = secret {
         let message = "the console shows one key at a time: run this in a shell";

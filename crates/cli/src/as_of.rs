@@ -8,7 +8,8 @@ use crate::args::{Common, ProposalVerb, Subcommand};
 use crate::context::Context;
 use crate::dispatch;
 use crate::exit::CliError;
-use crate::time::{Direction, date_of, moment, parse_past, parse_past_until};
+use crate::instants::Concerned;
+use crate::time::{StoreZones, TimeSpec, is_local, moment, parse_past, parse_past_until};
 
 /// The warning for a revision in which a time limit is overdue.
 pub const OVERDUE: &str = "a time limit had passed that the cluster had not applied yet: \
@@ -25,19 +26,25 @@ pub enum AsOf {
 impl AsOf {
     /// Validates a date, a day such as `last monday`, a timestamp or a duration before now.
     pub fn parse(text: &str) -> Result<Self, String> {
-        if date_of(text, Tick(0), Direction::Future).is_none() {
-            parse_past(text)?;
-        }
+        parse_past(text)?;
         Ok(Self::Text(text.to_owned()))
     }
 
     /// The time to report on. A day means its last millisecond, or `now` if it is not over.
-    pub fn time(&self, now: Tick) -> Result<Tick, String> {
+    /// `stores` are those that `local` refers to.
+    pub fn time(&self, now: Tick, stores: Option<&StoreZones>) -> Result<Tick, String> {
         let text = match self {
-            Self::Text(text) => date_of(text, now, Direction::Past).unwrap_or_else(|| text.clone()),
+            Self::Text(text) => text,
             Self::Resolved(time) => return Ok(*time),
         };
-        let (start, end) = (parse_past(&text)?.from(now), parse_past_until(&text)?.from(now));
+
+        let resolve = |time: TimeSpec| match stores {
+            Some(zones) if time.is_local() => zones.resolve(|zone| time.resolve(now, zone)),
+            _ => time.in_utc(now),
+        };
+        let start = resolve(parse_past(text)?)?;
+        let end = resolve(parse_past_until(text)?)?;
+
         if start > now {
             return Err(format!(
                 "{} is in the future: the cluster's time is {}",
@@ -68,7 +75,11 @@ pub(crate) async fn pin(
         return Err(CliError::Usage(message.to_owned()));
     }
     ensure_reads_the_past(context, subcommand)?;
-    let time = as_of.time(context.now().await?);
+    let stores = match as_of {
+        AsOf::Text(text) if is_local(text) => Some(concerned(subcommand).zones(context).await?),
+        AsOf::Text(_) | AsOf::Resolved(_) => None,
+    };
+    let time = as_of.time(context.now().await?, stores.as_ref());
     let time = time.map_err(|error| CliError::Usage(format!("--as-of: {error}")))?;
     let request = RevisionAtRequest { org: context.org.clone(), time };
     let (revision, is_overdue) = match context.api.call(request).await {
@@ -88,6 +99,16 @@ pub(crate) async fn pin(
         ..context.common.clone()
     };
     Ok(Some(Pinned { common, notes }))
+}
+
+fn concerned(subcommand: &Subcommand) -> Concerned {
+    match subcommand {
+        Subcommand::Check(question) | Subcommand::Explain(question) => {
+            Concerned::at_flag(question.asked.place.as_deref())
+        }
+        Subcommand::WhoCan(args) => Concerned::at_flag(args.asked.place.as_deref()),
+        _other => Concerned::default(),
+    }
 }
 
 impl Pinned {

@@ -32,6 +32,7 @@ use crate::build;
 use crate::commands::bundle;
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::render::{Render, Text};
 use crate::show;
 use crate::time::moment;
@@ -105,7 +106,8 @@ async fn query(
         Some(text) => Some(object_id(context, text).await?),
         None => None,
     };
-    let [since, until] = context.moments([filter.since, filter.until]).await?;
+    let since = context.instant("--since", filter.since.as_ref(), &Concerned::default()).await?;
+    let until = context.instant("--until", filter.until.as_ref(), &Concerned::default()).await?;
     // For an operator who names no org, the entries of all orgs and the cluster's own are shown.
     let org = context.explicit_org();
     if let Some(org) = &org {

@@ -4,6 +4,7 @@
 use bailiwick_admin::check::{Target, unknown_target};
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision};
 use bailiwick_admin::results::denies::CurrentDecision;
+use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::moment::moment;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
@@ -15,7 +16,9 @@ use crate::args::{Asked, Question};
 use crate::as_of::pinned_time;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
+use crate::instants::Concerned;
 use crate::render::{Render, Text};
+use crate::time::parse_ahead;
 
 /// The result of `check` or `explain`.
 #[derive(Serialize)]
@@ -56,7 +59,7 @@ pub(crate) async fn check(
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
-    let request = request(context, question)?;
+    let request = request(context, question).await?;
     // A live check never grants a right outside its period, so a fixed time needs `explain`.
     let reply = match question.asked.time {
         Some(_) => context.api.call(ExplainRequest::new(request)).await.map(|it| it.reply),
@@ -132,7 +135,7 @@ pub(crate) fn current_line(now: &CurrentDecision) -> String {
 }
 
 /// Validates the flags and builds the request.
-pub(crate) fn request(
+pub(crate) async fn request(
     context: &Context<'_>,
     question: &Question,
 ) -> Result<CheckRequest, CliError> {
@@ -141,7 +144,7 @@ pub(crate) fn request(
     if asked.table.is_some() && asked.time.is_none() {
         asked.time = pinned_time(context.common).map(moment);
     }
-    let (action, resource) = action_and_resource(&asked)?;
+    let (action, resource) = action_and_resource(context, &asked).await?;
     Ok(CheckRequest {
         org: context.org.as_ref().map(ToString::to_string),
         subject: question.subject.clone(),
@@ -165,11 +168,15 @@ pub(crate) fn validate_subject(text: &str) -> Result<(), CliError> {
 }
 
 /// The action and the resource of a request, from the flags.
-pub(crate) fn action_and_resource(flags: &Asked) -> Result<(String, String), CliError> {
+pub(crate) async fn action_and_resource(
+    context: &Context<'_>,
+    flags: &Asked,
+) -> Result<(String, String), CliError> {
+    let time = timestamp(context, flags).await?;
     let target = Target {
         table: flags.table.as_deref(),
         properties: &flags.properties,
-        time: flags.time.as_deref(),
+        time: time.as_deref(),
         module: flags.module.as_deref(),
         scope: flags.scope.as_deref(),
         entity: flags.entity.as_deref(),
@@ -178,6 +185,17 @@ pub(crate) fn action_and_resource(flags: &Asked) -> Result<(String, String), Cli
         action: flags.action.as_deref(),
     };
     target.action_and_resource().map_err(|error| CliError::Usage(error.to_string()))
+}
+
+/// The value of `--time` in RFC 3339 format.
+async fn timestamp(context: &Context<'_>, flags: &Asked) -> Result<Option<String>, CliError> {
+    let Some(text) = flags.time.as_deref().filter(|text| parse_time(text).is_err()) else {
+        return Ok(flags.time.clone());
+    };
+
+    let time = parse_ahead(text).map_err(|cause| CliError::Usage(format!("--time: {cause}")))?;
+    let concerned = Concerned::at_flag(flags.place.as_deref());
+    Ok(context.instant("--time", Some(&time), &concerned).await?.map(moment))
 }
 
 /// The exit code for `permit`, `deny` or any other decision.

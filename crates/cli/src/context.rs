@@ -6,17 +6,15 @@ use std::time::{Duration, Instant};
 use bailiwick_admin::schedule::Due;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 use tokio::time::sleep;
 
 use crate::api::{Api, CallError};
-use crate::args::{Common, When};
+use crate::args::Common;
 use crate::built_ins::BuiltIns;
 use crate::exit::CliError;
-use crate::time::Moment;
 
 /// How often a long list is started again because its revision is no longer held.
 const LIST_ATTEMPTS: usize = 3;
@@ -136,28 +134,6 @@ impl Context<'_> {
             )
         };
         self.api.call(WhoAmIRequest::new()).await?.now.ok_or_else(unsupported)
-    }
-
-    /// Converts moments to times. Asks the cluster for the time only if a moment depends on it.
-    pub async fn moments<const N: usize>(
-        &self,
-        given: [Option<Moment>; N],
-    ) -> Result<[Option<Tick>; N], CliError> {
-        // In a scheduled change, a duration counts from the due time.
-        let now = if let Some(due) = self.scheduling {
-            due.at
-        } else if given.iter().flatten().any(|moment| moment.is_length()) {
-            self.now().await?
-        } else {
-            Tick(0)
-        };
-        Ok(given.map(|moment| moment.map(|moment| moment.from(now))))
-    }
-
-    /// The time in which an assignment is in force.
-    pub async fn bounds(&self, when: When) -> Result<Bounds, CliError> {
-        let [not_before, not_after] = self.moments([when.from, when.until]).await?;
-        Ok(Bounds { not_before, not_after })
     }
 
     /// The id for a write: the given one, or a new one. An id contains the time at which it was

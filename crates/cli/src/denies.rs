@@ -22,6 +22,7 @@ use crate::args::Denies;
 use crate::check::{current_decision, current_line};
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
+use crate::instants::Concerned;
 use crate::out::Out;
 use crate::render::{Render, Text};
 use crate::show::node_list;
@@ -201,7 +202,7 @@ async fn request(
     max: usize,
 ) -> Result<DenialsRequest, CliError> {
     let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
-    let [since] = context.moments([args.since]).await?;
+    let since = context.instant("--since", args.since.as_ref(), &Concerned::default()).await?;
     Ok(DenialsRequest { org: context.org.clone(), text: args.text.clone(), max, observed, since })
 }
 

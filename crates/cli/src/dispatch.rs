@@ -186,7 +186,7 @@ fn cluster_action<'a>(context: &'a Context<'_>, verb: &'a ClusterVerb) -> Action
 
 /// Runs `explain`, whose `--if` flags contain other subcommands.
 async fn explain(context: &Context<'_>, question: &Question) -> Result<CheckResult, CliError> {
-    let mut request = check::request(context, question)?;
+    let mut request = check::request(context, question).await?;
     for command in assume(context, &question.given).await?.commands {
         request.given.push(encode_command(&command).map_err(CallError::Api)?);
     }

@@ -64,7 +64,7 @@ pub(crate) async fn request(
     if args.csv && context.common.json {
         return Err(CliError::Usage("--csv cannot be used with --json".to_owned()));
     }
-    let (action, resource) = action_and_resource(&args.asked)?;
+    let (action, resource) = action_and_resource(context, &args.asked).await?;
     Ok(HoldersRequest {
         org: Some(context.org().await?),
         action,

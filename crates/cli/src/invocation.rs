@@ -1,5 +1,6 @@
 //! A subcommand with typed arguments, as the console passes it to the handlers.
 
+use bailiwick_admin::schedule::Due;
 use clap::error::ErrorKind;
 
 use crate::args::{Cli, Common, Schedule, ScheduleTarget, ScheduleVerb, Subcommand, Verb};
@@ -17,6 +18,8 @@ pub struct Invocation {
     pub common: Box<Common>,
     /// The equivalent command line, for titles and for the user to copy. It is never executed.
     pub words: Vec<String>,
+    /// The time from which durations count, if the change is scheduled.
+    pub due: Option<Due>,
 }
 
 /// A command line that was typed in the console.
@@ -34,7 +37,12 @@ impl From<Subcommand> for Invocation {
 
 impl Invocation {
     pub fn new(subcommand: Subcommand, common: Common) -> Self {
-        Self { subcommand: Box::new(subcommand), common: Box::new(common), words: Vec::new() }
+        Self {
+            subcommand: Box::new(subcommand),
+            common: Box::new(common),
+            words: Vec::new(),
+            due: None,
+        }
     }
 
     /// A subcommand without common flags, and the command line to show for it.

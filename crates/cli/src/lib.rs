@@ -59,6 +59,7 @@ mod help;
 mod holders;
 mod http;
 mod input;
+mod instants;
 mod invitation;
 mod jobs;
 mod last_change;
@@ -71,7 +72,7 @@ mod narrow;
 mod notify;
 mod open_console;
 mod out;
-mod periods;
+pub mod periods;
 mod policy_tests;
 mod progress;
 mod proposals;
@@ -104,7 +105,7 @@ mod testing;
 mod tests;
 
 use bailiwick_admin::parse;
-use bailiwick_policy::moment as time;
+use bailiwick_admin::time;
 
 pub use context::list_all;
 pub use open_console::{Opening, SignIn};

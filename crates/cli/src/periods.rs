@@ -1,19 +1,56 @@
-//! Tells the user at which local times the periods in a change start and end. A date without a time
-//! is read in UTC, which may be another day where the user is.
+//! Tells the user at which local times the periods in a change start and end: in the time zone of
+//! the store concerned, or else in that of this machine.
 
 use std::collections::BTreeSet;
 
 use bailiwick_admin::schedule::local_time;
 use bailiwick_policy::command::{Assign, Command};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::access_rule::{RuleCommand, TimeLimit};
 use bailiwick_policy::model::memberships::Placement;
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::place::Bounds;
+use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::review::ReviewCommand;
 
-/// One line for each time in the commands, in the time zone with this IANA name.
-pub(crate) fn notes(commands: &[Command], zone: Option<&str>) -> Vec<String> {
+use crate::context::Context;
+use crate::instants::Concerned;
+use crate::scheduling::machine_zone;
+use crate::time::{LOCAL, StoreZones};
+
+/// The most users and stores whose time zones are read for these notes.
+const LOOKUPS_MAX: usize = 10;
+
+/// One line for each time in the commands.
+pub(crate) async fn notes(context: &Context<'_>, commands: &[Command]) -> Vec<String> {
+    let times = times(commands);
+    if times.is_empty() {
+        return Vec::new();
+    }
+
+    let stores = store_zones(context, commands).await.unwrap_or_default();
+    let mut zones: Vec<String> = stores.names().map(str::to_owned).collect();
+    if zones.is_empty() || stores.assumes_utc {
+        zones = vec![machine_zone().unwrap_or_default()];
+    }
+
+    let mut notes = Vec::new();
+    for (at, what) in times {
+        let local: Vec<String> = zones.iter().map(|zone| local_time(at, Some(zone))).collect();
+        notes.push(format!("{what} on {} ({})", local.join(" and "), moment(at)));
+    }
+    if stores.assumes_utc {
+        notes.push(format!("the store has no time zone, so `{LOCAL}` means UTC there"));
+    }
+    notes
+}
+
+/// Whether a command has a time, which may count from the present.
+pub fn has_times(command: &Command) -> bool {
+    !times(std::slice::from_ref(command)).is_empty()
+}
+
+fn times(commands: &[Command]) -> BTreeSet<(Tick, &'static str)> {
     let mut times = BTreeSet::new();
     for mutation in commands.iter().map(Mutation::from) {
         if let Mutation::Review { request: ReviewCommand::Create { due, .. }, .. } = &mutation {
@@ -24,8 +61,21 @@ pub(crate) fn notes(commands: &[Command], zone: Option<&str>) -> Vec<String> {
             times.extend(not_after.map(|at| (at, "access ends")));
         }
     }
-    let line = |(at, what)| format!("{what} on {} ({})", local_time(at, zone), moment(at));
-    times.into_iter().map(line).collect()
+    times
+}
+
+/// `None` unless the commands concern only a few stores.
+async fn store_zones(context: &Context<'_>, commands: &[Command]) -> Option<StoreZones> {
+    let concerned = Concerned::by_commands(commands);
+    if concerned.users.len() > LOOKUPS_MAX && concerned.places.is_empty() {
+        return None;
+    }
+
+    let places = Vec::from_iter(concerned.places(context).await.ok()?);
+    if places.len() > LOOKUPS_MAX || !places.iter().all(|it| matches!(it, Place::Store(_))) {
+        return None;
+    }
+    Concerned::at(&places).zones(context).await.ok()
 }
 
 fn bounds(mutation: &Mutation) -> Vec<Bounds> {
@@ -53,27 +103,5 @@ fn bounds(mutation: &Mutation) -> Vec<Bounds> {
         }],
         Mutation::Compound { parts, .. } => parts.iter().flat_map(bounds).collect(),
         _other => Vec::new(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use bailiwick_policy::command::Verb;
-    use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::moment::parse_until;
-
-    use super::*;
-
-    #[test]
-    fn the_end_of_a_day_in_utc_is_shown_in_local_time() {
-        let not_after = Some(parse_until("2027-06-30").unwrap().from(Tick(0)));
-        let role =
-            Assign { bounds: Bounds { not_before: None, not_after }, ..Assign::new("media") };
-        let (org, user) = ("acme".parse().unwrap(), "ann".parse().unwrap());
-        let command = Command::AssignUserRoles { org, user, verb: Verb::Add, roles: vec![role] };
-        assert_eq!(
-            notes(&[command.clone(), command], Some("America/Los_Angeles")),
-            ["access ends on Wed 2027-06-30 17:00 America/Los_Angeles (2027-07-01T00:00:00Z)"]
-        );
     }
 }

@@ -27,6 +27,7 @@ use crate::args::*;
 use crate::context::Proposing;
 use crate::document::read_named_document;
 use crate::parse::{ColumnDefault, ColumnMapping, MatrixCell, Narrowing};
+use crate::time::TimeSpec;
 
 /// Encodes `Name { field: value, ... }`.
 macro_rules! record {
@@ -456,10 +457,12 @@ encode! {
         Place::Concept(code) => format!("Concept({code})"),
         Place::Store(code) => format!("Store({code})"),
     };
-    Moment => |moment| match moment {
-        Moment::At(tick) => format!("At(Tick({}))", tick.0),
-        Moment::Ahead(ms) => format!("Ahead({ms})"),
-        Moment::Ago(ms) => format!("Ago({ms})"),
+    TimeSpec => |time| match time.plain() {
+        Some(Moment::At(tick)) => format!("At(Tick({}))", tick.0),
+        Some(Moment::Ahead(ms)) => format!("Ahead({ms})"),
+        Some(Moment::Ago(ms)) => format!("Ago({ms})"),
+        // A retry may resolve a weekday or `local` to another instant.
+        None => format!("Typed({:?})", time.as_str()),
     };
     Narrow => |narrow| match narrow {
         Narrow::Only(endpoints) => format!("Only({})", endpoints.encode()),

@@ -19,6 +19,7 @@ use crate::args::{Breakdown, DecideRights, Destination, ReviewVerb, ShowReview};
 use crate::context::Context;
 use crate::escape::safe_json;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::new_file::{self, NewFile};
 use crate::show;
 use crate::versions;
@@ -54,7 +55,8 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ReviewVerb) -> Acti
     match verb {
         ReviewVerb::Create { id, place, name, due } => Action::command(async move {
             versions::require_version_2(context, "an access review").await?;
-            let [due] = context.moments([*due]).await?;
+            let concerned = Concerned::at(std::slice::from_ref(place));
+            let due = context.instant("--due", due.as_ref(), &concerned).await?;
             let (id, name, place) = (id.clone(), name.clone(), place.clone());
             Ok(ReviewCommand::Create { id, name, place, due }.into_command(&context.org().await?))
         }),

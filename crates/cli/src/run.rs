@@ -74,7 +74,7 @@ pub(crate) async fn preview(
         Action::Change(Change::Apply(args)) => out.report(&files::preview(context, args).await?),
         Action::Change(change) => {
             let (plan, _secret) = dispatch::plan(context, change).await?;
-            note_periods(&plan, out)?;
+            note_periods(context, &plan, out).await?;
 
             let mut preview = write::dry_run(context, &plan.commands).await?;
             preview.0.warnings.extend(plan.warnings);
@@ -172,7 +172,7 @@ async fn submit(
         Change::Commands(task) => {
             let plan = task.await?;
             context.writable()?;
-            note_periods(&plan, out)?;
+            note_periods(context, &plan, out).await?;
 
             let is_confirmed = erase::confirm(context, &plan.commands, out).await?
                 || audit::retention::confirm(context, &plan.commands, out).await?;
@@ -222,8 +222,12 @@ async fn submit(
     }
 }
 
-fn note_periods(plan: &Plan, out: &mut Out<'_>) -> Result<(), CliError> {
-    let notes = crate::periods::notes(&plan.commands, crate::scheduling::machine_zone().as_deref());
+async fn note_periods(
+    context: &Context<'_>,
+    plan: &Plan,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    let notes = crate::periods::notes(context, &plan.commands).await;
     notes.iter().try_for_each(|note| out.note(note))
 }
 

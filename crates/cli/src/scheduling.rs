@@ -4,12 +4,15 @@ use std::path::Path;
 
 use bailiwick_admin::schedule::{Due, DueError};
 use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::Tick;
 
 use crate::action::{Action, Change};
 use crate::args::{Common, Import, Schedule, ScheduleTarget, ScheduleVerb, Subcommand};
 use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
+use crate::instants::Concerned;
 use crate::out::Out;
+use crate::time::{LOCAL, is_local, without_local};
 use crate::{as_of, dispatch, run, versions};
 
 /// Runs `schedule`.
@@ -74,12 +77,7 @@ async fn schedule(
     check_schedulable(context, subcommand)?;
     // A duration counts from the time in the request ID, so that a retry is the same command.
     let request_id = context.request_id().await?;
-    let (zone, default_zone) = (args.time_zone.as_deref(), machine_zone());
-    let due = Due::parse(when, zone, default_zone.as_deref(), request_id.made_at());
-    let due = due.map_err(|error| match error {
-        DueError::Time(cause) => CliError::Usage(format!("--when: {cause}")),
-        DueError::Zone(cause) => CliError::Usage(format!("--time-zone: {cause}")),
-    })?;
+    let due = due(context, args, when, subcommand, request_id.made_at()).await?;
     versions::require_version_2(context, "a scheduled change").await?;
     if !out.json {
         out.note(&format!("due {}", due.describe(context.now().await?)))?;
@@ -111,6 +109,41 @@ async fn schedule(
         })?;
     }
     Ok(exit)
+}
+
+async fn due(
+    context: &Context<'_>,
+    args: &Schedule,
+    when: &str,
+    subcommand: &Subcommand,
+    now: Tick,
+) -> Result<Due, CliError> {
+    let to_usage = |error| match error {
+        DueError::Time(cause) => CliError::Usage(format!("--when: {cause}")),
+        DueError::Zone(cause) => CliError::Usage(format!("--time-zone: {cause}")),
+    };
+    let zone = args.time_zone.as_deref();
+    let is_local = zone.map_or(is_local(when), |zone| zone.eq_ignore_ascii_case(LOCAL));
+    if !is_local {
+        return Due::parse(when, zone, machine_zone().as_deref(), now).map_err(to_usage);
+    }
+
+    let when = without_local(when);
+    let zones = concerned(context, subcommand).await?.zones(context).await?;
+    let agreed = zones.resolve(|zone| {
+        let due = Due::parse(when, zone.iana_name(), Some("UTC"), now);
+        due.map(|due| due.at).map_err(|error| error.to_string())
+    });
+    agreed.map_err(DueError::Time).map_err(to_usage)?;
+    Due::parse(when, zones.names().next(), Some("UTC"), now).map_err(to_usage)
+}
+
+async fn concerned(context: &Context<'_>, subcommand: &Subcommand) -> Result<Concerned, CliError> {
+    if matches!(subcommand, Subcommand::Import(_)) {
+        return Ok(Concerned::default());
+    }
+    let (plan, _) = dispatch::plan_of(context, subcommand).await?;
+    Ok(Concerned::by_commands(&plan.commands))
 }
 
 fn check_schedulable(context: &Context<'_>, subcommand: &Subcommand) -> Result<(), CliError> {

@@ -14,8 +14,9 @@ use crate::api::{Api, CallError};
 use crate::args::WhoCan;
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::render::{Block, Render, Text};
-use crate::time::parse_period;
+use crate::time::{is_local, parse_period};
 use crate::{holders, new_file};
 
 const COLUMNS: [&str; 8] =
@@ -43,8 +44,16 @@ pub(crate) async fn who_could(
     args: &WhoCan,
 ) -> Result<TenuresView, CliError> {
     let request = holders::request(context, args).await?;
-    let period = parse_period(args.during.as_deref().unwrap_or_default(), context.now().await?)
-        .map_err(|error| CliError::Usage(format!("--during: {error}")))?;
+    let during = args.during.as_deref().unwrap_or_default();
+    let now = context.now().await?;
+    let period = if is_local(during) {
+        let zones = Concerned::at_flag(args.asked.place.as_deref()).zones(context).await?;
+        zones.resolve(|zone| parse_period(during, now, Some(zone)))
+    } else {
+        parse_period(during, now, None)
+    };
+    let period = period.map_err(|error| CliError::Usage(format!("--during: {error}")))?;
+
     let limit = args.limit.unwrap_or(usize::MAX);
     let mut report =
         TenureReport::new(period.clone(), read(context.api, request, period, limit).await?);

@@ -3,7 +3,7 @@
 
 mod days;
 
-pub use self::days::{Direction, date_of, describe_day, describe_end, parse_period};
+pub use self::days::{describe_day, describe_end};
 use crate::ids::Tick;
 
 const SECOND_MS: u64 = 1_000;

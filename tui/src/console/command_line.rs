@@ -13,13 +13,15 @@ use super::model::{Model, Tone};
 use super::query::{Fresh, Query, QueryKey, cancelled};
 use super::screens::answers;
 use super::screens::records;
-use super::stage::{Baseline, Phase, Staged, pipeline};
+use super::stage::schedule::Timing;
+use super::stage::{Baseline, Phase, Staged, StagedId, pipeline};
 use super::widgets::dialog::Form;
 use crate::api::CallError;
 use crate::cli::answer::{Answer, Change, Request};
 use crate::cli::args::{AuditVerb, Subcommand};
 use crate::cli::exit::Exit;
 use crate::cli::invocation::Invocation;
+use crate::cli::periods::has_times;
 pub(crate) use crate::cli::quoted;
 use crate::sentence;
 use crate::show::object_of;
@@ -35,6 +37,8 @@ pub struct Asked {
     about: Option<ObjectId>,
     /// The form that the command comes from. It opens again if the command has an error.
     form: Option<Box<Form>>,
+    /// The staged change whose times are resolved again, and the timing that it then gets.
+    retimes: Option<(StagedId, Option<Timing>)>,
     /// The last key before. One that was pressed since may have been meant for something else than
     /// a question that opens.
     last_key: Option<(u64, KeyCode)>,
@@ -77,7 +81,18 @@ pub fn ask_as(
     // A credential that is listed may be another organisation's.
     let org = about.as_ref().map_or_else(|| model.org.clone(), |id| id.org().cloned());
     let request = Request { org, ..request(model, command) };
-    model.asked.insert(key, Asked { request, title: None, about, form, last_key: model.last_key });
+    let last_key = model.last_key;
+    model.asked.insert(key, Asked { request, title: None, about, form, retimes: None, last_key });
+}
+
+/// Builds the command of a staged change again, so that its durations count from the new due time.
+/// The change keeps its present timing until the answer arrives.
+pub fn retime(model: &mut Model, id: StagedId, source: Invocation, timing: Option<Timing>) {
+    let due = timing.as_ref().map(|timing| timing.due.clone());
+    ask_as(model, QueryKey::Words, Invocation { due, ..source }, None, None);
+    if let Some(asked) = model.asked.get_mut(&QueryKey::Words) {
+        asked.retimes = Some((id, timing));
+    }
 }
 
 /// A request on the state that the console shows, with output as wide as the screen.
@@ -99,7 +114,10 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
     let Some(asked) = model.asked.remove(&key) else { return };
     let is_busy = model.overlay.is_some() || model.last_key != asked.last_key;
     match result {
-        Ok(Response::Answer(Answer::Change(change))) => stage(model, asked, change),
+        Ok(Response::Answer(Answer::Change(change))) => match asked.retimes {
+            Some((id, timing)) => restage(model, id, timing, &change),
+            None => stage(model, asked, change),
+        },
         Ok(Response::Answer(Answer::Tried(lines, exit, tried))) => {
             // It may have faults, or fail.
             if let Some(mut form) = asked.form {
@@ -159,7 +177,6 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
 
 fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked, change: Change) {
     let Change { commands, names, warnings, reason, mut secret } = change;
-    let words = request.command.words;
     if commands.is_empty() {
         model.notify(Tone::Plain, "nothing to change");
     } else if let Some(refused) = form.as_ref().and_then(|form| form.corrects)
@@ -176,11 +193,12 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
     if let Some(object) = form.as_ref().and_then(|form| object_of(form.about.clone()?)) {
         baseline.record(object);
     }
-    let ready = commands.into_iter().map(|command| {
+    let ready = commands.into_iter().enumerate().map(|(position, command)| {
         let title = title.clone().unwrap_or_else(|| sentence::describe(&command, &names, now));
         Staged {
             target: about.clone(),
-            words: Some(words.clone()),
+            words: Some(request.command.words.clone()),
+            source: has_times(&command).then(|| (request.command.clone(), position)),
             baseline: baseline.clone(),
             ..Staged::new(title, command)
         }
@@ -195,6 +213,21 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
             model.notify(Tone::Warn, warnings.join("; "));
         }
     }
+}
+
+fn restage(model: &mut Model, id: StagedId, timing: Option<Timing>, change: &Change) {
+    let now = Tick(model.wall_ms);
+    let Some(staged) = model.stage.get_mut(id).filter(|it| !it.phase.is_under_way()) else {
+        return;
+    };
+    let Some(command) = staged.source.as_ref().and_then(|(_, at)| change.commands.get(*at)) else {
+        return;
+    };
+
+    staged.title = sentence::describe(command, &change.names, now);
+    staged.command = command.clone();
+    staged.timing = timing;
+    staged.phase = Phase::Staged;
 }
 
 /// Arguments for a subcommand on an org.

@@ -4,7 +4,7 @@ use bailiwick_policy::place::Place;
 use clap::{Args, ValueEnum};
 
 use crate::parse::parse_place;
-use crate::time::{Moment, parse_ahead, parse_until};
+use crate::time::{TimeSpec, parse_ahead, parse_until};
 
 /// The places at which an assignment applies.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -16,15 +16,16 @@ pub struct Places {
 }
 
 /// The period during which an assignment is in effect.
-#[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct When {
-    /// Start of the assignment: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration from
-    /// now (8h, 7d)
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_ahead)]
-    pub from: Option<Moment>,
+    /// Start of the assignment: a day (2027-03-26, 'next monday'), a day with a time, or a
+    /// duration from now (8h, 7d); add `local` for the store's time zone, or name one [default zone:
+    /// UTC]
+    #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
+    pub from: Option<TimeSpec>,
     /// Expiry of the assignment, in the same formats as --from; a date includes that whole day
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_until)]
-    pub until: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = parse_until)]
+    pub until: Option<TimeSpec>,
 }
 
 /// An assignment of roles or members, which has no places.

@@ -31,9 +31,9 @@ pub struct Asked {
     /// needs double quotes (repeatable)
     #[arg(long = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
     pub properties: Vec<(String, String)>,
-    /// RFC 3339 timestamp at which opening hours and, except for `who-can`, the periods of rights
-    /// are tested [default: now; for `who-can`, any time]
-    #[arg(long, value_name = "TIMESTAMP")]
+    /// Time at which opening hours and, except for `who-can`, the periods of rights are tested, such
+    /// as 'sunday 09:30 local' [default: now; for `who-can`, any time]
+    #[arg(long, value_name = "TIME")]
     pub time: Option<String>,
     /// Action: view, create, edit, delete or approve for a sub-module; view, read, create or manage
     /// for an entity; with --table, any action of its rules or rows

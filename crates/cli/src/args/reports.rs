@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 
 use super::LayoutFlags;
 use crate::parse::parse_feed_start;
-use crate::time::{Moment, parse_past, parse_past_until};
+use crate::time::{TimeSpec, parse_past, parse_past_until};
 
 /// Filters for audit log entries.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -26,14 +26,14 @@ pub struct AuditFilter {
     /// rule:, credential: or org:; for opening hours, hours:PLACE:weekly or hours:PLACE:DATE
     #[arg(long, value_name = "KIND:ID")]
     pub object: Option<String>,
-    /// Start of the time range: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration ago
-    /// (30m, 2h, 7d)
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_past)]
-    pub since: Option<Moment>,
+    /// Start of the time range: a day (2027-03-26, yesterday), a day with a time, or a duration ago
+    /// (30m, 2h, 7d), optionally with a time zone [default zone: UTC]
+    #[arg(long, value_name = "TIME", value_parser = parse_past)]
+    pub since: Option<TimeSpec>,
     /// End of the time range, in the same formats as --since; a timestamp is exclusive, and a date
     /// includes that whole day
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_past_until)]
-    pub until: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = parse_past_until)]
+    pub until: Option<TimeSpec>,
 }
 
 /// Subcommands of `audit`.
@@ -161,10 +161,10 @@ pub struct Denies {
     /// Maximum number of rows, newest first
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub limit: usize,
-    /// Show only requests last denied since a date (from 00:00 UTC), an RFC 3339 timestamp, or a
-    /// duration ago (30m, 2h, 7d)
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_past)]
-    pub since: Option<Moment>,
+    /// Show only requests last denied since a day (2027-03-26, yesterday), a day with a time, or a
+    /// duration ago (30m, 2h, 7d), optionally with a time zone [default zone: UTC]
+    #[arg(long, value_name = "TIME", value_parser = parse_past)]
+    pub since: Option<TimeSpec>,
     /// Explain each denial at its own revision, followed by what has changed since
     #[arg(long, conflicts_with = "follow")]
     pub explain: bool,

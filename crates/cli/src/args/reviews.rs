@@ -9,7 +9,7 @@ use clap::Args;
 
 use super::Destination;
 use crate::parse::parse_place;
-use crate::time::{Moment, parse_until};
+use crate::time::{TimeSpec, parse_until};
 
 /// Subcommands of `review`.
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -28,8 +28,8 @@ pub enum ReviewVerb {
         #[arg(long, value_name = "NAME")]
         name: Option<Name>,
         /// Due date, as a reminder: a date, an RFC 3339 timestamp, or a duration from now (14d)
-        #[arg(long, value_name = "TIMESTAMP", value_parser = parse_until)]
-        due: Option<Moment>,
+        #[arg(long, value_name = "TIME", value_parser = parse_until)]
+        due: Option<TimeSpec>,
     },
     /// List the reviews with their progress
     #[command(after_help = "Example:\n  bailiwick --dev review list")]

@@ -7,7 +7,7 @@ use bailiwick_policy::place::Place;
 use clap::{ArgGroup, Args, Subcommand};
 
 use crate::parse::parse_place;
-use crate::time::{Moment, parse_ahead, parse_until};
+use crate::time::{TimeSpec, parse_ahead, parse_calendar_day, parse_until};
 
 /// Subcommands of `rule`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -80,11 +80,11 @@ pub struct RuleLimits {
     pub except: Vec<Place>,
     /// Start of the rule: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration from now
     /// (8h, 7d)
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_ahead)]
-    pub from: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
+    pub from: Option<TimeSpec>,
     /// Expiry of the rule, in the same formats as --from; a date includes that whole day
-    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_until)]
-    pub until: Option<Moment>,
+    #[arg(long, value_name = "TIME", value_parser = parse_until)]
+    pub until: Option<TimeSpec>,
 }
 
 /// Arguments of `rule edit`.
@@ -150,7 +150,7 @@ Examples:
         #[arg(value_parser = parse_place)]
         place: Place,
         /// Set the hours on this date instead of the weekly hours
-        #[arg(long, value_name = "YYYY-MM-DD")]
+        #[arg(long, value_name = "DATE", value_parser = parse_calendar_day)]
         date: Option<Date>,
         /// Window in which the place is open: 'Mon-Sat 08:00-20:00', or 08:00-12:00 with --date
         /// (repeatable)
@@ -181,7 +181,7 @@ Examples:
         #[arg(value_parser = parse_place)]
         place: Place,
         /// Remove the hours on this date instead of the weekly hours
-        #[arg(long, value_name = "YYYY-MM-DD")]
+        #[arg(long, value_name = "DATE", value_parser = parse_calendar_day)]
         date: Option<Date>,
     },
 }

@@ -22,6 +22,7 @@ use crate::attachments::Edits;
 use crate::build::{self, text_field};
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::read;
 use crate::secret::{self, NewSecret, Purpose};
 
@@ -197,7 +198,8 @@ async fn assign_roles(
     args: &Bundles,
 ) -> Result<Command, CliError> {
     require_names(verb, &args.bundles, "role")?;
-    let roles = assignments(&args.bundles, &[], context.bounds(args.when).await?);
+    let bounds = context.bounds(&args.when, &Concerned::default()).await?;
+    let roles = assignments(&args.bundles, &[], bounds);
     let application = application_id(&args.holder)?;
     Ok(Command::AssignRoles { application, verb, roles, org: context.org().await? })
 }

@@ -21,6 +21,7 @@ use crate::action::Action;
 use crate::args::{Bundles, ControlsVerb, GroupSetsVerb, MembersVerb, Placed, UserGroupVerb};
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::{build, read, rows, versions, widening};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> Action<'a> {
@@ -61,14 +62,18 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> A
             GroupSetsVerb::Remove(args) => assign_sets(context, Verb::Remove, args),
         }),
         UserGroupVerb::Members(verb) => match verb {
-            MembersVerb::Set(args) => Action::command(assign_members(context, Verb::Set, args)),
+            MembersVerb::Set(args) => {
+                Action::command(assign_members(context, Verb::Set, args, &[]))
+            }
             MembersVerb::Add(args) => Action::command(async {
-                let command = assign_members(context, Verb::Add, &args.addition.assignment).await?;
+                let places = [&args.places[..], &args.addition.widen_to].concat();
+                let command =
+                    assign_members(context, Verb::Add, &args.addition.assignment, &places).await?;
                 let command = at_places(context, command, &args.places).await?;
                 widening::to_places(context, command, &args.addition.widen_to).await
             }),
             MembersVerb::Remove(args) => Action::command(async {
-                let command = assign_members(context, Verb::Remove, &args.assignment).await?;
+                let command = assign_members(context, Verb::Remove, &args.assignment, &[]).await?;
                 at_places(context, command, &args.places).await
             }),
         },
@@ -85,7 +90,8 @@ async fn assign_controls(
     verb: Verb,
     args: &Placed,
 ) -> Result<Command, CliError> {
-    let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
+    let org = context.org().await?;
+    let bounds = context.bounds(&args.when, &Concerned::at(&args.places.places)).await?;
     require_names(verb, &args.bundles, "access control")?;
     Ok(Command::AssignControls {
         org,
@@ -101,7 +107,8 @@ async fn assign_sets(
     verb: Verb,
     args: &Placed,
 ) -> Result<Command, CliError> {
-    let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
+    let org = context.org().await?;
+    let bounds = context.bounds(&args.when, &Concerned::at(&args.places.places)).await?;
     require_names(verb, &args.bundles, "permission set")?;
     versions::require_version_2(context, "a user group with permission sets").await?;
     let group = Reference::from(args.holder.as_str());
@@ -118,8 +125,9 @@ async fn assign_members(
     context: &Context<'_>,
     verb: Verb,
     args: &Bundles,
+    places: &[Place],
 ) -> Result<Command, CliError> {
-    let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
+    let org = context.org().await?;
     require_names(verb, &args.bundles, "user")?;
     let (mut users, mut applications) = (Vec::new(), Vec::new());
     for member in args.bundles.iter().flat_map(|members| members.split(',')) {
@@ -128,6 +136,9 @@ async fn assign_members(
             None => users.push(build::value("user", member.trim().trim_start_matches("user:"))?),
         }
     }
+
+    let concerned = Concerned { places: places.to_vec(), users: users.clone() };
+    let bounds = context.bounds(&args.when, &concerned).await?;
     let group = Reference::from(args.holder.as_str());
     Ok(Command::AssignMembers { org, group, verb, users, bounds, applications })
 }

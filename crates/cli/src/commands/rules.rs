@@ -21,21 +21,24 @@ use crate::api::CallError;
 use crate::args::{EditRule, ListRules, RuleLimits, RuleVerb, When};
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::render::{Render, Text};
 use crate::rows::{self, RowsView};
+use crate::time::TimeSpec;
 use crate::versions;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action<'a> {
     match verb {
         RuleVerb::Set { id, group, allow, limits } => Action::command(async {
             let RuleLimits { tests, places, except, from, until } = limits.clone();
+            let bounds = context.bounds(&When { from, until }, &Concerned::at(&places)).await?;
             let terms = RuleTerms {
                 group: group.trim().into(),
                 allow: allow.clone(),
                 tests,
                 at: places,
                 except,
-                bounds: context.bounds(When { from, until }).await?,
+                bounds,
             };
             command(context, id, RuleCommand::Set(terms)).await
         }),
@@ -67,7 +70,10 @@ async fn command(
 
 async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliError> {
     let limits = &args.limits;
-    let [from, until] = context.moments([limits.from, limits.until]).await?;
+    let concerned = concerned_by_edit(context, args).await?;
+    let from = context.instant("--from", limits.from.as_ref(), &concerned).await?;
+    let until = context.instant("--until", limits.until.as_ref(), &concerned).await?;
+
     let edit = RuleEdit {
         group: args.group.as_deref().map(|group| group.trim().into()),
         allow: args.allow.clone(),
@@ -83,6 +89,23 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliErro
         ));
     }
     command(context, &args.id, RuleCommand::Edit(edit)).await
+}
+
+/// The rule's places after the edit. They are read only if a time is `local`.
+async fn concerned_by_edit(context: &Context<'_>, args: &EditRule) -> Result<Concerned, CliError> {
+    let RuleLimits { places, from, until, .. } = &args.limits;
+    if !places.is_empty() || !from.iter().chain(until).any(TimeSpec::is_local) {
+        return Ok(Concerned::at(places));
+    }
+
+    let org = context.org().await?;
+    let newest = context.newest().await;
+    let rules = rows::read_at_revision(context.api, &org, RuleFilter::default(), newest).await?;
+    let rule = rules.rows.into_iter().find_map(|row| match Stored::from(row) {
+        Stored::Rule(rule) if rule.id == args.id => Some(rule),
+        _other => None,
+    });
+    Ok(rule.map(|rule| Concerned::at(&rule.terms.at)).unwrap_or_default())
 }
 
 fn new_list<T: Clone>(given: &[T], clears: bool) -> Option<Vec<T>> {

@@ -26,6 +26,7 @@ use crate::attachments::Edits;
 use crate::build::{self, text_field};
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::instants::Concerned;
 use crate::invitation::Invitation;
 use crate::parse::parse_designation;
 use crate::secret::{self, NewSecret, Purpose};
@@ -177,7 +178,8 @@ async fn assign_sets(
     args: &Placed,
     widen: Option<WidenWhen>,
 ) -> Result<Vec<Command>, CliError> {
-    let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
+    let org = context.org().await?;
+    let bounds = context.bounds(&args.when, &concerned(&args.holder, &args.places.places)?).await?;
     require_names(verb, &args.bundles, "permission set")?;
     let (mut names, mut permissions) = (Vec::new(), Vec::new());
     for name in &args.bundles {
@@ -194,6 +196,11 @@ async fn assign_sets(
         commands.push(widening::to_own_places(context, command, widen).await?);
     }
     Ok(combined(&org, commands))
+}
+
+fn concerned(users: &str, places: &[Place]) -> Result<Concerned, CliError> {
+    let users = users.split(',').map(user_id).collect::<Result<_, _>>()?;
+    Ok(Concerned { places: places.to_vec(), users })
 }
 
 /// Reads a user with the permission sets and the rules of their groups.
@@ -214,7 +221,8 @@ async fn assign_roles(
     args: &Bundles,
     widen_to: &[Place],
 ) -> Result<Vec<Command>, CliError> {
-    let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
+    let org = context.org().await?;
+    let bounds = context.bounds(&args.when, &concerned(&args.holder, widen_to)?).await?;
     require_names(verb, &args.bundles, "role")?;
     let roles = assignments(&args.bundles, &[], bounds);
     let mut commands = Vec::new();

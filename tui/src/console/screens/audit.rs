@@ -213,8 +213,8 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
                     parse_object(value, model.org.as_ref()).map_err(|error| error.to_string())?,
                 )
             }
-            "since" => query.since = Some(parse_past(value)?.from(last_minute)),
-            _until => query.until = Some(parse_past_until(value)?.from(next_minute)),
+            "since" => query.since = Some(parse_past(value)?.in_utc(last_minute)?),
+            _until => query.until = Some(parse_past_until(value)?.in_utc(next_minute)?),
         }
     }
     Ok(query)

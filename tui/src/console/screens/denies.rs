@@ -126,7 +126,7 @@ fn request(model: &Model) -> Result<DenialsRequest, String> {
     let Filter { words, observed, since } = filter(model)?;
     // A duration counts from a whole minute, so that the request does not change more often.
     let now = Tick(model.wall_ms / MINUTE_MS * MINUTE_MS);
-    let since = since.map(parse_past).transpose()?.map(|since| since.from(now));
+    let since = since.map(|text| parse_past(text)?.in_utc(now)).transpose()?;
     let (org, text) = (model.org.clone(), words.join(" "));
     Ok(DenialsRequest { org, text, max: ROWS_MAX, observed, since })
 }

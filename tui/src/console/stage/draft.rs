@@ -18,6 +18,7 @@ use serde_bytes::ByteBuf;
 
 use super::schedule::Timing;
 use super::{Baseline, Phase, Secret, StagedId};
+use crate::cli::invocation::Invocation;
 use crate::cli::to_words;
 use crate::console::screens::grants::{Sheet, bundle_of, item_of};
 use crate::console::screens::{access_groups, bundles};
@@ -41,6 +42,8 @@ pub struct Staged {
     pub group: Option<Arc<str>>,
     /// The command line that the command comes from.
     pub words: Option<Vec<String>>,
+    /// For a command with times, its subcommand and its position among that one's commands.
+    pub source: Option<(Invocation, usize)>,
     /// The edits of a bundle that the command comes from.
     pub cells: Option<Cells>,
     pub phase: Phase,
@@ -65,6 +68,7 @@ impl Staged {
             command,
             group: None,
             words: None,
+            source: None,
             cells: None,
             phase,
             propose: false,

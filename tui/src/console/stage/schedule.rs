@@ -6,6 +6,7 @@ use bailiwick_policy::ids::Tick;
 use super::pipeline::{current, current_mut};
 use super::{Phase, Staged};
 use crate::cli::scheduling::machine_zone;
+use crate::console::command_line;
 use crate::console::effect::Effects;
 use crate::console::model::Model;
 use crate::console::theme::Theme;
@@ -60,8 +61,14 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     } else {
         Some(Timing { due: parse(text, zone, now)?, text: text.to_owned() })
     };
-    if let Some(staged) = current_mut(model).filter(|staged| !staged.phase.is_under_way()) {
-        (staged.timing, staged.phase) = (timing, Phase::Staged);
+
+    let Some(staged) = current_mut(model).filter(|staged| !staged.phase.is_under_way()) else {
+        return Ok(());
+    };
+    let id = staged.id;
+    match staged.source.clone() {
+        Some((source, _)) => command_line::retime(model, id, source, timing),
+        None => (staged.timing, staged.phase) = (timing, Phase::Staged),
     }
     Ok(())
 }

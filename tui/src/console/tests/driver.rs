@@ -298,7 +298,10 @@ fn assert_shown_truthfully(command: &Invocation) {
         return;
     }
     match Invocation::parse(command.words.clone()) {
-        Ok(Parsed::Command(parsed)) => assert_eq!(parsed, *command),
+        Ok(Parsed::Command(parsed)) => {
+            // The due time is chosen in the preview, and is shown as `--when`.
+            assert_eq!(parsed, Invocation { due: None, ..command.clone() });
+        }
         Ok(Parsed::Help(_)) => panic!("{:?} asks for help", command.words),
         Err(error) => panic!("{:?}: {error}", command.words),
     }

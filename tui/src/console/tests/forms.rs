@@ -187,7 +187,7 @@ fn suggestions_complete_each_value_of_a_list() {
 fn a_mistake_is_explained_while_typing_and_its_field_gets_the_focus() {
     let mut driver = assigning();
     driver.press("enter").type_text("soon");
-    assert_shows(&driver, &["▲ `soon` is not a date"]);
+    assert_shows(&driver, &["▲ invalid time `soon`: expected a date"]);
     driver.press("ctrl-u").type_text("2020-01-01");
     assert_shows(&driver, &["▲ 2020-01-01 is in the past"]);
     driver.press("ctrl-u backtab").type_text("qqq").press("enter");

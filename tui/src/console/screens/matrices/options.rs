@@ -2,7 +2,6 @@
 //! comparison.
 
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::moment::{Direction, date_of, parse_past};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::matrix::{Folding, HeadingKind, NamedPlace};
 use bailiwick_rpc::api::RevisionAtRequest;
@@ -12,6 +11,7 @@ use super::{REVISION, current, current_mut, variants};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::form::suggest;
+use crate::time::parse_past;
 
 pub fn has_variants(model: &Model) -> Result<(), &'static str> {
     if variants(model.view).len() > 1 { Ok(()) } else { Err("this matrix has no variants") }
@@ -164,11 +164,7 @@ fn set_earlier(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), St
             ));
         }
         Ok(revision) => Some(Earlier::Revision(revision)),
-        Err(_) => {
-            let now = Tick(model.wall_ms);
-            let date = date_of(text, now, Direction::Past);
-            Some(Earlier::Time(parse_past(date.as_deref().unwrap_or(text))?.from(now)))
-        }
+        Err(_) => Some(Earlier::Time(parse_past(text)?.in_utc(Tick(model.wall_ms))?)),
     };
     model.requests.forget(QueryKey::Data(model.view, REVISION));
     current_mut(model).options.earlier = earlier;

@@ -177,7 +177,7 @@ impl Chooser {
         let mut keys = self.queries(model).into_iter().map(|query| query.key);
         let error = keys.find_map(|key| model.requests.error(key)).map(ToString::to_string);
         let is_period =
-            self.text.contains("..") || parse_period(&self.text, Tick(model.wall_ms)).is_ok();
+            self.text.contains("..") || parse_period(&self.text, Tick(model.wall_ms), None).is_ok();
         match self.topic {
             Topic::Date if is_period => period_entry(model, &self.text, &self.text).err(),
             Topic::Date => typed_date(model, &self.text).err(),
@@ -313,7 +313,7 @@ fn access_entry(action: String, resource: String, detail: &str) -> Entry {
 }
 
 fn typed_date(model: &Model, text: &str) -> Result<Date, String> {
-    let time = AsOf::parse(text)?.time(Tick(model.wall_ms))?;
+    let time = AsOf::parse(text)?.time(Tick(model.wall_ms), None)?;
     // The text is made absolute, so that it means the same time when the list is saved later.
     if (time.0 + 1).is_multiple_of(DAY_MS) {
         return Ok(Date { text: date_of(time), time });
@@ -326,7 +326,7 @@ fn period_entry(model: &Model, label: &str, text: &str) -> Result<Entry, String>
     if !model.sees_all() {
         return Err("only owners can ask about a period: enter a single day".to_owned());
     }
-    let range = parse_period(text, Tick(model.wall_ms))?;
+    let range = parse_period(text, Tick(model.wall_ms), None)?;
     let detail = format!("{} to {}", date_of(range.start), date_of(Tick(range.end.0 - 1)));
     Ok(Entry { label: label.to_owned(), detail, choice: Choice::Period(label.to_owned(), range) })
 }

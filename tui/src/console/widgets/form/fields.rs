@@ -311,6 +311,35 @@ fn choice(noun: &str, name: &str) -> Option<Field> {
             &[("off", "they stay suspended"), ("on", "they are resumed")],
         )
         .extra(),
+        ("sync", "import") => one_of(
+            "Sync",
+            "For users: whether the file is the truth about the people in it.",
+            &[("off", "jobs are only added"), ("on", "their other jobs end")],
+        )
+        .extra(),
+        ("where", "import") => text(
+            "Suspend missing",
+            "In a sync: the stores, such as zone:north, whose unlisted staff are suspended.",
+        )
+        .extra(),
+        ("keep group", "import") => {
+            text("Keep groups", "In a sync: the user groups that nobody leaves, with commas.")
+                .extra()
+        }
+        ("end loans", "import") => one_of(
+            "End loans",
+            "In a sync: for the loans that no row lists.",
+            &[("off", "they stay"), ("on", "they end")],
+        )
+        .extra(),
+        ("max leavers", "import") => text(
+            "Max leavers",
+            "A sync stops if more people would leave. Empty means 5, or a tenth of the staff.",
+        )
+        .extra(),
+        ("time zone", "import") => {
+            text("Time zone", "Of the dates, such as UTC. Empty means each store's own.").extra()
+        }
         ("date order", "import") => one_of(
             "Date order",
             "For dates such as 01/02/2027. Empty infers it from the other dates.",
@@ -390,7 +419,7 @@ fn time(name: &str) -> Option<Field> {
     Some(match name {
         "until" => field(
             "Until",
-            "The last day (26 March, next friday) or a duration (8h, 3mo). Empty means no end.",
+            "The store's last day (26 March, friday) or a duration (8h, 3mo). Empty means no end.",
             Kind::Day,
         ),
         "from" => field(

@@ -8,7 +8,7 @@ use super::{Form, suggest};
 use crate::console::model::Model;
 use crate::console::query::{Query, QueryKey};
 use crate::console::text_input::TextInput;
-use crate::time::{Direction, date_of, describe_day, describe_end, parse_ahead, parse_until};
+use crate::time::{LOCAL, describe_day, describe_end, parse_ahead, parse_until, without_local};
 
 /// The most IDs without a kind that are looked up for one form.
 const LOOKUPS_MAX: usize = 12;
@@ -100,7 +100,7 @@ pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String
     let kind = form.field(at).kind;
     let value = |value: &str| match &kind {
         _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
-        Kind::Day => day(model, value),
+        Kind::Day => day(model, value, form.lines.get(at).is_some_and(|it| it.0 != "--due")),
         Kind::Choice(choices) => {
             let mut names = choices.iter().map(|(name, _)| *name);
             // `DELETE` and `delete` are different actions.
@@ -114,17 +114,13 @@ pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String
     Ok(values?.join(","))
 }
 
-fn day(model: &Model, text: &str) -> Result<String, String> {
-    let now = Tick(model.wall_ms);
-    let text = date_of(text, now, Direction::Future).unwrap_or_else(|| text.to_owned());
-    match parse_until(&text) {
-        Err(_) => Err(format!(
-            "`{text}` is not a date: write a day such as 26 March, next monday or 2027-03-26, or a \
-             duration such as 8h or 3mo"
-        )),
-        Ok(end) if end.from(now) <= now => Err(format!("{text} is in the past")),
-        Ok(_) => Ok(text),
+/// Access starts and ends by the store's clock, unless the text names a time zone.
+fn day(model: &Model, text: &str, limits_access: bool) -> Result<String, String> {
+    let end = parse_until(text)?;
+    if end.has_passed(Tick(model.wall_ms)) {
+        return Err(format!("{text} is in the past"));
     }
+    Ok(if limits_access && end.lacks_zone() { format!("{text} {LOCAL}") } else { text.to_owned() })
 }
 
 /// A copy of the form with canonical texts, or the first invalid field and its error.
@@ -161,15 +157,23 @@ pub fn problems(model: &Model, form: &Form) -> Vec<Option<String>> {
 /// How the text of a field is understood, if that isn't obvious.
 pub fn meaning(model: &Model, form: &Form, at: usize) -> Option<String> {
     let text = canonical(model, form, at).ok().filter(|text| !text.is_empty())?;
-    let now = Tick(model.wall_ms);
     let is_start = form.lines.get(at).is_some_and(|(flag, _)| *flag == "--from");
     match form.field(at).kind {
-        Kind::Day if is_start => {
-            Some(format!("from {}", describe_day(parse_ahead(&text).ok()?.from(now), now)))
-        }
-        Kind::Day => {
-            Some(format!("until {}", describe_end(parse_until(&text).ok()?.from(now), now)))
-        }
+        Kind::Day => describe_limit(&text, is_start, Tick(model.wall_ms)),
         _ => (text != values(form, at).join(",")).then(|| text.replace(',', ", ")),
     }
+}
+
+fn describe_limit(text: &str, is_start: bool, now: Tick) -> Option<String> {
+    let day = without_local(text);
+    let limit = if is_start {
+        format!("from {}", describe_day(parse_ahead(day).ok()?.in_utc(now).ok()?, now))
+    } else {
+        format!("until {}", describe_end(parse_until(day).ok()?.in_utc(now).ok()?, now))
+    };
+    Some(if day == text {
+        limit
+    } else {
+        format!("{}, store time", limit.trim_end_matches(" UTC"))
+    })
 }
