@@ -1,6 +1,8 @@
 //! What adding an assignment does to the period of an existing one, and the warnings about that.
 
+mod held;
 mod replaced;
+mod utc_dates;
 
 use bailiwick_model::moment::moment;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -8,6 +10,7 @@ use bailiwick_model::place::Bounds;
 use bailiwick_model::temporary_places::lasts_for;
 
 pub(super) use self::replaced::warnings;
+pub(super) use self::utc_dates::warn_of_utc_dates;
 use super::draft::Draft;
 
 /// Whether an assignment holds now or will hold later.

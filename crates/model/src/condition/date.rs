@@ -21,7 +21,8 @@ impl Date {
     }
 
     /// The date in a time zone, and the minutes that a wall clock there shows since 00:00.
-    pub(crate) fn with_minute(time: Tick, zone: &str) -> Option<(Self, u16)> {
+    #[doc(hidden)]
+    pub fn with_minute(time: Tick, zone: &str) -> Option<(Self, u16)> {
         let time = Timestamp::from_millisecond(i64::try_from(time.0).ok()?).ok()?;
         let local = TimeZoneDatabase::bundled().get(zone).ok()?.to_datetime(time);
 

@@ -5,22 +5,13 @@ use std::sync::Arc;
 
 use bailiwick_model::ids::Tick;
 use bailiwick_model::limits::EXAMPLES_MAX;
-use bailiwick_model::object::{RoleGrant, SetGrant};
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::{Delta, Grants, Stored};
+use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::describe;
+use super::held::{Held, periods_of};
 use crate::objects::list_items;
-
-/// Something that an object holds for a period.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Held<'a> {
-    kind: &'static str,
-    id: &'a str,
-    /// The place, if each place can have its own period.
-    place: Option<&'a Place>,
-}
 
 pub(crate) fn warnings(changes: &[Delta], now: Tick) -> Vec<Arc<str>> {
     let mut holders: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
@@ -60,51 +51,6 @@ fn replaced<'a>(
 
     let lost = had.difference(&has).filter(|(_, old)| has_time_left(*old, now));
     lost.filter_map(|&(held, old)| Some((held, old, *gained.get(&held)?))).collect()
-}
-
-fn periods_of(object: &Stored) -> BTreeSet<(Held<'_>, Bounds)> {
-    let mut all = BTreeSet::new();
-    match (object, object.attached_grants()) {
-        (Stored::User(user), _) => {
-            let groups = user.more().groups.iter();
-            all.extend(groups.map(|it| (placeless("user group", it.group.as_str()), it.bounds)));
-            all.extend(user.more().sets.iter().flat_map(periods_of_set));
-            all.extend(user.more().roles.iter().map(period_of_role));
-        }
-        (Stored::Application(application), _) => {
-            all.extend(application.roles.iter().map(period_of_role));
-        }
-        (Stored::UserGroup(group), _) => {
-            for grant in group.controls.iter() {
-                all.insert((placeless("access control", grant.control.as_str()), grant.bounds));
-            }
-        }
-        (Stored::Rule(rule), _) => {
-            all.insert((placeless("rule", rule.id.as_str()), rule.terms.bounds));
-        }
-        (_, Grants::GroupSets(_, sets)) => all.extend(sets.iter().flat_map(periods_of_set)),
-        (_, Grants::PlacedMemberships(_, memberships)) => {
-            for membership in memberships {
-                let group = placeless("user group", membership.group.as_str());
-                all.insert((Held { place: Some(&membership.place), ..group }, membership.bounds));
-            }
-        }
-        _other => {}
-    }
-    all
-}
-
-fn periods_of_set(grant: &SetGrant) -> impl Iterator<Item = (Held<'_>, Bounds)> {
-    let set = placeless("permission set", grant.set.as_str());
-    grant.places.iter().map(move |place| (Held { place: Some(place), ..set }, grant.bounds))
-}
-
-fn period_of_role(grant: &RoleGrant) -> (Held<'_>, Bounds) {
-    (placeless("role", grant.role.as_str()), grant.bounds)
-}
-
-fn placeless<'a>(kind: &'static str, id: &'a str) -> Held<'a> {
-    Held { kind, id, place: None }
 }
 
 fn describe_holder(object: &Stored, place: Option<&Place>) -> String {
