@@ -8,6 +8,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest,
@@ -34,8 +35,12 @@ pub trait Reader {
     /// Returns the cluster's current time.
     fn time(&self) -> impl Future<Output = Result<Tick, CallError>>;
 
-    /// Returns whether the cluster supports attachments and compound changes.
-    fn has_version_2(&self) -> impl Future<Output = Result<bool, CallError>>;
+    /// Returns whether the cluster is at this version or a later one.
+    fn has_version(&self, version: ClusterVersion)
+    -> impl Future<Output = Result<bool, CallError>>;
+
+    /// Returns whether the caller is an owner or a platform operator.
+    fn sees_all(&self) -> impl Future<Output = Result<bool, CallError>>;
 
     /// Validates every row of a bulk command without applying it.
     fn validate_rows(

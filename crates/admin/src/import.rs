@@ -30,8 +30,9 @@ pub(crate) use self::converting::rows::users::GROUP_SEPARATORS;
 pub(crate) use self::converting::rows::{
     EXTERNAL_ID_SEPARATORS, PERMISSION_SEPARATORS, VIA_DEFAULT, VIA_EXPLICIT,
 };
+pub use self::converting::users::previews::Previews;
 pub use self::converting::validate::{Validation, validate};
-pub use self::converting::{degrees, openapi, read, standard_sets};
+pub use self::converting::{degrees, openapi, read, read_and_validate, standard_sets};
 pub use self::error::{ImportError, RowError, RowErrorCode};
 pub use self::reading::survey::{ColumnUse, Survey};
 pub use self::reading::table::{Record, Table, read_table};
@@ -40,6 +41,6 @@ pub use self::recognising::columns::Column;
 pub(crate) use self::recognising::columns::WEEKLY_HOURS;
 pub use self::recognising::dates::DateOrder;
 pub use self::recognising::kind::ImportKind;
-pub use self::recognising::layout::{LabelOptions, Layout, UserOptions};
+pub use self::recognising::layout::{Deferral, LabelOptions, Layout, SyncOptions, UserOptions};
 pub use self::recognising::providers::Provider;
 pub use self::recognising::syntax::OptionSyntax;

@@ -41,6 +41,8 @@ pub enum Event {
 #[derive(Default)]
 pub struct Cluster {
     pub state: State,
+    /// The time since [`NOW`].
+    pub elapsed_ms: u64,
     /// One event for each of the next submissions.
     pub events: VecDeque<Event>,
     /// The submissions that have arrived.
@@ -76,6 +78,10 @@ impl TestBackend {
 }
 
 impl Cluster {
+    pub fn now(&self) -> Tick {
+        Tick(NOW.0 + self.elapsed_ms)
+    }
+
     fn operator(&self) -> CredentialId {
         let is_operator = |id: &&CredentialId| self.state.credentials[*id].kind.org().is_none();
         self.state.credentials.keys().find(is_operator).unwrap().clone()
@@ -91,7 +97,7 @@ impl Cluster {
 
     fn given(&mut self, command: Command) {
         self.given_count += 1;
-        let id = base_id(1_000 + self.given_count);
+        let id = base_id(1_000 + self.given_count).remade_at(self.now());
         let reply = self.execute(self.actor(), id, command);
         assert!(matches!(reply, SubmitReply::Committed { .. }), "{reply:?}");
     }
@@ -99,7 +105,7 @@ impl Cluster {
     fn execute(&mut self, actor: Actor, request_id: RequestId, command: Command) -> SubmitReply {
         let (reads, reason, job) = (Vec::new(), None, None);
         let envelope =
-            Envelope { request_id, actor, proposed_at: NOW, reads, reason, job, command };
+            Envelope { request_id, actor, proposed_at: self.now(), reads, reason, job, command };
         let executed = execute(&mut self.state, &envelope);
         let orgs = executed.changes.iter().filter_map(|change| change.org());
         self.changes.extend(orgs.map(|org| (self.state.revision, org.clone())));
@@ -107,7 +113,7 @@ impl Cluster {
     }
 
     fn preview(&self, commands: &[Command], with_impact: bool) -> PreviewReply {
-        let preview = preview(&self.state, &self.actor(), commands, NOW, with_impact);
+        let preview = preview(&self.state, &self.actor(), commands, self.now(), with_impact);
         PreviewReply {
             revision: self.state.revision,
             rejected: preview.rejected.map(|(index, rejection)| (index, body(&rejection))),
@@ -191,11 +197,15 @@ impl Reader for TestBackend {
     }
 
     async fn time(&self) -> Result<Tick, CallError> {
-        Ok(self.cluster().state.tick)
+        Ok(self.cluster().now())
     }
 
-    async fn has_version_2(&self) -> Result<bool, CallError> {
-        Ok(self.cluster().state.cluster_version >= ClusterVersion::V2)
+    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
+        Ok(self.cluster().state.cluster_version >= version)
+    }
+
+    async fn sees_all(&self) -> Result<bool, CallError> {
+        Ok(true)
     }
 
     async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {

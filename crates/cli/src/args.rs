@@ -315,10 +315,10 @@ Columns (* = required):
   users      email* id name userRole groupName title firstName middleName lastName mobile
              accessibleEntities userType audience active externalId startDate endDate
              A staff list can have Name, Email, Store, Group, Start date and End date instead,
-             with a store's code or name. The dates limit the memberships that a row adds.
+             with a store's code or name. Each row is one job: a group at a store for a period.
              Either email or id is required. userRole is NAME:LEVEL. accessibleEntities lists
-             places such as zone:north, separated by `;`. Places and groups are added to those
-             that the user already has. If active is `false`, the user is suspended. Files from
+             places such as zone:north, separated by `;`. An import only adds jobs, unless
+             you add --sync. If active is `false`, the user is suspended. Files from
              Entra ID, Google Workspace and Okta are recognised by their headers.
 
 `openapi` imports each operation as an endpoint. Its first tag is the resource, its operationId is
@@ -329,6 +329,7 @@ Examples:
   bailiwick --dev import stores stores.csv --label 'Postal Code' --label owner=Franchisee --dry-run
   bailiwick --dev import endpoints scopes.tsv --map scopes=scopes_any_of --dry-run
   bailiwick --dev import users users.csv --map email='E-mail' --dry-run
+  bailiwick --dev import users staff.csv --sync --missing suspend --where zone:north --dry-run
   bailiwick --dev import users entra.csv --default place=zone:north --map externalId=id --dry-run
   bailiwick --dev import stores stores.csv --ignore zone --default currency=GBP --dry-run
   bailiwick --dev import stores stores.xlsx --sheet Open --dry-run

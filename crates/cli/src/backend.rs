@@ -7,12 +7,15 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{
     ApiError, AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest,
     CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
     TestChecksReply, TestChecksRequest, encode_command,
 };
-use bailiwick_rpc::call::{DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest};
+use bailiwick_rpc::call::{
+    DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest, WhoAmIRequest,
+};
 
 use crate::api::Api;
 use crate::context::{Context, no_older};
@@ -44,8 +47,12 @@ impl Reader for Context<'_> {
         self.now().await.map_err(call_error)
     }
 
-    async fn has_version_2(&self) -> Result<bool, CallError> {
-        versions::has_version_2(self).await.map_err(call_error)
+    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
+        versions::has_version(self, version).await.map_err(call_error)
+    }
+
+    async fn sees_all(&self) -> Result<bool, CallError> {
+        Ok(self.api.call(WhoAmIRequest::new()).await?.sees_all != Some(false))
     }
 
     async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {

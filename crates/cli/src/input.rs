@@ -80,6 +80,7 @@ pub(crate) fn csv_error(path: &Path, error: ImportError) -> CliError {
             let located = errors.iter().map(|error| format!("{}:{error}", path.display()));
             CliError::Local(located.collect::<Vec<_>>().join("; "))
         }
+        ImportError::TooManyLeavers(_) => CallError::new(error.code(), error.to_string()).into(),
         ImportError::RowTooLarge(_) => CliError::Local(error.to_string()),
         ImportError::Encode(error) => CallError::Api(error).into(),
         ImportError::Call(error) => error.into(),

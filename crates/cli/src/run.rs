@@ -129,7 +129,15 @@ pub(crate) async fn propose(
     let exit = subcommand(&context, &args.subcommand, out).await?;
     let is_import = matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. }));
     if is_import && exit == Exit::Done && !out.json {
-        out.note("each batch is a proposal awaiting approval: see `bailiwick proposal list`")?;
+        let is_sync = matches!(&*args.subcommand, Subcommand::Import(import) if import.users.sync);
+        let batches = if is_sync {
+            "suspensions take effect at once, and each other batch"
+        } else {
+            "each batch"
+        };
+        out.note(&format!(
+            "{batches} is a proposal awaiting approval: see `bailiwick proposal list`"
+        ))?;
     }
     Ok(exit)
 }

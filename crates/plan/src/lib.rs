@@ -93,6 +93,8 @@ pub use events::ClusterEvent;
 #[doc(hidden)]
 pub use groups::unallocated;
 #[doc(hidden)]
+pub use periods::union as union_of_periods;
+#[doc(hidden)]
 pub use proposals::could_decide;
 pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};

@@ -55,7 +55,7 @@ pub(super) fn unite(
 }
 
 /// The period that consists of two others; `None` if a gap lies between them.
-pub(super) fn union(one: Bounds, other: Bounds) -> Option<Bounds> {
+pub fn union(one: Bounds, other: Bounds) -> Option<Bounds> {
     if ends_before(one, other) || ends_before(other, one) {
         return None;
     }

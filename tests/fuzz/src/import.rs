@@ -7,6 +7,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::RowFault;
 use futures::executor::block_on;
 
@@ -48,7 +49,11 @@ impl Reader for EmptyOrg {
         Ok(Tick(0))
     }
 
-    async fn has_version_2(&self) -> Result<bool, CallError> {
+    async fn has_version(&self, _: ClusterVersion) -> Result<bool, CallError> {
+        Ok(true)
+    }
+
+    async fn sees_all(&self) -> Result<bool, CallError> {
         Ok(true)
     }
 

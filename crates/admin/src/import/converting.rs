@@ -16,16 +16,58 @@ pub(super) mod parse;
 pub(super) mod parsed;
 pub(super) mod rows;
 pub mod standard_sets;
-mod users;
+pub(super) mod users;
 pub(super) mod validate;
 
 use bailiwick_policy::ids::OrgCode;
 
 use self::parsed::{ParsedFile, Rows};
+use self::validate::{Validation, validate};
 use super::error::ImportError;
+use super::recognising::columns::GROUPS;
 use super::recognising::kind::ImportKind;
 use super::recognising::layout::Layout;
 use crate::backend::Reader;
+
+/// Reads and validates a file. If it turns out to be a staff list, `layout` is changed to say so.
+pub async fn read_and_validate(
+    reader: &impl Reader,
+    org: &OrgCode,
+    kind: ImportKind,
+    bytes: &[u8],
+    layout: &mut Layout,
+) -> Result<(ParsedFile, Validation), ImportError> {
+    let mut file = read(reader, org, kind, bytes, layout).await?;
+    let mut validation = validate(reader, org, &file).await?;
+
+    let is_needed = validation.needs_staff_list(&file);
+    if is_needed || (file.notes.has_unread_jobs && file.notes.lists_existing_users) {
+        let mut as_staff_list = layout.clone();
+        as_staff_list.users.staff_list = true;
+        let staff_list = read(reader, org, kind, bytes, &as_staff_list).await?;
+        let its_validation = validate(reader, org, &staff_list).await?;
+
+        // Without their stores, such groups would apply at the users' own places.
+        let reads_groups = file.notes.columns.iter().any(|(column, _)| *column == GROUPS);
+        match its_validation.errors.first() {
+            // Released versions accept this file, whose columns may mean something else.
+            Some(error) if !is_needed && !reads_groups => file.notes.warnings.push(format!(
+                "the stores and groups are not imported, because the file is not a valid staff \
+                 list: line {error}"
+            )),
+            Some(_) | None => {
+                *layout = as_staff_list;
+                file = staff_list;
+                validation = its_validation;
+            }
+        }
+    }
+
+    if let Some(leavers) = file.sync.as_ref().filter(|_| validation.errors.is_empty()) {
+        leavers.check_count(&file.notes, layout)?;
+    }
+    Ok((file, validation))
+}
 
 /// Parses a file, orders its rows, and matches them with the organisation's users and groups.
 /// Errors in the file's content are collected for [`validate::validate`] to return.

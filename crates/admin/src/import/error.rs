@@ -12,6 +12,9 @@ pub enum ImportError {
     InvalidOption { option: &'static str, message: String },
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     InvalidRows(Vec<RowError>),
+    /// A sync would dismiss more people than it may. Holds the message.
+    #[error("{0}")]
+    TooManyLeavers(String),
     /// Holds the number of the row, from 1.
     #[error("row {0} exceeds the maximum batch size")]
     RowTooLarge(usize),
@@ -27,6 +30,7 @@ impl ImportError {
         match self {
             Self::InvalidOption { .. } => "invalid_layout",
             Self::InvalidRows(_) => "import_faulty",
+            Self::TooManyLeavers(_) => "too_many_leavers",
             Self::RowTooLarge(_) => "row_too_large",
             Self::Encode(error) => &error.code,
             Self::Call(error) => error.code(),

@@ -4,17 +4,18 @@ use std::path::{Path, PathBuf};
 
 use bailiwick_admin::import::openapi::{parse_path, parse_prefix};
 use bailiwick_admin::import::{
-    DateOrder, ImportKind, LabelOptions, Layout, Provider, UserOptions, openapi,
+    DateOrder, ImportKind, LabelOptions, Layout, Provider, SyncOptions, UserOptions, openapi,
 };
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::selector::Selector;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use encoding_rs::Encoding;
 
 use crate::parse::{
     ColumnDefault, ColumnMapping, parse_default, parse_delimiter, parse_encoding, parse_map,
 };
+use crate::time::Zone;
 
 /// The format of a CSV file or a workbook.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -48,7 +49,7 @@ impl From<&LayoutFlags> for Layout {
 }
 
 /// The options of a user import.
-#[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct UserImportFlags {
     /// Users: the system whose headers the file has, or `none` for Bailiwick's own [default:
     /// detected from the header]
@@ -61,16 +62,60 @@ pub struct UserImportFlags {
     /// inferred from the other dates]
     #[arg(long, value_name = "ORDER", value_parser = date_order_parser(), conflicts_with = "resume")]
     pub date_order: Option<DateOrder>,
-    /// Users: read columns such as Store, Group and End date [default: only if a new user has no
-    /// other place]
+    /// Users: read columns such as Store, Group and End date [default: if the file needs them]
     #[arg(long, conflicts_with = "resume")]
     pub staff_list: bool,
+    /// Users: the time zone of the dates, or `local` for each store's own [default: `local` with
+    /// --sync, otherwise UTC]
+    #[arg(long, value_name = "ZONE", conflicts_with = "resume")]
+    pub time_zone: Option<Zone>,
+    /// Users: make the file the truth about the people in it, and end their other jobs
+    #[arg(long, conflicts_with = "resume")]
+    pub sync: bool,
+    /// With --sync: what happens to the staff of the --where stores whom the file does not list
+    #[arg(long, value_name = "ACTION", value_enum, requires_all = ["sync", "selector"])]
+    pub missing: Option<Missing>,
+    /// With --missing: the stores whose staff the file lists; `store list --help` has the syntax
+    #[arg(long = "where", value_name = "SELECTOR", requires = "missing")]
+    pub selector: Option<Selector>,
+    /// With --sync: remove nobody from this user group (repeatable)
+    #[arg(long, value_name = "GROUP", requires = "sync")]
+    pub keep_group: Vec<String>,
+    /// With --sync: end the loans that no row lists
+    #[arg(long, requires = "sync")]
+    pub end_loans: bool,
+    /// With --sync: stop if more people would leave [default: 5, or a tenth of the staff if that is
+    /// more]
+    #[arg(long, value_name = "N", requires = "sync")]
+    pub max_leavers: Option<u64>,
 }
 
-impl From<UserImportFlags> for UserOptions {
-    fn from(flags: UserImportFlags) -> Self {
-        let UserImportFlags { provider, reactivate, date_order, staff_list } = flags;
-        Self { provider, reactivate, date_order, staff_list }
+/// The value of `--missing`.
+#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Missing {
+    /// Suspend them
+    Suspend,
+}
+
+impl From<&UserImportFlags> for UserOptions {
+    fn from(flags: &UserImportFlags) -> Self {
+        let sync = flags.sync.then(|| SyncOptions {
+            suspend_missing: flags
+                .missing
+                .and(flags.selector.as_ref())
+                .map(|it| it.as_str().to_owned()),
+            keep_groups: flags.keep_group.clone(),
+            end_loans: flags.end_loans,
+            max_leavers: flags.max_leavers,
+        });
+        Self {
+            provider: flags.provider,
+            reactivate: flags.reactivate,
+            date_order: flags.date_order,
+            staff_list: flags.staff_list,
+            time_zone: flags.time_zone.clone(),
+            sync,
+        }
     }
 }
 

@@ -70,6 +70,9 @@ pub struct Job {
     pub batches: usize,
     /// The number of batches that are applied, from the first.
     pub applied: usize,
+    /// The number of batches in earlier plans of this job, whose request IDs are not used again.
+    #[serde(default)]
+    pub replaced: usize,
     /// The attempt. It is raised when a batch was refused, so that the next try isn't the same
     /// request.
     #[serde(default)]
@@ -180,6 +183,7 @@ mod tests {
             reason: None,
             batches: 3,
             applied: 1,
+            replaced: 0,
             attempt: 0,
         };
         job.save(&directory).expect("written");

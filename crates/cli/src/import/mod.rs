@@ -10,9 +10,10 @@ pub mod trial;
 use std::fs;
 use std::path::Path;
 
+use bailiwick_admin::backend::Writer;
 use bailiwick_admin::import::openapi::DOCUMENT_BYTES_MAX;
 use bailiwick_admin::import::{
-    self, Batch, ImportKind, Layout, OptionSyntax, ParsedFile, Validation,
+    self, Batch, Deferral, ImportKind, Layout, Notes, OptionSyntax, ParsedFile, Previews,
 };
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
@@ -28,6 +29,7 @@ pub(crate) use self::job::{Job, directory as jobs_directory};
 pub(crate) use self::result::ImportResult;
 use self::result::{EmptyFile, InvalidFile, LocatedError, Previewed, Validated};
 use crate::args::{Import, OpenApiFlags};
+use crate::confirm;
 use crate::context::Context;
 use crate::escape::{safe, safe_json};
 use crate::exit::CliError;
@@ -35,7 +37,6 @@ use crate::input::{csv_error, file_error, is_stdin, read_at_most, read_table_fil
 use crate::new_file::NewFile;
 use crate::out::Out;
 use crate::write::{PreviewResult, Refusal};
-use crate::{confirm, write};
 
 /// What the trial of an import, or of a change of the cluster's members, has shown.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -111,7 +112,8 @@ impl<'a> Source<'a> {
         }
         let layout = Layout {
             openapi: (&args.openapi).into(),
-            users: args.users.into(),
+            users: (&args.users).into(),
+            deferral: deferral(context),
             labels: (&args.labels).into(),
             syntax: if args.corrections.is_some() {
                 OptionSyntax::Form
@@ -151,20 +153,11 @@ impl<'a> Source<'a> {
         }
         Ok(Self { path, bytes, sha256, layout })
     }
+}
 
-    /// Reads the rows, and validates them against the organisation.
-    async fn validate(
-        &self,
-        context: &Context<'_>,
-        org: &OrgCode,
-        kind: ImportKind,
-    ) -> Result<(ParsedFile, Validation), CliError> {
-        let in_file = |error| csv_error(self.path, error);
-        let file =
-            import::read(context, org, kind, &self.bytes, &self.layout).await.map_err(in_file)?;
-        let validation = import::validate(context, org, &file).await.map_err(in_file)?;
-        Ok((file, validation))
-    }
+fn deferral(context: &Context<'_>) -> Option<Deferral> {
+    let proposal = context.proposing.map(|_| Deferral::Proposal);
+    context.scheduling.map(|_| Deferral::Schedule).or(proposal)
 }
 
 /// Reads the file to import. Reading stops once it exceeds the size limit.
@@ -184,12 +177,9 @@ async fn start(
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
     let org = context.org().await?;
-    let (mut file, mut validation) = source.validate(context, &org, args.kind).await?;
-    if validation.needs_staff_list(&file) {
-        // The job keeps the option, since its users are no longer new when it is resumed.
-        source.layout.users.staff_list = true;
-        (file, validation) = source.validate(context, &org, args.kind).await?;
-    }
+    let read =
+        import::read_and_validate(context, &org, args.kind, &source.bytes, &mut source.layout);
+    let (file, validation) = read.await.map_err(|error| csv_error(source.path, error))?;
 
     if let Some(error) = &validation.incomplete {
         out.note(&format!("could not validate the remaining rows against the cluster: {error}"))?;
@@ -203,7 +193,7 @@ async fn start(
         return Ok(ImportResult::Invalid(InvalidFile::new(errors, &file.notes)));
     }
     let batches = file.batches(&org).map_err(|error| csv_error(source.path, error))?;
-    if batches.is_empty() && !dry_run {
+    if batches.is_empty() && file.notes.rows == 0 && !dry_run {
         return Ok(ImportResult::Empty(EmptyFile::new(source.path)));
     }
     if !out.json {
@@ -211,14 +201,19 @@ async fn start(
             out.note(&line)?;
         }
     }
+
     // Rows that are valid one by one may still break a rule together, such as AG-26.
     let commands: Vec<Command> = batches.iter().map(|batch| batch.command.clone()).collect();
     crate::files::require_support(context, &commands).await?;
-    let preview = if can_be_previewed(&commands) {
-        Some(write::ask_preview(context, &commands, false, context.newest().await).await?)
-    } else {
-        None
-    };
+    let previews = Previews::new(&file, &batches);
+    let sent = send::as_sent(context, &commands, &previews)?;
+    let preview = preview(context, &sent, &file.notes).await?;
+    if preview.is_none()
+        && let Some(rejection) = previews.validate(context, &sent).await?
+    {
+        return Ok(ImportResult::Refused(Refusal(rejection)));
+    }
+
     if dry_run {
         return Ok(dry_run_result(file, batches.len(), preview));
     }
@@ -231,11 +226,30 @@ async fn start(
             return Err(CliError::Local(message.to_owned()));
         }
         Some(preview) => confirm::review(context, &commands, preview, true, out).await?,
-        None => confirm::without_preview(context, &commands, out).await?,
+        None => {
+            if confirm::is_interactive(context) {
+                confirm::note_warnings(&file.notes.warnings, out)?;
+            }
+            confirm::without_preview(context, &commands, out).await?;
+        }
     }
     let job = new_job(context, &file, org, source, &batches).await?;
     let impact = preview.map(|preview| ImpactReport::from(&preview.impact));
     send::submit_remaining(context, job, &batches, file, impact, out).await
+}
+
+/// Returns `None` if the import is too large for one preview.
+async fn preview(
+    context: &Context<'_>,
+    sent: &[Command],
+    notes: &Notes,
+) -> Result<Option<PreviewReply>, CliError> {
+    if !can_be_previewed(sent) {
+        return Ok(None);
+    }
+    let mut reply = Writer::preview(context, sent, true).await?;
+    reply.warnings.splice(..0, notes.warnings.iter().cloned());
+    Ok(Some(reply))
 }
 
 fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply>) -> ImportResult {
@@ -247,7 +261,12 @@ fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply
                 "no validation errors in {}, but {TOO_LARGE}",
                 counted(notes.keys, file.kind.noun().trim_end_matches('s'))
             );
-            ImportResult::Validated(Box::new(Validated { message, batches, notes }))
+            ImportResult::Validated(Box::new(Validated {
+                message,
+                batches,
+                warnings: notes.warnings.clone(),
+                notes,
+            }))
         }
     }
 }
@@ -274,7 +293,7 @@ async fn new_job(
         maps: layout.maps.iter().map(|map| format!("{}={}", map.ours, map.theirs)).collect(),
         ignored: layout.ignored.clone(),
         defaults: layout.defaults.iter().map(|it| format!("{}={}", it.column, it.value)).collect(),
-        users: layout.users,
+        users: layout.users.clone(),
         labels: layout.labels.clone(),
         delimiter: layout.delimiter.map(char::from),
         encoding: layout.encoding.map(|encoding| encoding.name().to_owned()),
@@ -283,6 +302,7 @@ async fn new_job(
         reason: context.common.reason.clone(),
         batches: batches.len(),
         applied: 0,
+        replaced: 0,
         attempt: 0,
     })
 }

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::exit::Exit;
 use crate::render::{Render, Text};
+use crate::widening::note_warnings;
 use crate::write::{PreviewResult, Refusal, exit_code, rejection, serialize_outcome};
 
 /// Maximum number of errors printed as text; `--errors FILE` and `--json` have all.
@@ -187,12 +188,14 @@ impl Render for Previewed {
 pub(crate) struct Validated {
     pub message: String,
     pub batches: usize,
+    pub warnings: Vec<String>,
     pub notes: Notes,
 }
 
 impl Render for Validated {
     fn render(&self, text: &mut Text) {
         text.line(&self.message);
+        note_warnings(text, &self.warnings);
         text.line("nothing was changed");
     }
 }
@@ -218,16 +221,19 @@ pub(crate) struct Completed {
 impl Render for Completed {
     fn render(&self, text: &mut Text) {
         let job = self.job;
-        if let (Some(receipt), Some(revision)) = (&self.receipt, self.revision) {
-            let unchanged = if self.changed { "" } else { "nothing to change · " };
-            let (rows, seconds) = (counted(self.notes.rows, "row"), self.elapsed_ms as f64 / 1e3);
-            text.line(format!(
-                "{unchanged}{rows} in {seconds:.1} s · revision {revision} · receipt {receipt} · \
-                 job {job}"
-            ));
-        } else {
-            text.line(format!("job {job} is already complete"));
+        let rows = counted(self.notes.rows, "row");
+        let seconds = self.elapsed_ms as f64 / 1e3;
+        let unchanged = if self.changed { "" } else { "nothing to change · " };
+        let receipt =
+            self.receipt.as_ref().map(|it| format!(" · receipt {it}")).unwrap_or_default();
+
+        match self.revision {
+            Some(revision) => text.line(format!(
+                "{unchanged}{rows} in {seconds:.1} s · revision {revision}{receipt} · job {job}"
+            )),
+            None => text.line(format!("job {job} is already complete")),
         }
+        text.lines(self.notes.sync_summary().as_slice());
         for warning in &self.warnings {
             text.note(format!("warning: {warning}"));
         }

@@ -1,7 +1,8 @@
-//! Resumes an interrupted import with the same file, batches and request IDs.
+//! Resumes an interrupted import with the same file, batches and request IDs. A list of users is
+//! planned again instead, because its batches depend on what is already applied.
 
 use bailiwick_admin::import::limits::Limits;
-use bailiwick_admin::import::{self, Layout, OptionSyntax};
+use bailiwick_admin::import::{self, ImportKind, Layout, OptionSyntax};
 use bailiwick_admin::parse::{ParseError, parse_default, parse_encoding, parse_map};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::limits::REQUEST_KEPT_MS;
@@ -9,7 +10,7 @@ use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::job::Job;
 use super::result::ImportResult;
-use super::{digest, jobs_directory, read_source, send};
+use super::{deferral, digest, jobs_directory, read_source, send};
 use crate::args::Import;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -23,7 +24,7 @@ pub(super) async fn resume(
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
     context.writable()?;
-    let job = Job::load(&jobs_directory(context.api)?, id)?;
+    let mut job = Job::load(&jobs_directory(context.api)?, id)?;
     check_resumable(context, &job, args.kind.name()).await?;
     if args.file.is_none() && job.read_stdin() {
         return Err(CliError::Usage(format!(
@@ -40,21 +41,47 @@ pub(super) async fn resume(
         ));
     }
     let layout = layout(&job).map_err(|error| CliError::Local(error.to_string()))?;
+    let mut layout = Layout { deferral: deferral(context), ..layout };
     if layout.openapi.prune {
         return Err(CliError::Usage(format!(
             "cannot resume job {id}, because --prune could now remove other endpoints: import the \
              file again without --resume (unchanged rows have no effect)"
         )));
     }
-    let file = import::read(context, &job.org, args.kind, &bytes, &layout)
-        .await
-        .map_err(|error| csv_error(path, error))?;
-    let batches = file.batches(&job.org).map_err(|error| csv_error(path, error))?;
-    if batches.len() != job.batches || !file.errors.is_empty() {
+
+    let in_file = |error| csv_error(path, error);
+    let is_replanned =
+        args.kind == ImportKind::Users && job.applied < job.batches && layout.deferral.is_none();
+    let file = if is_replanned {
+        let read = import::read_and_validate(context, &job.org, args.kind, &bytes, &mut layout);
+        let (mut file, validation) = read.await.map_err(in_file)?;
+        file.errors = validation.errors;
+        file
+    } else {
+        import::read(context, &job.org, args.kind, &bytes, &layout).await.map_err(in_file)?
+    };
+    let mut batches = file.batches(&job.org).map_err(in_file)?;
+
+    if let Some(error) = file.errors.first() {
+        return Err(file_error(
+            path,
+            format!("line {error}; cannot resume job {id}: {}", restart_advice(&job)),
+        ));
+    }
+    if is_replanned {
+        job = Job {
+            replaced: job.replaced + job.batches,
+            batches: batches.len(),
+            applied: 0,
+            attempt: 0,
+            ..job
+        };
+    } else if job.applied == job.batches {
+        batches.clear();
+    } else if batches.len() != job.batches {
         return Err(CliError::Local(format!(
             "cannot resume job {id}: the file now splits into different batches, because some \
-             users have already joined their groups or been suspended, some stores already have \
-             their hours, or the client version has changed; {}",
+             of its changes have been made since, or the client version has changed; {}",
             restart_advice(&job)
         )));
     }
@@ -103,7 +130,8 @@ fn layout(job: &Job) -> Result<Layout, ParseError> {
         maps: job.maps.iter().map(|text| parse_map(text)).collect::<Result<_, _>>()?,
         ignored: job.ignored.clone(),
         defaults: job.defaults.iter().map(|text| parse_default(text)).collect::<Result<_, _>>()?,
-        users: job.users,
+        users: job.users.clone(),
+        deferral: None,
         labels: job.labels.clone(),
         syntax: OptionSyntax::Flags,
         survey: None,

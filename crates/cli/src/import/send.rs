@@ -4,9 +4,10 @@ use std::path::Path;
 use std::time::Instant;
 
 use bailiwick_admin::backend::SubmitOutcome;
-use bailiwick_admin::import::{Batch, ParsedFile};
+use bailiwick_admin::import::{Batch, ParsedFile, Previews};
 use bailiwick_admin::request_id;
 use bailiwick_admin::results::change::ImpactReport;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::counted;
 
 use super::job::Job;
@@ -16,7 +17,20 @@ use crate::context::Context;
 use crate::exit::CliError;
 use crate::out::Out;
 use crate::progress::Progress;
-use crate::write;
+use crate::{proposing, write};
+
+/// The commands as they are sent. A sync's suspensions take effect at once, even if it is proposed.
+pub(super) fn as_sent(
+    context: &Context<'_>,
+    commands: &[Command],
+    previews: &Previews,
+) -> Result<Vec<Command>, CliError> {
+    let mut sent = commands.to_vec();
+    for command in sent.iter_mut().skip(previews.suspensions) {
+        *command = proposing::wrapped(context, command)?;
+    }
+    Ok(sent)
+}
 
 /// Submits the batches that aren't applied yet. `impact` is that of the whole import.
 pub(super) async fn submit_remaining(
@@ -36,7 +50,7 @@ pub(super) async fn submit_remaining(
             None
         }
     };
-    let total = batches.len();
+    let total = job.batches;
     out.note(&format!(
         "job {}: {} {} into organisation `{}` in {total} {}",
         job.job,
@@ -48,9 +62,15 @@ pub(super) async fn submit_remaining(
     let started = Instant::now();
     let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
     let progress = Progress::new(rows_done as u64, file.rows.len() as u64, "rows", out);
-    let (mut any_changed, mut all_warnings, mut last) = (false, Vec::new(), None);
+    let suspensions = Previews::new(&file, batches).suspensions;
+    let unproposed = Context { org: context.org.clone(), proposing: None, ..*context };
+
+    let mut any_changed = false;
+    let mut all_warnings = file.notes.warnings.clone();
+    let mut last = None;
     for (number, batch) in (1..).zip(batches).skip(job.applied) {
-        let id = request_id::for_import_batch(job.job, number, job.attempt);
+        let id = request_id::for_import_batch(job.job, job.replaced + number, job.attempt);
+        let context = if number <= suspensions { &unproposed } else { context };
         let outcome =
             write::submit(context, &batch.command, id, Some(job.job), job.reason.clone()).await?;
         let SubmitOutcome::Committed { receipt, revision, changed, warnings } = outcome else {
@@ -75,8 +95,11 @@ pub(super) async fn submit_remaining(
         save(&job, directory.as_deref(), out)?;
 
         let rows = batch.rows.len() as u64;
-        // Memberships and opening hours follow their rows, in batches of their own.
-        let content = if rows == 0 { "related changes".to_owned() } else { counted(rows, "row") };
+        let content = match rows {
+            _ if number <= suspensions => "suspensions".to_owned(),
+            0 => "related changes".to_owned(),
+            _ => counted(rows, "row"),
+        };
         let line = format!("batch {number} of {total}: {content}, revision {revision}");
         progress.batch(&line, rows, out)?;
         if let Some(on_batch) = out.on_batch {
@@ -85,7 +108,11 @@ pub(super) async fn submit_remaining(
         last = Some((receipt, revision));
     }
     progress.end();
-    let (receipt, revision) = last.unzip();
+
+    let (receipt, mut revision) = last.unzip();
+    if total == 0 {
+        revision = Some(context.newest().await);
+    }
     Ok(ImportResult::Completed(Box::new(Completed {
         job: job.job,
         batches: total,

@@ -30,6 +30,7 @@ fn history(fake: &Fake, object: &str) -> Vec<String> {
 #[test]
 fn imports_and_policy_files_show_who_joined_a_group() {
     let fake = after(&["user-group create Leads", "user-group create Pickers"]);
+    fake.state.borrow_mut().cluster_version = fake.cluster_version.get();
     let rows = "id,name,groupName\nbo,Bo,Pickers\ncy,Cy,Leads\n";
     imported(&fake, "users --default place=zone:north", rows);
     let file = fake.jobs.path().join("acme.yaml").display().to_string();

@@ -44,6 +44,7 @@ mod rule_reports;
 mod rules;
 mod schedules;
 mod staff_lists;
+mod staff_sync;
 mod store_sheets;
 mod strict_input;
 mod temporary_places;

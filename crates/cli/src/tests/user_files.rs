@@ -295,14 +295,17 @@ fn um_18_several_groups_in_rows_or_in_a_cell() {
 }
 
 #[test]
-fn um_18_repeated_rows_add_places_but_must_agree_otherwise() {
+fn um_18_repeated_rows_add_places_but_must_agree_on_the_person() {
     let fake = acme();
     let text = "email,accessibleEntities\nbo@acme.example,\nbo@acme.example,store:east-1\n\
                 bo@acme.example,store:north-7\nbo@acme.example,\n";
     imported(&fake, "users --default place=org", text);
     assert_eq!(user(&fake, "bo-acme.example", &["places"]), r#"["store:east-1","store:north-7"]"#);
     let text = "email,active\nann@acme.example,yes\nann@acme.example,no\n";
-    refused(&fake, "users", text, &["line 2 has a different active"]);
+    imported(&fake, "users", text);
+    assert_eq!(user(&fake, "ann", &["active"]), "true");
+    let text = "email,name\nann@acme.example,Ann\nann@acme.example,Anna\n";
+    refused(&fake, "users", text, &["line 2 has a different name"]);
 }
 
 #[test]
@@ -324,7 +327,7 @@ fn um_18_what_a_directory_owns_is_reported_with_its_line() {
 
     let text = "email,name,mobile,groupName,active\n\nann@acme.example,Anna,555,Desk,no\n";
     let parts = [":3: name: directory `hr`", ":3: mobile: directory", ":3: groupName: directory"];
-    refused(&fake, "users", text, &parts);
+    refused(&fake, "users", &text.replace(",no", ",yes"), &parts);
     imported(&fake, "users --ignore name --ignore mobile --ignore groupName", text);
     assert_eq!(user(&fake, "ann", &["name", "active"]), "Ann false");
     assert_eq!(

@@ -9,14 +9,15 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, RequestId, Revision};
 use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::{
-    OutcomeReply, PreviewReply, PreviewRequest, Receipt, SubmitRequest, encode_command,
+    OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, SubmitRequest,
+    encode_command,
 };
 use bailiwick_rpc::call::{DiffRequest, OutcomeRequest};
 use bailiwick_rpc::identity::CallerIdentity;
 use parking_lot::Mutex;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::to_call_error;
+use super::{Planned, to_call_error};
 use crate::service::{Service, WriteOptions};
 
 /// How long one batch is retried while the caller's write rate is exceeded or the leader changes.
@@ -44,6 +45,21 @@ impl Service {
         let writer = self.writer(caller, revision);
         let preview = async move { writer.try_preview(&commands, true).await };
         AbortOnDropHandle::new(self.0.pdp.admission().pool().runtime().spawn(preview)).await?
+    }
+
+    /// Validates the batches of an import that is too large for one preview.
+    pub async fn validate_import(
+        &self,
+        caller: &CallerIdentity,
+        planned: &Planned,
+    ) -> Result<Result<Option<RejectionBody>, CallError>, Error> {
+        let writer = self.writer(caller, planned.revision);
+        let previews = planned.previews.clone();
+        let commands = planned.commands.clone();
+
+        let validation = async move { previews.validate(&writer, &commands).await };
+        Ok(AbortOnDropHandle::new(self.0.pdp.admission().pool().runtime().spawn(validation))
+            .await?)
     }
 
     /// Submits commands in order, and stops at the first that is not committed. Their audit log

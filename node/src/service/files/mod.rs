@@ -10,7 +10,7 @@ mod policy_tests;
 use bailiwick_admin::backend::CallError;
 use bailiwick_admin::export::{ExportKind, ExportTable};
 use bailiwick_admin::import::limits::Limits;
-use bailiwick_admin::import::{self, ImportError, ImportKind, Layout, Notes};
+use bailiwick_admin::import::{self, ImportError, ImportKind, Layout, Notes, Previews};
 use bailiwick_admin::policy_file::{self, ApplyOptions, Caller, PolicyFileError};
 use bailiwick_admin::policy_tests::TestFileError;
 use bailiwick_admin::submit;
@@ -97,6 +97,8 @@ pub struct Planned {
     pub notes: Option<Notes>,
     /// Warnings that the cluster cannot derive from the commands.
     pub warnings: Vec<String>,
+    /// How the batches of an import depend on each other.
+    pub previews: Previews,
 }
 
 impl Planned {
@@ -108,6 +110,7 @@ impl Planned {
             can_be_previewed,
             notes,
             warnings: Vec::new(),
+            previews: Previews::default(),
         }
     }
 }
@@ -230,16 +233,19 @@ impl Service {
             if !matches!(kind, ImportKind::OpenApi) {
                 check_lines(&file)?;
             }
-            let layout = Layout { limits: TABLE_LIMITS, ..layout };
-            // The view answers at once, so these futures never wait.
-            let file = block_on(import::read(seen, &seen.org, kind, &file, &layout))?;
-            let errors = block_on(import::validate(seen, &seen.org, &file))?.errors;
-            if !errors.is_empty() {
-                return Err(ImportError::InvalidRows(errors).into());
+            let mut layout = Layout { limits: TABLE_LIMITS, ..layout };
+            // The view answers at once, so this future never waits.
+            let read = import::read_and_validate(seen, &seen.org, kind, &file, &mut layout);
+            let (file, validation) = block_on(read)?;
+            if !validation.errors.is_empty() {
+                return Err(ImportError::InvalidRows(validation.errors).into());
             }
+
             let batches = file.batches(&seen.org)?;
+            let previews = Previews::new(&file, &batches);
+            let warnings = file.notes.warnings.clone();
             let commands = batches.into_iter().map(|batch| batch.command).collect();
-            Ok(Planned::new(commands, seen, Some(file.notes)))
+            Ok(Planned { warnings, previews, ..Planned::new(commands, seen, Some(file.notes)) })
         };
         self.with_org_view(caller, org, At::Linearizable, plan).await
     }

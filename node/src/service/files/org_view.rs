@@ -98,8 +98,12 @@ impl Reader for OrgView {
         Ok(wall_clock())
     }
 
-    async fn has_version_2(&self) -> Result<bool, CallError> {
-        Ok(self.view.state.cluster_version >= ClusterVersion::V2)
+    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
+        Ok(self.view.state.cluster_version >= version)
+    }
+
+    async fn sees_all(&self) -> Result<bool, CallError> {
+        Ok(self.viewer.sees_all(&self.view.state, self.org.as_str()))
     }
 
     async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {

@@ -4,12 +4,13 @@
 mod draw;
 
 use bailiwick_admin::import::{ColumnUse, DateOrder, ImportKind, Provider};
+use bailiwick_policy::selector::Selector;
 use bailiwick_rpc::api::At;
 
 use super::answers::none_runs;
 use super::prelude::*;
 use super::records::transfer;
-use crate::cli::args::{Import, UserImportFlags};
+use crate::cli::args::{Import, Missing, UserImportFlags};
 use crate::cli::exit::Exit;
 use crate::cli::import::trial::{Trial, Valid, Verdict};
 use crate::console::effect::Effects;
@@ -18,12 +19,26 @@ use crate::console::stage::{Risk, summary};
 use crate::console::widgets::dialog::{Act, Confirm};
 use crate::console::widgets::form::suggest::rank;
 use crate::parse::{parse_default, parse_encoding, parse_switch};
+use crate::time::Zone;
 
 const TRIAL: QueryKey = QueryKey::Data(View::Import, 0);
 /// The panes.
 const COLUMNS: u8 = 0;
 const ROWS: u8 = 1;
 const PREVIEW: u8 = 2;
+
+/// The fields for a file of users.
+const USER_FIELDS: [&str; 9] = [
+    "--sync",
+    "--where",
+    "--keep-group",
+    "--end-loans",
+    "--max-leavers",
+    "--provider",
+    "--reactivate",
+    "--date-order",
+    "--time-zone",
+];
 
 #[derive(Clone, Debug, Default)]
 pub struct Wizard {
@@ -103,7 +118,7 @@ pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
     let mut lines = Vec::from_iter(kind.is_none().then_some(("type", "stores")));
     lines.extend(["file", "--reason", "--default", "--encoding"].map(|label| (label, "")));
     if kind.is_none_or(|kind| kind == ImportKind::Users) {
-        lines.extend([("--provider", ""), ("--reactivate", ""), ("--date-order", "")]);
+        lines.extend(USER_FIELDS.map(|label| (label, "")));
     }
     lines.push(("--sheet", ""));
     let title = format!("Import {}", kind.map_or("a file", ImportKind::name));
@@ -123,14 +138,7 @@ fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> 
         kind.filter(|kind| *kind != ImportKind::OpenApi).ok_or("choose what the file contains")?;
     let mut args = Import {
         file: Some(line("file").required()?.into()),
-        users: UserImportFlags {
-            provider: line("--provider").parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
-            reactivate: line("--reactivate").parse(parse_switch)?.unwrap_or_default(),
-            date_order: line("--date-order")
-                .parse(one_of(DateOrder::ALL.map(|it| (it.name(), it))))?,
-            // The operator sees the use of each column, and can change it.
-            staff_list: kind == ImportKind::Users,
-        },
+        users: user_flags(form, kind)?,
         corrections: Some(Vec::new()),
         ..transfer::import_args(kind)
     };
@@ -154,6 +162,36 @@ fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> 
     model.cursors.remove(&View::Import);
     go(model, View::Import);
     Ok(())
+}
+
+fn user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, String> {
+    let line = |label| form.entry_named(label);
+    let is_users = kind == ImportKind::Users;
+    let selector = line("--where").parse(str::parse::<Selector>)?;
+
+    let flags = UserImportFlags {
+        provider: line("--provider").parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
+        reactivate: line("--reactivate").parse(parse_switch)?.unwrap_or_default(),
+        date_order: line("--date-order").parse(one_of(DateOrder::ALL.map(|it| (it.name(), it))))?,
+        // The operator sees the use of each column, and can change it.
+        staff_list: is_users,
+        time_zone: line("--time-zone").parse(str::parse)?.or(is_users.then_some(Zone::Local)),
+        sync: line("--sync").parse(parse_switch)?.unwrap_or_default(),
+        missing: selector.as_ref().map(|_| Missing::Suspend),
+        selector,
+        keep_group: line("--keep-group").list(),
+        end_loans: line("--end-loans").parse(parse_switch)?.unwrap_or_default(),
+        max_leavers: line("--max-leavers").parse(str::parse::<u64>)?,
+    };
+
+    let needs_sync = flags.missing.is_some()
+        || !flags.keep_group.is_empty()
+        || flags.end_loans
+        || flags.max_leavers.is_some();
+    if needs_sync && !flags.sync {
+        return Err("Sync: turn it on, or clear the fields that apply only to a sync".to_owned());
+    }
+    Ok(flags)
 }
 
 fn args(model: &Model) -> Option<&Import> {
@@ -288,7 +326,8 @@ fn confirm(model: &mut Model, valid: &Valid) {
     let obstacle = match &valid.preview {
         _ if is_checking(model) => Err("the dry run has not finished"),
         Some(preview) if preview.rejected.is_some() => Err("the import would be rejected"),
-        _ if valid.batches == 0 => Err("the file has no rows"),
+        _ if valid.notes.rows == 0 && valid.batches == 0 => Err("the file has no rows"),
+        _ if valid.batches == 0 => Err("the file changes nothing"),
         _ => none_runs(model),
     };
     if let Err(why) = obstacle {
@@ -296,12 +335,16 @@ fn confirm(model: &mut Model, valid: &Valid) {
     }
     let theme = &model.theme;
     let mut text = vec![(format!("Import {}", objects(valid)), theme.title)];
+    text.extend(valid.notes.sync_summary().map(|summary| (summary, theme.text)));
     match &valid.preview {
         Some(preview) => {
             text.extend(summary::headline(theme, &preview.impact));
             text.extend(summary::warnings(theme, &preview.warnings));
         }
-        None => text.push((draw::TOO_LARGE.to_owned(), theme.warn)),
+        None => {
+            text.push((draw::TOO_LARGE.to_owned(), theme.warn));
+            text.extend(summary::warnings(theme, &valid.notes.warnings));
+        }
     }
     if valid.batches > 1 {
         text.push((

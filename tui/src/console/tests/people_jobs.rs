@@ -220,3 +220,54 @@ fn an_invitation_is_mailed_on_request_once_it_is_valid() {
     assert_shows(&driver, &["Press m to email it to kim@harbour.example"], &["mailed"]);
     assert_shows(driver.press("m"), &["mailed the code to kim@harbour.example", "bw_"], &[]);
 }
+
+#[test]
+fn job_the_hr_file_is_synced_from_the_wizard() {
+    let mut driver = signed_in("ines");
+    let file = driver.world.jobs.path().join("rows.csv");
+    std::fs::write(&file, "id,Store,Group\ntess,north-8,Cashiers\n").unwrap();
+
+    driver.press("3 i").type_text(&file.display().to_string());
+    driver.press("tab tab tab tab").type_text("on");
+    for _ in 0..12 {
+        if driver.model.overlay.is_some() {
+            driver.press("enter");
+        }
+    }
+    assert_shows(driver.press("right right"), &["0 joiners, 1 mover, 0 leavers, 0 rehires"], &[]);
+    driver.press("enter y");
+
+    let refunds = [("north-4", 5), ("north-8", 5), ("north-8", 500)];
+    let permitted = refunds.map(|(store, amount)| may_refund(&driver, 0, "tess", store, amount));
+    assert_eq!(permitted, [false, true, false], "{}", driver.screen());
+}
+
+#[test]
+fn a_scheduled_loan_lasts_from_its_due_time() {
+    let mut driver = signed_in("nora");
+    driver.press("3 /").type_text("kim").press("enter +").type_text("cashiers").press("enter");
+    driver.type_text("north-8").press("enter").type_text("7d").press("enter");
+    driver.press("p @").type_text("10d").press("enter enter").seconds(1);
+    driver.press("enter y").seconds(1);
+
+    run_schedule(&driver.world);
+    let by_day = [16, 18].map(|days| may_refund(&driver, days, "kim", "north-8", 50));
+    assert_eq!(by_day, [true, false], "{}", driver.screen());
+}
+
+#[test]
+fn a_loans_last_day_is_the_hosts_own() {
+    let mut driver = signed_in("ines");
+    run(&driver.world, "store edit north-8 --time-zone Asia/Tokyo");
+
+    driver.press("3 /").type_text("kim").press("enter +").type_text("cashiers").press("enter");
+    driver.type_text("north-8").press("enter").type_text("2027-03-26").press("enter");
+    apply(&mut driver);
+
+    let org = driver.world.org(ORG);
+    let loan = org.attachments.placed_memberships(&id("kim")).first().expect("a loan");
+    assert_eq!(
+        loan.bounds.not_after.map(crate::time::moment).as_deref(),
+        Some("2027-03-26T15:00:00Z")
+    );
+}

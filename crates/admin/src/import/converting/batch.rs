@@ -12,8 +12,7 @@ use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::api::encode_command;
 
 use super::parsed::{ParsedFile, Rows};
-use super::users::{self, status};
-use super::{openapi, openings};
+use super::{openapi, openings, users};
 use crate::import::error::ImportError;
 use crate::submit::BATCH_BYTES_MAX;
 
@@ -29,6 +28,10 @@ impl ParsedFile {
     /// The batches that import the file, in order. A store, its labels and its access group are in
     /// the same one.
     pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
+        if let (Rows::Users(rows), Some(leavers)) = (&self.rows, &self.sync) {
+            return users::sync_batches(rows, leavers, org);
+        }
+
         let end = self.rows.len();
         let last = openapi::removals(&self.pruned, org)
             .into_iter()
@@ -60,19 +63,10 @@ impl ParsedFile {
 
 /// Returns the batches in order. Fails only if a single row is too large.
 pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
-    let Rows::Users(users) = rows else { return row_batches(rows, org) };
-    let command =
-        |range: Range<usize>| users::batch_command(users.get(range).unwrap_or_default(), org);
-    let without_rows = |commands: Vec<Command>, at: usize| {
-        commands.into_iter().map(move |command| Batch { command, rows: at..at })
-    };
-    // Leavers lose their access before a row can extend it, and users exist before they join
-    // groups.
-    Ok(without_rows(status::separate_commands(users, org, false), 0)
-        .chain(split(users.len(), BATCH_BYTES_MAX, &command)?)
-        .chain(without_rows(status::separate_commands(users, org, true), users.len()))
-        .chain(without_rows(users::membership_commands(users, org), users.len()))
-        .collect())
+    match rows {
+        Rows::Users(rows) => users::batches(rows, org),
+        rows => row_batches(rows, org),
+    }
 }
 
 /// Like [`batches`], with only the commands whose rows can be validated.
@@ -99,7 +93,7 @@ pub(super) fn split(
 }
 
 /// Halves a range until each encoded command has at most `bytes_max` bytes.
-fn push_batches(
+pub(super) fn push_batches(
     command_for: &dyn Fn(Range<usize>) -> Command,
     range: Range<usize>,
     bytes_max: usize,

@@ -10,6 +10,7 @@ use std::collections::HashMap;
 use bailiwick_policy::labels::{LabelEdits, LabelValue, Labels, edited, size_in_bytes};
 use bailiwick_policy::limits::LABELS_BYTES_MAX;
 use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::version::ClusterVersion;
 
 use self::columns::LabelColumn;
 use super::parsed::ParsedFile;
@@ -61,7 +62,7 @@ pub(super) async fn fall_back(
     file: &mut ParsedFile,
     layout: &Layout,
 ) -> Result<(), ImportError> {
-    if file.labels.is_empty() || reader.has_version_2().await? {
+    if file.labels.is_empty() || reader.has_version(ClusterVersion::V2).await? {
         return Ok(());
     }
     if !layout.labels.is_empty() {

@@ -24,6 +24,10 @@ const SIMILAR_SHOWN_MAX: usize = 20;
 /// How many users a line of the text form names.
 const USERS_NAMED: usize = 5;
 
+/// The notes that a sync always counts.
+const SYNC_NOTES: [UserNote; 4] =
+    [UserNote::Joiner, UserNote::Mover, UserNote::Leaver, UserNote::Rehire];
+
 /// What an import does with a user, besides copying the row.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum UserNote {
@@ -38,6 +42,15 @@ pub enum UserNote {
     DatesUnused,
     PeriodKept,
     PeriodOver,
+    RowInactive,
+    OtherJobsKept,
+    GroupsSpread,
+    Joiner,
+    Mover,
+    Leaver,
+    Rehire,
+    LoansEnded,
+    Skipped,
 }
 
 impl UserNote {
@@ -54,6 +67,15 @@ impl UserNote {
             Self::DatesUnused => "dates_unused",
             Self::PeriodKept => "period_kept",
             Self::PeriodOver => "period_over",
+            Self::RowInactive => "row_inactive",
+            Self::OtherJobsKept => "other_jobs_kept",
+            Self::GroupsSpread => "groups_spread",
+            Self::Joiner => "joiners",
+            Self::Mover => "movers",
+            Self::Leaver => "leavers",
+            Self::Rehire => "rehires",
+            Self::LoansEnded => "loans_ended",
+            Self::Skipped => "skipped",
         }
     }
 
@@ -68,8 +90,17 @@ impl UserNote {
             Self::AddressChanged => "known by their external ID, and given a new address",
             Self::ExternalIdSkipped => "external ID skipped, as it needs cluster version 2",
             Self::DatesUnused => "dates not applied, because the row names no group",
-            Self::PeriodKept => "dates not applied, because they are already in the group",
+            Self::PeriodKept => "already in the group with other dates, which stay",
             Self::PeriodOver => "not added to the group, because the end date has passed",
+            Self::RowInactive => "an inactive row grants nothing, but another row is active",
+            Self::OtherJobsKept => "keep jobs or dates that the file does not list",
+            Self::GroupsSpread => "hold a group at a place that no row names together with it",
+            Self::Joiner => "joiners",
+            Self::Mover => "movers",
+            Self::Leaver => "leavers",
+            Self::Rehire => "rehires, who stay suspended",
+            Self::LoansEnded => "a loan ends, or ends earlier",
+            Self::Skipped => "skipped, as an owner, a service account or a removed user",
         }
     }
 }
@@ -110,6 +141,12 @@ pub struct Notes {
     pub hints: Vec<String>,
     /// Whether the file has the columns of a staff list, and they were not read.
     pub(super) has_unread_staff_columns: bool,
+    /// Whether those columns would give jobs, not only places.
+    pub(super) has_unread_jobs: bool,
+    pub(super) lists_existing_users: bool,
+    pub(super) is_sync: bool,
+    /// The warnings that the cluster cannot derive from the import's commands.
+    pub warnings: Vec<String>,
     /// The IDs of the users that each note applies to.
     pub users: BTreeMap<UserNote, Vec<String>>,
     /// The number of endpoints that no resource, scope or permission grants, and that are not open.
@@ -149,6 +186,22 @@ impl Notes {
         self.resources.values().filter(|names| names.len() > 1).collect()
     }
 
+    /// For a sync, `2 joiners, 1 mover, 0 leavers, 0 rehires`.
+    pub fn sync_summary(&self) -> Option<String> {
+        let counts = SYNC_NOTES.map(|note| {
+            let count = self.users.get(&note).map_or(0, Vec::len);
+            counted(count as u64, note.key().trim_end_matches('s'))
+        });
+        self.is_sync.then(|| counts.join(", "))
+    }
+
+    /// Repeats a note about some users as a warning, with a remedy.
+    pub(super) fn warn_of(&mut self, note: UserNote, remedy: &str) {
+        if let Some(ids) = self.users.get(&note) {
+            self.warnings.push(format!("these users {}: {}; {remedy}", note.text(), name(ids)));
+        }
+    }
+
     /// Lists the ignored columns, if there are any.
     pub fn describe_unused_columns(&self) -> Option<String> {
         let word = if self.unused_columns.len() == 1 { "column" } else { "columns" };
@@ -171,11 +224,9 @@ impl Notes {
         let defaults = self.defaults.iter().map(|DefaultNote { column, value, rows }| {
             format!("{rows} × {column} is the default, `{}`", abbreviate(value))
         });
-        let users = self.users.iter().map(|(note, ids)| {
-            let named: Vec<&str> = ids.iter().take(USERS_NAMED).map(String::as_str).collect();
-            let more = if ids.len() > USERS_NAMED { " · …" } else { "" };
-            format!("{} × {}: {}{more}", ids.len(), note.text(), named.join(" · "))
-        });
+        let users = self.users.iter();
+        let users =
+            users.map(|(note, ids)| format!("{} × {}: {}", ids.len(), note.text(), name(ids)));
         let label = |(key, header): &(String, String)| match header.strip_prefix("label.") {
             unprefixed if unprefixed.unwrap_or(header) == key => key.clone(),
             _ => format!("{key} from `{}`", abbreviate(header)),
@@ -203,6 +254,7 @@ impl Notes {
             first.push_str(&format!(", {} merged", counted(self.merged, "row")));
         }
         let mut lines = vec![first];
+        lines.extend(self.sync_summary().map(|summary| format!("  {summary}")));
         if self.lines_above_header > 0 {
             lines.push(format!(
                 "  ignored {} above the header",
@@ -283,7 +335,8 @@ struct NotesRecord<'a> {
     defaults: &'a [DefaultNote],
     /// What was assumed about the file, and how to read ignored columns, in words.
     assumed: Vec<String>,
-    /// User IDs by what happens to them, such as `suspended` or `left_suspended`.
+    /// User IDs by what happens to them, such as `suspended` or `left_suspended`. A sync always
+    /// has `joiners`, `movers`, `leavers` and `rehires`.
     users: BTreeMap<&'static str, &'a [String]>,
     /// The number of names whose tabs and line breaks were replaced with a space.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -307,6 +360,10 @@ impl JsonSchema for Notes {
 
 impl Serialize for Notes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut users: BTreeMap<_, &[String]> = BTreeMap::new();
+        users.extend(SYNC_NOTES.iter().filter(|_| self.is_sync).map(|note| (note.key(), &[][..])));
+        users.extend(self.users.iter().map(|(note, ids)| (note.key(), ids.as_slice())));
+
         let json = NotesRecord {
             rows: self.rows,
             keys: self.keys,
@@ -329,13 +386,20 @@ impl Serialize for Notes {
             labels: self.labels.iter().map(|(key, it)| (key.as_str(), it.as_str())).collect(),
             defaults: &self.defaults,
             assumed: self.describe_header(),
-            users: self.users.iter().map(|(note, ids)| (note.key(), ids.as_slice())).collect(),
+            users,
             names_collapsed: Some(self.collapsed).filter(|count| *count > 0),
             values: Some(self.values.as_slice()).filter(|values| !values.is_empty()),
             openapi: self.openapi.as_deref(),
         };
         json.serialize(serializer)
     }
+}
+
+/// Names the first few users.
+pub(super) fn name(ids: &[String]) -> String {
+    let named: Vec<&str> = ids.iter().take(USERS_NAMED).map(String::as_str).collect();
+    let more = if ids.len() > USERS_NAMED { " · …" } else { "" };
+    format!("{}{more}", named.join(" · "))
 }
 
 fn note_code(note: TemplateNote) -> &'static str {

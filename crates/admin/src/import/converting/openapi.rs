@@ -78,6 +78,7 @@ pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
         lines: Vec::new(),
         operations: Vec::new(),
         pruned: Vec::new(),
+        sync: None,
         keys: HashSet::new(),
         errors: Vec::new(),
         notes: Notes::default(),

@@ -12,10 +12,11 @@ use super::rows::{Cells, Row, status};
 use super::{labels, openapi, openings};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::reading::table::{self, Record, Table};
-use crate::import::recognising::columns::{ACTIVE, Column, GROUPS, PLACES};
+use crate::import::recognising::columns::{ACTIVE, Column, END_DATE, GROUPS, PLACES, START_DATE};
 use crate::import::recognising::kind::ImportKind;
 use crate::import::recognising::layout::Layout;
 use crate::import::recognising::providers::{self, FOREIGN};
+use crate::import::spelling::have_same_letters;
 
 /// Parses a file without consulting the state.
 pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
@@ -77,6 +78,7 @@ fn parse_as<R: Row>(
         lines: collector.lines,
         operations: Vec::new(),
         pruned: Vec::new(),
+        sync: None,
         keys,
         errors: collector.errors,
         notes: collector.notes,
@@ -108,6 +110,8 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
     notes.provider = header.provider;
     notes.hints = header.hints(columns, layout);
     notes.has_unread_staff_columns = !header.unread_staff_headers(columns, layout).is_empty();
+    notes.has_unread_jobs = header.has_unread_jobs(columns, layout);
+    notes.warnings = header.warn_of_unread_ends(columns, layout);
     let read = header.indexes.iter().map(|(column, _)| *column);
     notes.columns = read.filter_map(|it| Some((it, header.name_of(it)?.to_owned()))).collect();
     for (column, name) in &notes.columns {
@@ -131,9 +135,20 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
             )
         }));
     }
-    if let Some(name) = header.name_of(ACTIVE).filter(|name| status::is_negated(name)) {
-        notes.assumed.push(format!("a yes under `{}` means suspended", abbreviate(name)));
-    }
+    notes.assumed.extend(describe_yes(table, layout));
+}
+
+/// Says how a yes is read under a status header that could mean either.
+fn describe_yes(table: &Table, layout: &Layout) -> Option<String> {
+    let name = table.header.name_of(ACTIVE)?;
+    let meaning = if status::is_negated(name) {
+        "suspended"
+    } else if layout.mapping(ACTIVE).is_some() && !have_same_letters(name, ACTIVE) {
+        "active"
+    } else {
+        return None;
+    };
+    Some(format!("a yes under `{}` means {meaning}", abbreviate(name)))
 }
 
 /// Whether a row is the example that Entra ID's templates have below their header.
@@ -202,10 +217,10 @@ impl<'a, R: Row> Collector<'a, R> {
                 self.by_key.insert(key, FirstRow { record, row: index });
             }
             Some(first) => {
-                // A user's rows may differ in their groups and places.
+                // A user's rows may describe different jobs.
+                let of_job = [GROUPS, PLACES, START_DATE, END_DATE, ACTIVE];
                 let names = R::COLUMNS.iter().map(|column| column.name);
-                let all_columns: Vec<&str> =
-                    names.filter(|name| ![GROUPS, PLACES].contains(name)).collect();
+                let all_columns: Vec<&str> = names.filter(|name| !of_job.contains(name)).collect();
                 let differing = match (first.row.and_then(|index| self.rows.get(index)), &read) {
                     (Some(one), Some(other)) => one.conflicts_with(other),
                     // One of the rows is invalid, so only their text can be compared.

@@ -12,6 +12,7 @@ use super::notes::Notes;
 use super::openings::Opening;
 use super::rows::AllocationImport;
 use super::rows::users::UserImport;
+use super::users::Leavers;
 use crate::import::error::RowError;
 use crate::import::reading::table::Origin;
 use crate::import::recognising::kind::ImportKind;
@@ -51,7 +52,7 @@ impl Rows {
 #[derive(Clone, Debug)]
 pub struct ParsedFile {
     pub kind: ImportKind,
-    /// The valid rows. Of several with the same key, only the first.
+    /// The valid rows, one for each key. Users whom the import leaves unchanged are omitted.
     pub rows: Rows,
     /// The line of each row.
     pub lines: Vec<u64>,
@@ -64,6 +65,8 @@ pub struct ParsedFile {
     pub operations: Vec<String>,
     /// The endpoints that the import removes, because their document no longer has them.
     pub(super) pruned: Vec<Arc<Endpoint>>,
+    /// What a sync does besides replacing the objects in its rows.
+    pub(super) sync: Option<Leavers>,
     /// Every key in a CSV file, including those of invalid rows.
     pub keys: HashSet<String>,
     /// The errors that were found without validating the rows against the state.

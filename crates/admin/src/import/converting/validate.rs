@@ -11,6 +11,7 @@ use super::batch::{Batch, row_batches};
 use super::near_misses::NearMisses;
 use super::parse::sort_errors;
 use super::parsed::{ParsedFile, Rows};
+use super::rows::users::JobRow;
 use crate::backend::Reader;
 use crate::import::error::{ImportError, RowError, RowErrorCode};
 use crate::import::recognising::columns::PLACES;
@@ -30,7 +31,7 @@ pub struct Validation {
 impl Validation {
     /// Whether the file can be imported only as a staff list, because a new user has no other place.
     /// Released versions refused such a file, so no script relies on its columns being ignored.
-    pub fn needs_staff_list(&self, file: &ParsedFile) -> bool {
+    pub(super) fn needs_staff_list(&self, file: &ParsedFile) -> bool {
         let no_place = RowErrorCode::Rejected(RejectionCode::PlaceRequired.as_str().to_owned());
         file.notes.has_unread_staff_columns && self.errors.iter().any(|it| it.code == no_place)
     }
@@ -114,7 +115,7 @@ fn is_parent_in_file(file: &ParsedFile, row: usize, rejection: &RowFault) -> boo
 fn has_unknown_store(file: &ParsedFile, row: usize, rejection: &RowFault) -> bool {
     let Rows::Users(users) = &file.rows else { return false };
     rejection.code == RejectionCode::PlaceRequired.as_str()
-        && users.get(row).is_some_and(|user| !user.store_cells.is_empty())
+        && users.get(row).is_some_and(|user| user.jobs.iter().any(JobRow::names_places))
 }
 
 fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {

@@ -3,8 +3,8 @@
 use bailiwick_policy::name::abbreviate;
 
 use super::columns::{
-    ACCESS_GROUP, ACTIVE, Column, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME, START_DATE,
-    WEEKLY_HOURS, is_user_file, lists_inherited_groups,
+    ACCESS_GROUP, ACTIVE, Column, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME,
+    START_DATE, WEEKLY_HOURS, is_user_file, lists_inherited_groups,
 };
 use super::guess::guess_column;
 use super::layout::Layout;
@@ -15,18 +15,50 @@ use crate::import::error::{RowError, RowErrorCode};
 use crate::import::spelling::{closest, did_you_mean, have_same_letters, letters};
 
 /// Headers that probably hold a user's status.
-const STATUS_HEADERS: [&str; 6] =
-    ["status", "enabled", "accountenabled", "isactive", "suspended", "disabled"];
+const STATUS_HEADERS: [&str; 8] = [
+    "status",
+    "employmentstatus",
+    "employeestatus",
+    "enabled",
+    "accountenabled",
+    "isactive",
+    "suspended",
+    "disabled",
+];
+
+/// Parts of headers that probably hold the day on which a job ends, or say that it has.
+const END_WORDS: [&str; 8] = [
+    "terminat",
+    "termd",
+    "leaver",
+    "leavingdate",
+    "leavedate",
+    "exitdate",
+    "enddate",
+    "contractend",
+];
 
 /// Headers that probably hold a store's weekly hours.
 const HOURS_HEADERS: [&str; 4] = ["hours", "openinghours", "openingtimes", "storehours"];
 
 /// What a staff list calls the columns of a user import, in order of preference.
-const STAFF_LIST_HEADERS: [(&str, &[&str]); 4] = [
+const STAFF_LIST_HEADERS: [(&str, &[&str]); 5] = [
     (PLACES, &["Store code", "Store no", "Store", "Stores", "Store name", "Shop", "Branch"]),
     (GROUPS, &["User group", "Group", "Groups"]),
     (START_DATE, &["Start date", "Start", "First day"]),
-    (END_DATE, &["End date", "End", "Last day", "Leaving date", "Until"]),
+    (
+        END_DATE,
+        &[
+            "End date",
+            "End",
+            "Last day",
+            "Leaving date",
+            "Until",
+            "Termination date",
+            "Date of termination",
+        ],
+    ),
+    (ACTIVE, &["Terminated", "Termd", "Left", "Leaver", "Deleted"]),
 ];
 
 /// A row, read as the header.
@@ -102,6 +134,39 @@ impl Header {
         unread()
             .filter(|name| wanted().any(|(column, _)| is_staff_list_header(column, name)))
             .collect()
+    }
+
+    /// Whether the unread columns of a staff list would give its users jobs, not only places.
+    pub fn has_unread_jobs(&self, columns: &[Column], layout: &Layout) -> bool {
+        let unread = self.unread_staff_headers(columns, layout);
+        let has_unread_groups = unread.iter().any(|name| is_staff_list_header(GROUPS, name));
+        has_unread_groups || (!unread.is_empty() && self.index_of(GROUPS).is_some())
+    }
+
+    /// Warns of the unread columns that seem to say who has left.
+    pub fn warn_of_unread_ends(&self, columns: &[Column], layout: &Layout) -> Vec<String> {
+        if !is_user_file(columns) || self.index_of(GROUPS).is_none() {
+            return Vec::new();
+        }
+
+        let is_about_end = |name: &&String| {
+            let letters = letters(name);
+            let is_status = layout.users.is_staff_list() && STATUS_HEADERS.contains(&&*letters);
+            is_status
+                || (END_WORDS.iter().any(|word| letters.contains(word))
+                    && !letters.contains("reason"))
+        };
+        let warn = |name: &String| {
+            let is_date = ["date", "end"].iter().any(|word| letters(name).contains(word));
+            let column = if is_date { END_DATE } else { ACTIVE };
+            format!(
+                "`{}` is not read, so it ends nobody's access: add {} to read it, or {}",
+                abbreviate(name),
+                layout.syntax.option("map", &format!("{column}={name}")),
+                layout.syntax.option("ignore", name)
+            )
+        };
+        self.unused().filter(|name| !layout.ignores(name)).filter(is_about_end).map(warn).collect()
     }
 
     /// The named columns that are not read.
@@ -199,10 +264,12 @@ impl Header {
         if !theirs.is_empty() || is_foreign || is_external_id {
             return theirs;
         }
-        let is_staff_list = layout.users.staff_list && self.provider.is_none();
+        let is_staff_list = layout.users.is_staff_list() && self.provider.is_none();
         let usual = if is_staff_list { staff_list_headers(column.name) } else { &[] };
+        // A sync must not miss the leavers. Other imports have always ignored this header.
+        let status = (column.name == ACTIVE && layout.users.sync.is_some()).then_some("Status");
         let names = [column.name].into_iter().chain(column.alias).filter(|_| !column.needs_mapping);
-        let names = names.chain(usual.iter().copied());
+        let names = names.chain(status).chain(usual.iter().copied());
         let guess =
             layout.survey.map(|kind| Vec::from_iter(guess_column(kind, column.name, &self.names)));
         first_readable(names.map(|name| find_column(&self.names, name)).chain(guess), ignored)

@@ -14,6 +14,7 @@ use crate::import::error::ImportError;
 use crate::import::limits::Limits;
 use crate::import::spelling::{did_you_mean, have_same_letters, is_password, letters};
 use crate::parse::{ColumnDefault, ColumnMapping};
+use crate::time::Zone;
 
 /// How a file is read.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -37,13 +38,22 @@ pub struct Layout {
     pub users: UserOptions,
     /// Applies only to stores.
     pub labels: LabelOptions,
+    pub deferral: Option<Deferral>,
     pub syntax: OptionSyntax,
     /// Guesses the columns of this kind of file, and reads it even if some are missing.
     pub survey: Option<ImportKind>,
 }
 
+/// What happens to an import's batches instead of being applied at once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Deferral {
+    Proposal,
+    /// The schedules may be proposed too.
+    Schedule,
+}
+
 /// The options of a user import.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UserOptions {
     /// Detected from the header if absent.
@@ -56,6 +66,44 @@ pub struct UserOptions {
     /// Whether to read headers such as `Store` and `Group`, which released versions ignore.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub staff_list: bool,
+    /// The time zone of dates that name none. By default it is `local` for a sync, and else UTC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<Zone>,
+    /// Makes the file the truth about the people in it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sync: Option<SyncOptions>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SyncOptions {
+    /// Selects the stores whose unlisted staff are suspended.
+    pub suspend_missing: Option<String>,
+    /// The user groups that nobody leaves, by ID or name.
+    pub keep_groups: Vec<String>,
+    pub end_loans: bool,
+    /// Replaces the default limit on leavers.
+    pub max_leavers: Option<u64>,
+}
+
+impl UserOptions {
+    pub(crate) fn is_staff_list(&self) -> bool {
+        self.staff_list || self.sync.is_some()
+    }
+
+    /// The name of an option that is given, if there is one.
+    fn first_given(&self) -> Option<&'static str> {
+        let Self { provider, reactivate, date_order, staff_list, time_zone, sync } = self;
+        let options = [
+            ("provider", provider.is_some()),
+            ("reactivate", *reactivate),
+            ("date-order", date_order.is_some()),
+            ("staff-list", *staff_list),
+            ("time-zone", time_zone.is_some()),
+            ("sync", sync.is_some()),
+        ];
+        options.into_iter().find(|(_, is_given)| *is_given).map(|(name, _)| name)
+    }
 }
 
 /// Which columns of a store file become labels. A header `label.KEY` always does.
@@ -94,29 +142,34 @@ impl Layout {
         check_columns("map", maps, columns, noun, "is mapped more than once")?;
         let defaults = self.defaults.iter().map(|it| (default_column(it), it.value.as_str()));
         check_columns("default", defaults, columns, noun, "has more than one default")?;
-        let invalid = |option, message| Err(ImportError::InvalidOption { option, message });
-        if is_user_file(columns) {
-            return match self.maps.iter().find(|map| is_password(&map.theirs)) {
-                Some(ColumnMapping { ours, theirs }) => invalid(
-                    "map",
-                    format!("{ours}={theirs}: passwords are never imported: map another column"),
-                ),
-                None => Ok(()),
-            };
+
+        match self.users.first_given() {
+            _ if is_user_file(columns) => self.check_user_options(),
+            Some(option) => invalid(option, format!("applies only to users, not to {noun}")),
+            None => Ok(()),
         }
-        let only_users = || format!("applies only to users, not to {noun}");
-        match self.users {
-            UserOptions { provider: Some(_), .. } => invalid("provider", only_users()),
-            UserOptions { reactivate: true, .. } => invalid("reactivate", only_users()),
-            UserOptions { date_order: Some(_), .. } => invalid("date-order", only_users()),
-            UserOptions { staff_list: true, .. } => invalid("staff-list", only_users()),
-            UserOptions {
-                provider: None,
-                reactivate: false,
-                date_order: None,
-                staff_list: false,
-            } => Ok(()),
+    }
+
+    fn check_user_options(&self) -> Result<(), ImportError> {
+        if let Some(ColumnMapping { ours, theirs }) =
+            self.maps.iter().find(|map| is_password(&map.theirs))
+        {
+            let message = "passwords are never imported: map another column";
+            return invalid("map", format!("{ours}={theirs}: {message}"));
         }
+
+        let is_sync = self.users.sync.is_some();
+        if is_sync && self.users.reactivate {
+            let message = "cannot be used in a sync, which never resumes anyone: it lists the \
+                           rehires, with the command that resumes each";
+            return invalid("reactivate", message.to_owned());
+        }
+        if is_sync && self.deferral == Some(Deferral::Schedule) {
+            let message = "cannot be scheduled, because it compares the file with the present \
+                           policy: run it from a timer";
+            return invalid("sync", message.to_owned());
+        }
+        Ok(())
     }
 
     /// The header that a column is mapped to.
@@ -135,6 +188,10 @@ impl Layout {
     pub(crate) fn ignores(&self, column: &str) -> bool {
         self.ignored.iter().any(|name| have_same_letters(name, column))
     }
+}
+
+fn invalid(option: &'static str, message: String) -> Result<(), ImportError> {
+    Err(ImportError::InvalidOption { option, message })
 }
 
 /// Everything else calls a user's `accessibleEntities` places, so a default may too.

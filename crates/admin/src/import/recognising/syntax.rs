@@ -20,11 +20,10 @@ impl OptionSyntax {
             Self::QueryParameters => flag.replace('-', "_"),
             Self::Form => match flag {
                 "map" | "ignore" | "label" => "Columns".to_owned(),
-                "date-order" => "Date order".to_owned(),
                 "default" => "Defaults".to_owned(),
                 _ => {
                     flag.get(..1).unwrap_or_default().to_uppercase()
-                        + flag.get(1..).unwrap_or_default()
+                        + &flag.get(1..).unwrap_or_default().replace('-', " ")
                 }
             },
         }

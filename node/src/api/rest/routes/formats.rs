@@ -205,7 +205,9 @@ impl From<FileError> for Problem {
 fn import_problem(error: ImportError) -> Problem {
     let (status, code) = (StatusCode::UNPROCESSABLE_ENTITY, error.code().to_owned());
     match error {
-        ImportError::InvalidOption { option, message } => Problem::invalid(option, message),
+        ImportError::InvalidOption { option, message } => {
+            Problem::invalid(&option.replace('-', "_"), message)
+        }
         ImportError::InvalidRows(errors) => {
             let count = errors.len() as u64;
             let first = errors.first().map(ToString::to_string).unwrap_or_default();
@@ -218,7 +220,9 @@ fn import_problem(error: ImportError) -> Problem {
             });
             Problem::new(status, &code, detail).with_errors(rows.collect(), count)
         }
-        ImportError::RowTooLarge(_) => Problem::new(status, &code, error.to_string()),
+        ImportError::TooManyLeavers(_) | ImportError::RowTooLarge(_) => {
+            Problem::new(status, &code, error.to_string())
+        }
         ImportError::Encode(error) => error.into(),
         ImportError::Call(error) => error.into(),
     }

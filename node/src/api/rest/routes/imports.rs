@@ -5,7 +5,7 @@ use axum::response::Response;
 use bailiwick_admin::export::ExportKind;
 use bailiwick_admin::import::openapi::{Options, parse_path, parse_prefix};
 use bailiwick_admin::import::{
-    DateOrder, ImportKind, LabelOptions, Layout, OptionSyntax, Provider, UserOptions,
+    DateOrder, ImportKind, LabelOptions, Layout, OptionSyntax, Provider, SyncOptions, UserOptions,
 };
 use bailiwick_policy::ids::GroupId;
 use bailiwick_policy::report::list::GroupFilter;
@@ -65,12 +65,72 @@ struct RowOptions {
     /// For users, reads columns such as `Store`, `Group` and `End date`.
     #[serde(default)]
     staff_list: bool,
+    /// For users, the time zone of the dates: an IANA name, `UTC`, or `local` for each store's own.
+    /// The default is `local` for a sync, and otherwise `UTC`.
+    time_zone: Option<String>,
+    /// For users, makes the file the truth about the people in it, and ends their other jobs.
+    #[serde(default)]
+    sync: bool,
+    /// In a sync, what happens to the staff of the stores in `where` whom the file does not list.
+    missing: Option<Missing>,
+    /// With `missing`, selects the stores whose staff the file lists.
+    r#where: Option<Where>,
+    /// In a sync, a user group from which nobody is removed.
+    #[serde(default)]
+    keep_group: Vec<String>,
+    /// In a sync, ends the loans that no row lists.
+    #[serde(default)]
+    end_loans: bool,
+    /// A sync stops if more people would leave. The default is 5, or a tenth of the staff if that is
+    /// more.
+    max_leavers: Option<u64>,
     /// For stores, `HEADER` or `KEY=HEADER` keeps a column as a label.
     #[serde(default)]
     label: Vec<String>,
     /// For stores, keeps every column that is neither read nor ignored as a label.
     #[serde(default)]
     all_labels: bool,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Missing {
+    Suspend,
+}
+
+impl RowOptions {
+    fn for_users(&self) -> Result<UserOptions, Problem> {
+        let time_zone = self.time_zone.as_deref().map(str::parse).transpose();
+        Ok(UserOptions {
+            provider: self.provider,
+            reactivate: self.reactivate,
+            date_order: self.date_order,
+            staff_list: self.staff_list,
+            time_zone: time_zone.map_err(|cause: String| Problem::invalid("time_zone", cause))?,
+            sync: self.for_sync()?,
+        })
+    }
+
+    fn for_sync(&self) -> Result<Option<SyncOptions>, Problem> {
+        let suspend_missing = match (&self.missing, &self.r#where) {
+            (Some(Missing::Suspend), Some(selector)) => Some(selector.0.as_str().to_owned()),
+            (Some(_), None) => return Err(Problem::invalid("missing", "requires `where`")),
+            (None, Some(_)) => return Err(Problem::invalid("where", "requires `missing`")),
+            (None, None) => None,
+        };
+
+        let options = SyncOptions {
+            suspend_missing,
+            keep_groups: self.keep_group.clone(),
+            end_loans: self.end_loans,
+            max_leavers: self.max_leavers,
+        };
+        if !self.sync && options != SyncOptions::default() {
+            let cause = "must be true for `missing`, `keep_group`, `end_loans` and `max_leavers`";
+            return Err(Problem::invalid("sync", cause));
+        }
+        Ok(self.sync.then_some(options))
+    }
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -151,14 +211,14 @@ async fn import_csv(
         ImportedRows::Allocations => ImportKind::Allocations,
         ImportedRows::Users => ImportKind::Users,
     };
-    let users = UserOptions {
-        provider: options.provider,
-        reactivate: options.reactivate,
-        date_order: options.date_order,
-        staff_list: options.staff_list,
+    let layout = Layout {
+        users: options.for_users()?,
+        labels: LabelOptions { named: options.label, all: options.all_labels },
+        deferral: write.deferral(),
+        ..layout.parse()?
     };
-    let labels = LabelOptions { named: options.label, all: options.all_labels };
-    let (file, layout) = (call.body().clone(), Layout { users, labels, ..layout.parse()? });
+
+    let file = call.body().clone();
     let plan = call.service().plan_import(call.caller(), org.clone(), kind, file, layout);
     write.submit_file(&org, plan).await
 }

@@ -194,11 +194,14 @@ async fn an_import_that_stops_tells_what_was_applied() {
     let node = shop().await;
     let group = "user-groups: { desk: { name: Desk } }";
     post(&node, "policy/apply", group).await.expect(200);
-    let file = "email,groupName,accessibleEntities\numa@acme.example,Desk,zone:north\n";
+    // Only the last of these users, who is in the second batch, joins the group.
+    let rows = (0..IMPORT_ROWS_MAX).map(|n| format!("uma{n}@acme.example,,zone:north\n"));
+    let rows: String = rows.chain(["uma@acme.example,Desk,zone:north\n".to_owned()]).collect();
+    let file = format!("email,groupName,accessibleEntities\n{rows}");
 
     // A lost reply is resolved by sending the same batch again.
     node.fixture.cluster.lose_next_reply();
-    assert_eq!(post(&node, "imports/csv/users", file).await.expect(200).json["batches"], 2);
+    assert_eq!(post(&node, "imports/csv/users", &file).await.expect(200).json["batches"], 2);
 
     // The group is removed after the validation, so only the first batch can succeed.
     let (org, id) = ("acme".parse().unwrap(), "desk".parse().unwrap());
@@ -208,7 +211,26 @@ async fn an_import_that_stops_tells_what_was_applied() {
     let answer = post(&node, "imports/csv/users", file.replace("uma", "ulf")).await;
     let problem = answer.problem(409, "partially_applied").json;
     assert_eq!([&problem["batches_applied"], &problem["batches"]], [1, 2]);
-    assert_eq!(count(&node, "users").await, users + 1);
+    assert_eq!(count(&node, "users").await, users + IMPORT_ROWS_MAX);
+}
+
+#[tokio::test]
+async fn a_sync_moves_and_suspends_people_within_its_limit() {
+    let node = shop().await;
+    post(&node, "policy/apply", "user-groups: { desk: { name: Desk } }").await.expect(200);
+    let both = "id,Name,Store,Group\numa,Uma,n1,Desk\nulf,Ulf,n1,Desk\n";
+    let result = post(&node, "imports/csv/users?sync=true", both).await.expect(200).json;
+    assert_eq!(result["notes"]["users"]["joiners"], json!(["uma", "ulf"]));
+
+    let path = "imports/csv/users?sync=true&missing=suspend&where=code:n1";
+    let one = "id,Name,Store,Group\numa,Uma,n2,Desk\n";
+    let refusal = post(&node, &format!("{path}&max_leavers=0"), one).await;
+    assert!(refusal.problem(422, "too_many_leavers").text.contains("`max_leavers="));
+    post(&node, "imports/csv/users?end_loans=true", one).await.expect(400);
+
+    let users = &post(&node, path, one).await.expect(200).json["notes"]["users"];
+    assert_eq!(users["movers"], json!(["uma"]));
+    assert_eq!(node.call("GET users/ulf").await.expect(200).json["active"], false);
 }
 
 #[tokio::test]

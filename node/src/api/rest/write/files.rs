@@ -4,7 +4,7 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use bailiwick_admin::backend::SubmitOutcome;
-use bailiwick_admin::import::Notes;
+use bailiwick_admin::import::{Deferral, Notes, Previews};
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::reviews::Batched;
 use bailiwick_admin::submit::{Submitted, can_be_previewed};
@@ -95,6 +95,11 @@ struct Finished {
 }
 
 impl Write {
+    pub fn deferral(&self) -> Option<Deferral> {
+        let proposal = self.options.propose.then_some(Deferral::Proposal);
+        self.due.as_ref().map(|_| Deferral::Schedule).or(proposal)
+    }
+
     /// Handles the commands that `plan` derives from a file.
     pub async fn submit_file(
         &self,
@@ -113,7 +118,14 @@ impl Write {
         let plan = async {
             let (Batched { commands, warnings }, revision) = plan.await?;
             let can_be_previewed = can_be_previewed(&commands);
-            Ok(Planned { commands, revision, can_be_previewed, notes: None, warnings })
+            Ok(Planned {
+                commands,
+                revision,
+                can_be_previewed,
+                notes: None,
+                warnings,
+                previews: Previews::default(),
+            })
         };
         self.submit_planned(org, plan).await
     }
@@ -131,9 +143,15 @@ impl Write {
             return Ok(self.finished(self.resolved_batch(org, resolution)?, None));
         }
         let mut planned = plan.await?;
-        for command in std::mem::take(&mut planned.commands) {
+        for command in planned.commands.split_off(planned.previews.suspensions) {
             planned.commands.push(self.deferred(command, Some(org.clone()))?);
         }
+        if !planned.can_be_previewed
+            && let Some(rejection) = service.validate_import(caller, &planned).await??
+        {
+            return Err(rejection.into());
+        }
+
         if self.options.dry_run {
             return self.preview_file(planned).await;
         }
@@ -143,7 +161,7 @@ impl Write {
     }
 
     async fn preview_file(&self, planned: Planned) -> Result<FileWritten, Problem> {
-        let Planned { commands, revision, can_be_previewed, notes, warnings } = planned;
+        let Planned { commands, revision, can_be_previewed, notes, warnings, .. } = planned;
         let mut body = FilePreview {
             dry_run: true,
             revision: revision.0,
@@ -197,8 +215,14 @@ impl Write {
                     warnings,
                 });
             };
+
+            // A sync's suspensions are never proposed.
+            let is_proposal = matches!(command, Command::Propose { .. });
             let submission = Submission { command, reads: Vec::new(), expect, reason, idempotency };
-            return self.resolved_batch(org, service.change(caller, submission).await?);
+            let mut finished =
+                self.resolved_batch(org, service.change(caller, submission).await?)?;
+            finished.proposals.retain(|_| is_proposal);
+            return Ok(finished);
         }
         if idempotency.is_some() {
             let cause = format!(

@@ -228,8 +228,12 @@ fn draw_preview(model: &Model, canvas: &mut Canvas<'_>, area: Rect, trial: &Tria
         return draw_progress(model, canvas, inner, valid, progress);
     }
     let mut lines = vec![(format!("Import {}", objects(valid)), theme.title)];
+    lines.extend(valid.notes.sync_summary().map(|summary| (summary, theme.accent)));
     match &valid.preview {
-        None => lines.push((TOO_LARGE.to_owned(), theme.warn)),
+        None => {
+            lines.push((TOO_LARGE.to_owned(), theme.warn));
+            lines.extend(summary::warnings(theme, &valid.notes.warnings));
+        }
         Some(PreviewReply { rejected: Some((_, rejection)), .. }) => {
             lines.push((format!("✗ {}", rejection.message), theme.bad));
             let has_emails = trial.columns.iter().any(|(_, it)| *it == ColumnUse::Field("email"));

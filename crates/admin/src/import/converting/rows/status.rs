@@ -21,10 +21,41 @@ const ACTIVE_WORDS: &[&str] = &[
     "password expired",
     "locked out",
 ];
-const SUSPENDED_WORDS: &[&str] =
-    &["suspended", "inactive", "disabled", "deactivated", "deprovisioned", "archived"];
+const SUSPENDED_WORDS: &[&str] = &[
+    "suspended",
+    "inactive",
+    "disabled",
+    "deactivated",
+    "deprovisioned",
+    "archived",
+    "terminated",
+    "terminated for cause",
+    "voluntarily terminated",
+    "termd",
+    "left",
+    "leaver",
+    "deleted",
+    "resigned",
+    "retired",
+    "dismissed",
+];
 /// Parts of a header under which `true` means suspended.
-const NEGATIONS: [&str; 6] = ["suspend", "disabled", "block", "inactive", "deactivat", "archived"];
+const NEGATIONS: &[&str] = &[
+    "suspend",
+    "disabled",
+    "block",
+    "inactive",
+    "deactivat",
+    "archived",
+    "terminat",
+    "termd",
+    "left",
+    "leaver",
+    "delete",
+    "resign",
+    "retired",
+    "dismiss",
+];
 
 /// What a file says about a user.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Field, UserRow};
-use bailiwick_policy::ids::{ExternalId, UserId};
+use bailiwick_policy::ids::{ExternalId, UserGroupId, UserId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, fold};
 use bailiwick_policy::object::{Designation, Profile, UserType};
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::stored::Delta;
 use sha2::{Digest, Sha256};
 
 use super::status::{self, Status, StatusChange};
@@ -42,29 +43,64 @@ pub struct UserImport {
     pub sign_in_name: Option<Arc<str>>,
     /// The cells of `PROFILE_COLUMNS`.
     pub parts: [Field<Arc<str>>; 5],
-    /// The bare codes and names of stores, with their lines.
-    pub store_cells: Vec<(u64, Arc<str>)>,
-    /// The dates as they are written. Their meaning can depend on the other rows.
-    pub start: Option<Arc<str>>,
-    pub end: Option<Arc<str>>,
-    /// The period of the memberships in `groups`.
-    pub period: Bounds,
-    /// The cells that name user groups, with their lines.
-    pub group_cells: Vec<(u64, Arc<str>)>,
-    /// The user groups to join. Set by comparison with the state, like `status_change`.
-    pub groups: Vec<Arc<str>>,
+    /// What each of the user's rows says about their work.
+    pub jobs: Vec<JobRow>,
     pub status: Option<Status>,
     pub status_change: Option<StatusChange>,
     pub external_id: Field<ExternalId>,
+    /// What the import does, which comparison with the state decides, like `status_change`.
+    pub effect: Effect,
     /// Those of `DEFAULTS_OF_NEW_USERS` that have their default.
     defaulted: Vec<&'static str>,
 }
 
-impl UserImport {
+/// The cells of one row that describe a job, as they are written.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct JobRow {
+    pub line: u64,
+    pub places: Vec<Place>,
+    /// Bare codes and names, which only the organisation's stores can resolve.
+    pub stores: Vec<Arc<str>>,
+    pub groups: Option<Arc<str>>,
+    /// The meaning of a date can depend on the other rows.
+    pub start: Option<Arc<str>>,
+    pub end: Option<Arc<str>>,
+    pub is_inactive: bool,
+}
+
+/// What an import does about one user, apart from their status and external ID.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Effect {
+    /// Whether a plain import creates the user, or changes their details or places.
+    pub puts_user: bool,
+    /// The memberships that a plain import adds.
+    pub memberships: Vec<Addition>,
+    /// Whether each of them needs a batch of its own, as at cluster version 1.
+    pub is_split: bool,
+    /// The objects that a sync replaces.
+    pub changes: Vec<Delta>,
+}
+
+/// A membership to add.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Addition {
+    pub group: UserGroupId,
+    /// `None` for an ordinary membership.
+    pub place: Option<Place>,
+    pub period: Bounds,
+}
+
+impl JobRow {
     pub fn has_dates(&self) -> bool {
         self.start.is_some() || self.end.is_some()
     }
 
+    pub fn names_places(&self) -> bool {
+        !self.places.is_empty() || !self.stores.is_empty()
+    }
+}
+
+impl UserImport {
     /// Removes the defaults that do not apply to an existing user, and returns their columns.
     pub fn drop_defaults_of_new_users(&mut self) -> Vec<&'static str> {
         let columns = std::mem::take(&mut self.defaulted);
@@ -192,15 +228,26 @@ impl Row for UserImport {
         row.audience = audience?.value().copied();
         row.designation = designation?;
         row.user_type = user_type?;
-        // An import only adds: a blank cell removes no place.
-        let PlacesCell { places, stores } = places?;
-        if !places.is_empty() {
-            row.places = Field::To(places);
+        // A default place belongs to the user, and any other to the row's job.
+        let PlacesCell { mut places, stores } = places?;
+        if is_default(&PLACES) && !places.is_empty() {
+            row.places = Field::To(std::mem::take(&mut places));
         }
         let [Some(title), Some(first), Some(middle), Some(last), Some(mobile)] = parts else {
             return None;
         };
         row.name = name?.value().cloned();
+
+        let status = status?.value().copied();
+        let job = JobRow {
+            line: record.line,
+            places,
+            stores,
+            groups: groups.map(Arc::from),
+            start: date_text(cells, START_DATE),
+            end: date_text(cells, END_DATE),
+            is_inactive: status == Some(Status::Suspended),
+        };
         Some(Self {
             row,
             line: record.line,
@@ -208,13 +255,9 @@ impl Row for UserImport {
             email: address,
             sign_in_name: cells.text(SIGN_IN_NAME).map(Arc::from),
             parts: [title, first, middle, last, mobile],
-            store_cells: stores.into_iter().map(|store| (record.line, store)).collect(),
-            start: date_text(cells, START_DATE),
-            end: date_text(cells, END_DATE),
-            period: Bounds::ALWAYS,
-            group_cells: groups.map(|text| (record.line, Arc::from(text))).into_iter().collect(),
-            groups: Vec::new(),
-            status: status?.value().copied(),
+            jobs: vec![job],
+            effect: Effect::default(),
+            status,
             status_change: None,
             external_id: external_id?,
             defaulted: DEFAULTS_OF_NEW_USERS.into_iter().filter(is_default).collect(),
@@ -240,55 +283,35 @@ impl Row for UserImport {
             ("mobile", part(4)),
             ("userType", self.row.user_type == other.row.user_type),
             ("audience", self.row.audience == other.row.audience),
-            (ACTIVE, self.status == other.status),
             (EXTERNAL_ID, self.external_id == other.external_id),
-            (START_DATE, self.start == other.start),
-            (END_DATE, self.end == other.end),
         ])
     }
 
-    /// A user gets the groups and places of all their rows. A default place counts only if none of
-    /// them has a place.
+    /// A user gets the jobs of all their rows, and is inactive only if all of them are. A default
+    /// place counts only if none of them has a place.
     fn merge(&mut self, later: Self) -> bool {
-        if !later.store_cells.is_empty() && self.defaulted.contains(&PLACES) {
+        if !later.defaulted.contains(&PLACES) {
             self.row.places = Field::Keep;
         }
-        let mut has_added = add_cells(&mut self.group_cells, later.group_cells);
-        has_added |= add_cells(&mut self.store_cells, later.store_cells);
-
-        let places = later.row.places.value().filter(|_| !later.defaulted.contains(&PLACES));
-        if let Some(places) = places {
-            let own = self.row.places.value().filter(|_| !self.defaulted.contains(&PLACES));
-            let mut all = own.cloned().unwrap_or_default();
-            for place in places {
-                if !all.contains(place) {
-                    all.push(place.clone());
-                    has_added = true;
-                }
-            }
-            self.row.places = Field::To(all);
-        }
         self.defaulted.retain(|column| later.defaulted.contains(column));
+        if self.status == Some(Status::Suspended) || later.status == Some(Status::Active) {
+            self.status = later.status;
+        }
+
+        let is_repeat = |job: &JobRow| {
+            self.jobs.iter().any(|known| *known == JobRow { line: known.line, ..job.clone() })
+        };
+        let added: Vec<JobRow> = later.jobs.into_iter().filter(|job| !is_repeat(job)).collect();
+        let has_added = !added.is_empty();
+        self.jobs.extend(added);
         has_added
     }
-}
-
-/// Adds the cells with a new text. Returns whether there is one.
-fn add_cells(cells: &mut Vec<(u64, Arc<str>)>, later: Vec<(u64, Arc<str>)>) -> bool {
-    let before = cells.len();
-    for (line, text) in later {
-        if cells.iter().all(|(_, known)| *known != text) {
-            cells.push((line, text));
-        }
-    }
-    cells.len() > before
 }
 
 /// The content of a cell of [`PLACES`].
 #[derive(Clone, Default)]
 struct PlacesCell {
     places: Vec<Place>,
-    /// Bare codes and names, which only the organisation's stores can resolve.
     stores: Vec<Arc<str>>,
 }
 
@@ -296,7 +319,7 @@ fn read_places(cells: &mut Cells<'_>) -> Option<PlacesCell> {
     let is_default = cells.table.default_for(cells.record, PLACES).is_some();
     // Under `Store`, a branch with the code ORG must not become the whole organisation.
     let may_be_org =
-        !(cells.layout.users.staff_list && cells.table.header.is_from_staff_list(PLACES));
+        !(cells.layout.users.is_staff_list() && cells.table.header.is_from_staff_list(PLACES));
 
     let parsed = cells.parse_optional(PLACES, |text| {
         let mut content = PlacesCell::default();

@@ -19,7 +19,7 @@ pub(super) fn compare(rows: &mut [UserImport], existing: &Existing, findings: &m
         let user = &row.row.id;
         let is_unchanged = match &row.external_id {
             Field::Keep => true,
-            Field::Clear => !existing.external_ids.contains_key(user),
+            Field::Clear => existing.attachment(user, AttachmentKind::ExternalId).is_none(),
             Field::To(id) => {
                 let first = *lines.entry(id.clone()).or_insert(row.line);
                 let holder = existing.by_external_id.get(id);

@@ -1,24 +1,17 @@
-//! Finds the user groups that a cell names, and adds users to them.
+//! Finds the user groups that a cell names.
 //!
 //! A group's name may contain a separator, so a cell is split only where that gives known groups.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
-use bailiwick_policy::command::{Command, Reference, Verb};
-use bailiwick_policy::ids::{OrgCode, Tick, UserGroupId, UserId};
-use bailiwick_policy::limits::{IMPORT_ROWS_MAX, NAME_CHARS_MAX};
+use bailiwick_policy::ids::UserGroupId;
+use bailiwick_policy::limits::NAME_CHARS_MAX;
 use bailiwick_policy::name::{abbreviate, fold};
-use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::list::Item;
 
-use super::linked::DIRECTORY_OWNED;
-use super::periods::{self, Membership};
-use super::{Existing, Findings};
 use crate::cell;
-use crate::import::converting::rows::users::{GROUP_SEPARATORS, UserImport};
-use crate::import::recognising::columns::GROUPS;
+use crate::import::converting::rows::users::GROUP_SEPARATORS;
 use crate::import::recognising::syntax::OptionSyntax;
 use crate::import::spelling::closest;
 
@@ -27,108 +20,47 @@ const ALL_SEPARATORS: &[char] = &[';', '|', ',', '\n'];
 /// The most parts of a cell that are tried in combination.
 const PARTS_COMBINED: usize = 256;
 
-/// Sets the groups that each user joins, without those of which the user is already a member.
-pub(super) fn resolve(
-    rows: &mut [UserImport],
-    listed: &[Item],
-    existing: &Existing,
-    now: Tick,
-    findings: &mut Findings<'_>,
-) {
-    let known = Groups::new(listed, findings.layout.syntax);
-    let mut resolved: HashMap<Arc<str>, Resolved> = HashMap::new();
-    for row in rows {
-        let memberships = existing.users.get(&row.row.id).map(|user| &user.more().groups);
-        let mut seen: HashSet<&UserGroupId> = HashSet::new();
-        let mut notes = BTreeSet::new();
-        for (line, text) in &row.group_cells {
-            let names = match resolved.entry(text.clone()).or_insert_with(|| known.split(text)) {
-                Ok(names) => names,
-                Err(messages) => {
-                    for message in messages.iter().cloned() {
-                        let code = RejectionCode::UserGroupUnknown.as_str();
-                        findings.reject(*line, GROUPS, code, message);
-                    }
-                    continue;
-                }
-            };
-            for name in names.iter() {
-                let Some(id) = known.id(name).filter(|id| seen.insert(id)) else { continue };
-                let held = memberships.into_iter().flatten().find(|held| held.group == *id);
-                if let Membership::Skip(note) =
-                    periods::compare(row.period, held.map(|held| held.bounds), now)
-                {
-                    notes.extend(note);
-                    continue;
-                }
-
-                if let Some(link) = existing.group_links.get(id) {
-                    let message = format!(
-                        "directory `{}` manages the members of `{}`: add the user there, and \
-                         remove the group from this row",
-                        link.directory,
-                        abbreviate(name)
-                    );
-                    findings.reject(*line, GROUPS, DIRECTORY_OWNED, message);
-                }
-                row.groups.push(name.as_str().into());
-            }
-        }
-        for note in notes {
-            findings.note(note, row);
-        }
-    }
-}
-
-/// The commands that add the imported users to their groups.
-pub fn membership_commands(rows: &[UserImport], org: &OrgCode) -> Vec<Command> {
-    let mut groups: BTreeMap<(Arc<str>, Bounds), Vec<UserId>> = BTreeMap::new();
-    for row in rows {
-        for group in &row.groups {
-            groups.entry((group.clone(), row.period)).or_default().push(row.row.id.clone());
-        }
-    }
-    let mut commands = Vec::new();
-    for ((group, bounds), users) in groups {
-        commands.extend(users.chunks(IMPORT_ROWS_MAX).map(|users| Command::AssignMembers {
-            org: org.clone(),
-            group: Reference(group.clone()),
-            verb: Verb::Add,
-            users: users.to_vec(),
-            bounds,
-            applications: Vec::new(),
-        }));
-    }
-    commands
-}
-
 /// The groups in a cell, or its errors.
-type Resolved = Result<Vec<String>, Vec<String>>;
+type Resolved<T> = Result<Vec<T>, Vec<String>>;
 
-struct Groups<'a> {
+pub(super) struct Groups {
     /// By folded ID and by folded name.
-    ids: HashMap<String, &'a UserGroupId>,
-    names: Vec<&'a str>,
+    ids: HashMap<String, UserGroupId>,
+    names: Vec<String>,
+    cells: HashMap<Arc<str>, Resolved<UserGroupId>>,
     syntax: OptionSyntax,
 }
 
-impl<'a> Groups<'a> {
-    fn new(listed: &'a [Item], syntax: OptionSyntax) -> Self {
-        let mut groups = Self { ids: HashMap::new(), names: Vec::new(), syntax };
+impl Groups {
+    pub fn new(listed: &[Item], syntax: OptionSyntax) -> Self {
+        let mut groups =
+            Self { ids: HashMap::new(), names: Vec::new(), cells: HashMap::new(), syntax };
         for item in listed {
             let Item::UserGroup { group, .. } = item else { continue };
             let keys = [group.id.as_str(), group.name.as_str()];
-            groups.ids.extend(keys.map(|key| (fold(key), &group.id)));
-            groups.names.push(group.name.as_str());
+            groups.ids.extend(keys.map(|key| (fold(key), group.id.clone())));
+            groups.names.push(group.name.to_string());
         }
         groups
     }
 
-    fn id(&self, name: &str) -> Option<&'a UserGroupId> {
-        self.ids.get(&fold(name)).copied()
+    pub fn id(&self, name: &str) -> Option<&UserGroupId> {
+        self.ids.get(&fold(name))
     }
 
-    fn split(&self, text: &str) -> Resolved {
+    pub fn in_cell(&mut self, text: &Arc<str>) -> Resolved<UserGroupId> {
+        if let Some(known) = self.cells.get(text) {
+            return known.clone();
+        }
+
+        let to_ids =
+            |names: Vec<String>| names.iter().filter_map(|name| self.id(name).cloned()).collect();
+        let resolved = self.split(text).map(to_ids);
+        self.cells.insert(text.clone(), resolved.clone());
+        resolved
+    }
+
+    fn split(&self, text: &str) -> Resolved<String> {
         let are_known = |names: &[String]| names.iter().all(|name| self.id(name).is_some());
         let strict = cell::split(text, GROUP_SEPARATORS);
         if are_known(&strict) {
@@ -194,8 +126,8 @@ impl<'a> Groups<'a> {
         vec![self.not_found(text) + hint]
     }
 
-    fn not_found(&self, name: &str) -> String {
-        let remedy = match (closest(name, self.names.iter().copied()), self.syntax) {
+    pub fn not_found(&self, name: &str) -> String {
+        let remedy = match (closest(name, self.names.iter().map(String::as_str)), self.syntax) {
             (Some(known), _) => {
                 format!("write `{}` if you meant that, or create it", abbreviate(known))
             }

@@ -23,7 +23,7 @@ const ID_NUMBER_MAX: usize = 100;
 pub(super) async fn identify(
     reader: &impl Reader,
     org: &OrgCode,
-    rows: &mut [UserImport],
+    rows: &mut Vec<UserImport>,
     existing: &Existing,
     findings: &mut Findings<'_>,
 ) -> Result<(), CallError> {
@@ -46,10 +46,16 @@ pub(super) async fn identify(
             Some(_) | None => {}
         }
     }
-    let is_new = |row: &&mut UserImport| row.by_email && !existing.users.contains_key(&row.row.id);
-    let new: Vec<&mut UserImport> = rows.iter_mut().filter(is_new).collect();
-    skip_retired_ids(reader, org, new).await?;
-    findings.errors.extend(id_conflicts(rows, &existing.users));
+
+    if findings.layout.users.sync.is_some() {
+        drop_removed_users(reader, org, rows, existing, findings).await?;
+    } else {
+        let new = rows.iter_mut().filter(|row| row.by_email && existing.user(row).is_none());
+        skip_retired_ids(reader, org, new.collect()).await?;
+    }
+
+    let conflicts = id_conflicts(rows, &existing.users);
+    findings.errors.extend(if conflicts.is_empty() { repeated_users(rows) } else { conflicts });
     Ok(())
 }
 
@@ -99,21 +105,9 @@ async fn skip_retired_ids(
     mut rows: Vec<&mut UserImport>,
 ) -> Result<(), CallError> {
     for number in 2..=ID_NUMBER_MAX {
-        let mut retired = Vec::new();
-        for chunk in rows.chunks(IMPORT_ROWS_MAX) {
-            let users = chunk.iter().map(|row| UserRow::new(row.row.id.clone())).collect();
-            let command =
-                Command::PutUsers { org: org.clone(), mode: PutMode::Import, rows: users };
-            let rejections = reader.validate_rows(&command).await?;
-            let retired_rows: HashSet<u64> = rejections
-                .iter()
-                .filter(|rejection| rejection.code == RejectionCode::IdRetired.as_str())
-                .map(|rejection| rejection.row)
-                .collect();
-            retired.extend((0..chunk.len() as u64).map(|row| retired_rows.contains(&row)));
-        }
-        let mut retired = retired.into_iter();
-        rows.retain(|_| retired.next().unwrap_or_default());
+        let retired = retired_ids(reader, org, rows.iter().map(|row| row.row.id.clone()).collect());
+        let retired = retired.await?;
+        rows.retain(|row| retired.contains(&row.row.id));
         if rows.is_empty() {
             break;
         }
@@ -124,6 +118,63 @@ async fn skip_retired_ids(
         }
     }
     Ok(())
+}
+
+/// A sync must not bring back, night after night, someone who was removed on purpose.
+async fn drop_removed_users(
+    reader: &impl Reader,
+    org: &OrgCode,
+    rows: &mut Vec<UserImport>,
+    existing: &Existing,
+    findings: &mut Findings<'_>,
+) -> Result<(), CallError> {
+    let new = rows.iter().filter(|row| existing.user(row).is_none());
+    let retired = retired_ids(reader, org, new.map(|row| row.row.id.clone()).collect()).await?;
+
+    for row in rows.extract_if(.., |row| retired.contains(&row.row.id)) {
+        findings.note(UserNote::Skipped, &row);
+    }
+    Ok(())
+}
+
+/// Those of some IDs that belonged to removed users.
+async fn retired_ids(
+    reader: &impl Reader,
+    org: &OrgCode,
+    ids: Vec<UserId>,
+) -> Result<HashSet<UserId>, CallError> {
+    let mut retired = HashSet::new();
+    for chunk in ids.chunks(IMPORT_ROWS_MAX) {
+        let rows = chunk.iter().cloned().map(UserRow::new).collect();
+        let command = Command::PutUsers { org: org.clone(), mode: PutMode::Import, rows };
+
+        for fault in reader.validate_rows(&command).await? {
+            if fault.code == RejectionCode::IdRetired.as_str() {
+                retired.extend(
+                    usize::try_from(fault.row).ok().and_then(|row| chunk.get(row)).cloned(),
+                );
+            }
+        }
+    }
+    Ok(retired)
+}
+
+/// Reports rows that are one user although their addresses differ, or one of them has none.
+fn repeated_users(rows: &[UserImport]) -> Vec<RowError> {
+    let mut first_lines = HashMap::new();
+    let mut errors = Vec::new();
+    for row in rows {
+        let first = *first_lines.entry(&row.row.id).or_insert(row.line);
+        if first != row.line {
+            let message = format!(
+                "line {first} is also `user:{}`, with another email address: give all of a \
+                 person's rows the same one",
+                row.row.id
+            );
+            errors.push(RowError::new(row.line, "email", RowErrorCode::ConflictingRows, message));
+        }
+    }
+    errors
 }
 
 /// Reports rows whose derived ID belongs to a user with another email address, in the organisation

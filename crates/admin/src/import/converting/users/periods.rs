@@ -1,87 +1,120 @@
-//! Turns the start and end dates of a row into the period of the memberships that it adds.
+//! Turns the start and end dates of a row into a period.
+
+use std::collections::HashMap;
 
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::moment::{parse_ahead, parse_until};
 use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::place::Bounds;
+use bailiwick_policy::place::{Bounds, Place};
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
 
 use super::Findings;
-use crate::import::converting::notes::UserNote;
-use crate::import::converting::rows::users::UserImport;
+use super::stores::Stores;
+use crate::import::converting::rows::users::{JobRow, UserImport};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::recognising::columns::{END_DATE, START_DATE};
 use crate::import::recognising::dates::{DateOrder, DateParser};
+use crate::time::{StoreZones, TimeSpec, Zone, parse_ahead, parse_until};
 
-/// Sets the period of each row that names a group.
-pub(super) fn resolve(rows: &mut [UserImport], now: Tick, findings: &mut Findings<'_>) {
-    let layout = findings.layout;
-    let texts = rows.iter().flat_map(|row| [row.start.as_deref(), row.end.as_deref()]).flatten();
-    let parser = DateParser::new(texts, layout.users.date_order, layout.syntax);
-    if let Some(order) = parser.inferred {
-        let first = if order == DateOrder::Dmy { "day" } else { "month" };
-        findings.notes.assumed.push(format!("dates are read with the {first} first"));
+/// HR systems write a day in this year, or `0000-00-00`, where there is no date.
+const NO_DATE_YEAR: i16 = 9999;
+/// Stands for all earlier days, which have no instant in some time zones.
+const EARLIEST_DAY: Date = Date::constant(1970, 1, 2);
+
+pub(super) struct Periods {
+    parser: DateParser,
+    zone: Zone,
+    now: Tick,
+    store_zones: HashMap<Vec<Place>, StoreZones>,
+}
+
+impl Periods {
+    pub fn new(rows: &[UserImport], now: Tick, findings: &mut Findings<'_>) -> Self {
+        let options = &findings.layout.users;
+        let jobs = rows.iter().flat_map(|row| &row.jobs);
+        let texts = jobs.flat_map(|job| [job.start.as_deref(), job.end.as_deref()]).flatten();
+        let parser = DateParser::new(texts, options.date_order, findings.layout.syntax);
+        if let Some(order) = parser.inferred {
+            let first = if order == DateOrder::Dmy { "day" } else { "month" };
+            findings.notes.assumed.push(format!("dates are read with the {first} first"));
+        }
+
+        let default = if options.sync.is_some() { Zone::Local } else { Zone::UTC };
+        let zone = options.time_zone.clone().unwrap_or(default);
+        Self { parser, zone, now, store_zones: HashMap::new() }
     }
 
-    for row in rows {
-        if row.group_cells.is_empty() {
-            if row.has_dates() {
-                findings.note(UserNote::DatesUnused, row);
+    /// The period of a job at some places. It includes both days. A start that has passed is
+    /// dropped, so that the users who already work join a group in one change.
+    pub fn read(
+        &mut self,
+        job: &JobRow,
+        places: &[Place],
+        stores: &Stores,
+    ) -> Result<Bounds, RowError> {
+        let invalid = |column: &str, message: String| {
+            RowError::new(job.line, column, RowErrorCode::InvalidValue, message)
+        };
+        let start = self.limit(job.start.as_deref(), false, parse_ahead, places, stores);
+        let start = start.map_err(|message| invalid(START_DATE, message))?;
+
+        // Spreadsheets append midnight to a date, but a shift that starts at a time ends at one.
+        let is_shift = job.start.as_deref().is_some_and(|it| self.parser.parse(it).is_err());
+        let end = self.limit(
+            job.end.as_deref(),
+            is_shift && start.is_some(),
+            parse_until,
+            places,
+            stores,
+        );
+        let end = end.map_err(|message| invalid(END_DATE, message))?;
+
+        if start.zip(end).is_some_and(|(start, end)| end <= start) {
+            let [start, end] =
+                [&job.start, &job.end].map(|text| abbreviate(text.as_deref().unwrap_or_default()));
+            let message = format!("`{end}` is before the start date, {start}: correct one of them");
+            return Err(invalid(END_DATE, message));
+        }
+        Ok(Bounds { not_before: start.filter(|start| *start > self.now), not_after: end })
+    }
+
+    /// Whether a date was meant to be local at a store that has no time zone.
+    pub fn assumes_utc(&self) -> bool {
+        self.store_zones.values().any(|zones| zones.assumes_utc)
+    }
+
+    fn limit(
+        &mut self,
+        text: Option<&str>,
+        is_literal: bool,
+        parse: fn(&str) -> Result<TimeSpec, String>,
+        places: &[Place],
+        stores: &Stores,
+    ) -> Result<Option<Tick>, String> {
+        let Some(text) = text.filter(|text| !text.starts_with("0000-00-00")) else {
+            return Ok(None);
+        };
+        let time = match self.parser.parse(text) {
+            Ok(day) if day.year() == NO_DATE_YEAR => return Ok(None),
+            Ok(_) if is_literal && starts_with_iso_date(text) => parse(text)?,
+            Ok(day) => parse(&day.max(EARLIEST_DAY).to_string())?,
+            // A time or a time zone may follow. A relative day would change from night to night.
+            Err(_) if starts_with_iso_date(text) => parse(text)?,
+            Err(message) => return Err(message),
+        };
+
+        let resolve = |zone: &TimeZone| time.resolve(self.now, zone);
+        let instant = match &self.zone {
+            Zone::Named(zone) if !time.is_local() => resolve(zone),
+            Zone::Named(_) | Zone::Local => {
+                let zones = self.store_zones.entry(places.to_vec());
+                zones.or_insert_with(|| stores.time_zones(places)).resolve(resolve)
             }
-            continue;
-        }
-        match period(row, &parser, now) {
-            Ok(period) => row.period = period,
-            Err(error) => findings.errors.push(error),
-        }
+        };
+        instant.map(Some)
     }
 }
 
-/// Includes both days, in UTC. A start that has passed is dropped, so that the users who already
-/// work join a group in one change.
-fn period(row: &UserImport, parser: &DateParser, now: Tick) -> Result<Bounds, RowError> {
-    let invalid = |column: &str, message: String| {
-        RowError::new(row.line, column, RowErrorCode::InvalidValue, message)
-    };
-    let parse = |column: &str, text: Option<&str>| {
-        text.map(|text| parser.parse(text)).transpose().map_err(|message| invalid(column, message))
-    };
-    let start = parse(START_DATE, row.start.as_deref())?;
-    let end = parse(END_DATE, row.end.as_deref())?;
-
-    if let Some((start, end)) = start.zip(end)
-        && end < start
-    {
-        let text = abbreviate(row.end.as_deref().unwrap_or_default());
-        let message = format!("`{text}` is before the start date, {start}: correct one of them");
-        return Err(invalid(END_DATE, message));
-    }
-
-    // Only a day before 1970 fails to convert.
-    let start = start.map(|day| parse_ahead(&day.to_string()).map_or(Tick(0), |at| at.from(now)));
-    let end = end.map(|day| parse_until(&day.to_string()).map_or(Tick(0), |at| at.from(now)));
-    Ok(Bounds { not_before: start.filter(|start| *start > now), not_after: end })
-}
-
-/// What a row does about one of its groups.
-pub(super) enum Membership {
-    Add,
-    /// The note says why the user does not get the row's period.
-    Skip(Option<UserNote>),
-}
-
-/// An import changes no membership, except that a row with future dates renews an expired one.
-pub(super) fn compare(wanted: Bounds, held: Option<Bounds>, now: Tick) -> Membership {
-    let has_ended = |period: Bounds| period.not_after.is_some_and(|end| end <= now);
-    let differs = |wanted: Option<Tick>, held: Option<Tick>| wanted.is_some() && wanted != held;
-
-    match held {
-        Some(_) if wanted.is_always() => Membership::Skip(None),
-        Some(held) if !has_ended(held) => {
-            let has_other_dates = differs(wanted.not_before, held.not_before)
-                || differs(wanted.not_after, held.not_after);
-            Membership::Skip(has_other_dates.then_some(UserNote::PeriodKept))
-        }
-        _ if has_ended(wanted) => Membership::Skip(Some(UserNote::PeriodOver)),
-        _ => Membership::Add,
-    }
+fn starts_with_iso_date(text: &str) -> bool {
+    text.get(.."2027-01-15".len()).is_some_and(|date| date.parse::<Date>().is_ok())
 }

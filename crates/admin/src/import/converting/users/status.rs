@@ -27,6 +27,8 @@ pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut 
         (Some(Status::Active), Some(false)) if findings.layout.users.reactivate => {
             (UserNote::Reactivated, true)
         }
+        // A sync lists such a user as a rehire.
+        (Some(Status::Active), Some(false)) if findings.layout.users.sync.is_some() => return,
         (Some(Status::Active), Some(false)) => return findings.note(UserNote::LeftSuspended, row),
         _unchanged => return,
     };

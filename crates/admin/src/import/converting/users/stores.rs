@@ -1,78 +1,95 @@
-//! Finds the stores that rows name by a bare code or by their name.
+//! Finds the stores that rows name by a bare code or by their name, and the places above them.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 
-use bailiwick_policy::command::Field;
 use bailiwick_policy::ids::StoreCode;
 use bailiwick_policy::name::{abbreviate, fold};
 use bailiwick_policy::object::Store;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::Item;
 
-use super::Findings;
 use crate::import::converting::near_misses::simplified;
-use crate::import::converting::rows::users::UserImport;
-use crate::import::error::{RowError, RowErrorCode};
-use crate::import::recognising::columns::PLACES;
 use crate::import::spelling::closest;
+use crate::time::StoreZones;
 
-/// How many errors get a suggestion, for which every store is compared.
-const ERRORS_WITH_SUGGESTION: usize = 20;
 /// How many of the stores with the same name an error lists.
 const CODES_LISTED: usize = 3;
 
-/// Adds the stores to the places of their rows.
-pub(super) fn resolve(rows: &mut [UserImport], listed: &[Item], findings: &mut Findings<'_>) {
-    let stores = Stores::new(listed);
+#[derive(Default)]
+pub(super) struct Stores {
+    all: Vec<Arc<Store>>,
+    positions: HashMap<StoreCode, usize>,
+    /// By folded code and by folded name.
+    codes: HashMap<String, BTreeSet<StoreCode>>,
+    parents: HashMap<Place, Vec<Place>>,
+}
 
-    for row in rows {
-        let mut places = row.row.places.value().cloned().unwrap_or_default();
-        for (line, text) in &row.store_cells {
-            for name in stores.split(text) {
-                match stores.find(name, findings.errors.len() < ERRORS_WITH_SUGGESTION) {
-                    Ok(code) => places.push(Place::Store(code.clone())),
-                    Err(message) => {
-                        let code = RowErrorCode::InvalidValue;
-                        findings.errors.push(RowError::new(*line, PLACES, code, message));
-                    }
+impl Stores {
+    /// Adds the stores, zones and concepts of a list.
+    pub fn extend(&mut self, listed: Vec<Item>) {
+        for item in listed {
+            match item {
+                Item::Store { store, .. } => self.add(store),
+                Item::Zone { zone, .. } => {
+                    let parent = Vec::from_iter(zone.parent.clone().map(Place::Zone));
+                    self.parents.insert(Place::Zone(zone.code.clone()), parent);
                 }
+                Item::Concept { concept, .. } => {
+                    let parent = Vec::from_iter(concept.parent.clone().map(Place::Concept));
+                    self.parents.insert(Place::Concept(concept.code.clone()), parent);
+                }
+                _other => {}
             }
-        }
-        if !places.is_empty() {
-            row.row.places = Field::To(places);
         }
     }
-}
 
-#[derive(Default)]
-struct Stores<'a> {
-    all: Vec<&'a Store>,
-    /// By folded code and by folded name.
-    codes: HashMap<String, BTreeSet<&'a StoreCode>>,
-}
+    /// Whether a place is one of some others, or lies in one.
+    pub fn cover(&self, outer: &[Place], place: &Place) -> bool {
+        let mut parents = self.parents.get(place).into_iter().flatten();
+        outer.contains(place)
+            || outer.contains(&Place::Org)
+            || parents.any(|it| self.cover(outer, it))
+    }
 
-impl<'a> Stores<'a> {
-    fn new(listed: &'a [Item]) -> Self {
-        let mut stores = Self::default();
-        for item in listed {
-            let Item::Store { store, .. } = item else { continue };
-            stores.all.push(store);
-            for key in [store.code.as_str(), store.name.as_str()] {
-                stores.codes.entry(fold(key)).or_default().insert(&store.code);
+    pub fn time_zones(&self, places: &[Place]) -> StoreZones {
+        let mut zones = StoreZones::default();
+        if let [Place::Store(code)] = places {
+            let store = self.positions.get(code).and_then(|at| self.all.get(*at));
+            store.into_iter().for_each(|store| zones.add(store));
+            return zones;
+        }
+
+        for store in &self.all {
+            if self.cover(places, &Place::Store(store.code.clone())) {
+                zones.add(store);
             }
         }
-        stores
+        zones
+    }
+
+    fn add(&mut self, store: Arc<Store>) {
+        for key in [store.code.as_str(), store.name.as_str()] {
+            self.codes.entry(fold(key)).or_default().insert(store.code.clone());
+        }
+
+        let parents =
+            [store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)];
+        self.parents
+            .insert(Place::Store(store.code.clone()), parents.into_iter().flatten().collect());
+        self.positions.insert(store.code.clone(), self.all.len());
+        self.all.push(store);
     }
 
     /// A comma separates stores unless it is part of a name.
-    fn split<'t>(&self, text: &'t str) -> Vec<&'t str> {
+    pub fn split<'t>(&self, text: &'t str) -> Vec<&'t str> {
         if self.codes.contains_key(&fold(text)) {
             return vec![text];
         }
         text.split(',').map(str::trim).collect()
     }
 
-    fn find(&self, text: &str, should_suggest: bool) -> Result<&'a StoreCode, String> {
+    pub fn find(&self, text: &str, should_suggest: bool) -> Result<&StoreCode, String> {
         let quoted = abbreviate(text);
         let Some(codes) = self.codes.get(&fold(text)) else {
             let remedy = match should_suggest.then(|| self.similar(text)).flatten() {
@@ -83,7 +100,7 @@ impl<'a> Stores<'a> {
         };
 
         if let (Some(only), 1) = (codes.first(), codes.len()) {
-            return Ok(*only);
+            return Ok(only);
         }
         let places = codes.iter().take(CODES_LISTED).map(|code| format!("`store:{code}`"));
         Err(format!(
