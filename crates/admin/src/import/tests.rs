@@ -1,5 +1,6 @@
 //! Whole imports against an in-memory backend.
 
+mod nights;
 mod values;
 mod variants;
 
