@@ -61,6 +61,17 @@ impl Deployment {
         Ok(cost)
     }
 
+    /// Applies the retailer's policy file, except for its users.
+    pub fn load_without_users(&self) -> Result<(), String> {
+        let mut policy = self.retailer.policy_file();
+        policy.as_object_mut().and_then(|sections| sections.remove("users"));
+        self.text(&["apply", &self.write_file("retailer.json", &format!("{policy:#}"))?]).map(drop)
+    }
+
+    pub fn write_file(&self, name: &str, text: &str) -> Result<String, String> {
+        write_file(&self.cluster, name, text)
+    }
+
     /// Measures a command, and returns its output too.
     pub async fn measure_text(&self, args: &[&str]) -> Result<(Cost, String), String> {
         let meter = Meter::start(self.pid).await?;

@@ -1,13 +1,15 @@
 //! `scripts/bench staff`: measures how a node's CPU time and memory grow with a retailer's staff.
 //!
 //! `retailer` generates the policy, and `deployment` loads it into a node of its own for each size.
-//! `operations` has what is measured, `meter` how, and `report` prints the figures.
+//! `operations` has what is measured, `meter` how, and `report` prints the figures. `sync` measures
+//! the nightly HR file on nodes of its own.
 
 mod deployment;
 mod meter;
 mod operations;
 mod report;
 mod retailer;
+mod sync;
 
 use std::path::PathBuf;
 
@@ -40,6 +42,9 @@ pub struct Options {
     /// Operations to measure, comma-separated [default: all]
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Operation>,
+    /// Measure only the first load and the nightly sync of an HR file
+    #[arg(long, conflicts_with = "only")]
+    sync: bool,
     /// Directory that contains `bailiwick-node` and `bailiwick` [default: the directory of this
     /// binary]
     #[arg(long)]
@@ -68,8 +73,28 @@ pub async fn run(options: Options) -> Result<(), String> {
     settings.nodes = 1;
     settings.under = options.data.clone();
 
-    // Each deployment comes with its column of the report.
     let mut report = Report::new([small, large]);
+    if !options.sync {
+        measure_operations(&options, &settings, retailers, &mut report).await?;
+    }
+    if options.only.is_empty() {
+        sync::measure(&settings, retailers, options.runs.into(), &mut report).await?;
+    }
+
+    println!("{}", if options.json { report.json_lines() } else { report.table() });
+    match report.failures() {
+        0 => Ok(()),
+        count => Err(format!("{count} of the measurements failed")),
+    }
+}
+
+async fn measure_operations(
+    options: &Options,
+    settings: &Settings,
+    retailers: [Retailer; 2],
+    report: &mut Report,
+) -> Result<(), String> {
+    // Each deployment comes with its column of the report.
     let mut deployments = Vec::new();
     for (column, retailer) in retailers.into_iter().enumerate() {
         eprintln!("applying {} users", retailer.users);
@@ -103,10 +128,5 @@ pub async fn run(options: Options) -> Result<(), String> {
         report.record(MEMORY_FINAL, *column, meter::resident_mib(deployment.pid));
         report.record(MEMORY_PEAK, *column, meter::peak_resident_mib(deployment.pid));
     }
-
-    println!("{}", if options.json { report.json_lines() } else { report.table() });
-    match report.failures() {
-        0 => Ok(()),
-        count => Err(format!("{count} of the measurements failed")),
-    }
+    Ok(())
 }

@@ -18,7 +18,7 @@ const CLERKS_PER_LOAN: usize = 10;
 /// The size of the organisation.
 #[derive(Clone, Copy)]
 pub struct Retailer {
-    stores: usize,
+    pub stores: usize,
     /// All users but the owner.
     pub users: usize,
 }
