@@ -307,7 +307,8 @@ Columns (* = required):
   zones      code* name* parent
   concepts   code* name* parent
   stores     code* name* external_ids zone concept latitude longitude time_zone language currency
-             hours.weekly, such as 'Mon-Fri 08:00-20:00; Sat 09:00-17:00', closed or inherit
+             hours.weekly, such as 'Mon-Sat 9am-8pm' or 'Mo-Fr 08:00-18:00; Su off', or inherit
+             With --daily-hours, each day has its own column instead.
              access_group and tills are read only if you name their columns with --map.
   tills      store* code* name
   allocations  store* access_group* via

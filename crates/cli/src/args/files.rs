@@ -213,6 +213,9 @@ pub struct Import {
     /// The options for stores.
     #[command(flatten)]
     pub labels: LabelFlags,
+    /// Stores: read opening hours from a column for each day, such as Monday or `Mon hours`
+    #[arg(long, conflicts_with = "resume")]
+    pub daily_hours: bool,
     /// The mapping of an OpenAPI document.
     #[command(flatten)]
     pub openapi: OpenApiFlags,

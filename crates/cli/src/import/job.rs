@@ -52,6 +52,9 @@ pub struct Job {
     /// The columns that a store import keeps as labels.
     #[serde(default, skip_serializing_if = "LabelOptions::is_empty")]
     pub labels: LabelOptions,
+    /// Whether a store import reads a column of hours for each day.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub daily_hours: bool,
     /// The separator of the columns, if it was given.
     pub delimiter: Option<char>,
     /// The encoding of the text, if it was given.
@@ -176,6 +179,7 @@ mod tests {
             defaults: vec!["currency=GBP".to_owned()],
             users: UserOptions { reactivate: true, ..UserOptions::default() },
             labels: LabelOptions { named: vec!["zip=Postal Code".to_owned()], all: true },
+            daily_hours: true,
             delimiter: Some(','),
             encoding: Some("windows-1252".to_owned()),
             sheet: Some("North".to_owned()),

@@ -113,6 +113,7 @@ impl<'a> Source<'a> {
         let layout = Layout {
             openapi: (&args.openapi).into(),
             users: (&args.users).into(),
+            daily_hours: args.daily_hours,
             deferral: deferral(context),
             labels: (&args.labels).into(),
             syntax: if args.corrections.is_some() {
@@ -294,6 +295,7 @@ async fn new_job(
         ignored: layout.ignored.clone(),
         defaults: layout.defaults.iter().map(|it| format!("{}={}", it.column, it.value)).collect(),
         users: layout.users.clone(),
+        daily_hours: layout.daily_hours,
         labels: layout.labels.clone(),
         delimiter: layout.delimiter.map(char::from),
         encoding: layout.encoding.map(|encoding| encoding.name().to_owned()),

@@ -131,6 +131,7 @@ fn layout(job: &Job) -> Result<Layout, ParseError> {
         ignored: job.ignored.clone(),
         defaults: job.defaults.iter().map(|text| parse_default(text)).collect::<Result<_, _>>()?,
         users: job.users.clone(),
+        daily_hours: job.daily_hours,
         deferral: None,
         labels: job.labels.clone(),
         syntax: OptionSyntax::Flags,

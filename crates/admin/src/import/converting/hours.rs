@@ -1,14 +1,18 @@
 //! Reads the weekly opening hours from a store file. A blank cell changes nothing, because removing
 //! a store's own hours can grant access.
 
+mod notation;
 #[cfg(test)]
 mod tests;
+mod tokens;
+mod week;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use bailiwick_policy::command::{Command, StoreRow};
 use bailiwick_policy::condition::Window;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
+use bailiwick_policy::impact::counted;
 use bailiwick_policy::limits::HOURS_WINDOWS_MAX;
 use bailiwick_policy::model::hours::{Hours, Opening};
 use bailiwick_policy::mutation::Mutation;
@@ -17,10 +21,12 @@ use bailiwick_policy::object::Meta;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::{Delta, Stored};
 
+use self::week::Week;
+use super::notes::Notes;
 use crate::backend::Reader;
 use crate::import::error::{ImportError, RowError, RowErrorCode};
-use crate::import::reading::table::Table;
-use crate::import::recognising::columns::WEEKLY_HOURS;
+use crate::import::reading::table::{Record, Table};
+use crate::import::recognising::columns::{DAILY_HOURS, WEEKLY_HOURS};
 
 /// The cell of a store that never opens.
 const CLOSED: &str = "closed";
@@ -29,6 +35,8 @@ const INHERIT: &str = "inherit";
 /// The size is fixed, so that an import that has already changed some hours has fewer batches, and
 /// is not resumed at the wrong store.
 const BATCH_STORES: usize = 200;
+/// How many different remarks about the cells become warnings.
+const REMARKS_LISTED: usize = 20;
 
 /// The hours in a store file.
 #[derive(Clone, Debug, Default)]
@@ -81,29 +89,37 @@ pub(super) fn read(
     stores: &[StoreRow],
     lines: &[u64],
     errors: &mut Vec<RowError>,
+    notes: &mut Notes,
 ) -> StoreHours {
     let mut by_line = HashMap::new();
     let mut first_rows = HashMap::new();
+    let mut remarks: BTreeMap<String, Vec<u64>> = BTreeMap::new();
     for record in &table.records {
         let code = table.cell(record, "code");
-        let cell = table.cell(record, WEEKLY_HOURS);
+        let cells = Cells::of(table, record);
         let mut report = |column: &str, kind, message: String| {
             errors.push(RowError::new(record.line, column, kind, message));
         };
 
-        let (line, first) = *first_rows.entry(code).or_insert((record.line, cell));
-        if !code.is_empty() && first != cell {
+        let (line, first) = *first_rows.entry(code).or_insert((record.line, cells));
+        if !code.is_empty() && first != cells {
             let message = format!("duplicate `{}`: line {line} has other hours", abbreviate(code));
             report("code", RowErrorCode::ConflictingRows, message);
         }
-        if cell.is_empty() {
+        if cells == Cells::default() {
             continue;
         }
-        match parse_cell(cell) {
+
+        let mut found = Vec::new();
+        match cells.parse(&mut found) {
             Ok(opening) => _ = by_line.insert(record.line, opening),
-            Err(message) => report(WEEKLY_HOURS, RowErrorCode::InvalidValue, message),
+            Err((column, message)) => report(column, RowErrorCode::InvalidValue, message),
+        }
+        for remark in BTreeSet::from_iter(found) {
+            remarks.entry(remark).or_default().push(record.line);
         }
     }
+    notes.warnings.extend(describe_remarks(remarks));
 
     let mut hours = StoreHours::default();
     for (store, line) in stores.iter().zip(lines) {
@@ -132,34 +148,97 @@ pub(crate) fn format_cell(hours: Option<&Hours>) -> String {
     }
 }
 
-fn parse_cell(cell: &str) -> Result<Option<Opening>, String> {
-    if cell.eq_ignore_ascii_case(INHERIT) {
-        return Ok(None);
-    }
-    if cell.eq_ignore_ascii_case(CLOSED) {
-        return Ok(Some(Opening::Weekly(Vec::new())));
+/// The cells of one row that hold hours.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+struct Cells<'a> {
+    week: &'a str,
+    days: [&'a str; 7],
+}
+
+impl<'a> Cells<'a> {
+    fn of(table: &'a Table, record: &'a Record) -> Self {
+        let cell = |column| table.cell(record, column);
+        Self { week: cell(WEEKLY_HOURS), days: DAILY_HOURS.map(cell) }
     }
 
-    let texts = cell.split([';', ',', '\n', '\r']).filter(|text| !text.trim().is_empty());
-    let windows: Vec<Window> = texts.map(parse_window).collect::<Result<_, _>>()?;
-    if !(1..=HOURS_WINDOWS_MAX).contains(&windows.len()) {
-        return Err(format!(
-            "the cell has {} windows: list 1 to {HOURS_WINDOWS_MAX}, or write `{CLOSED}` or \
-             `{INHERIT}`",
-            windows.len()
-        ));
+    /// Returns `None` for a store that inherits its hours, or an error with its column.
+    fn parse(&self, remarks: &mut Vec<String>) -> Result<Option<Opening>, (&'static str, String)> {
+        let in_week = |message| (WEEKLY_HOURS, message);
+        let has_days = self.days.iter().any(|cell| !cell.is_empty());
+
+        let windows = match self.week {
+            "" => parse_days(self.days, remarks)?,
+            _ if has_days => {
+                let message = "the row also has hours for single days: import only one of the two";
+                return Err(in_week(message.to_owned()));
+            }
+            week if week.eq_ignore_ascii_case(INHERIT) => return Ok(None),
+            week => parse_week(week, remarks).map_err(in_week)?,
+        };
+
+        if windows.len() > HOURS_WINDOWS_MAX {
+            let count = windows.len();
+            return Err(in_week(format!(
+                "the hours have {count} windows: list at most {HOURS_WINDOWS_MAX}"
+            )));
+        }
+        Ok(Some(Opening::Weekly(windows)))
     }
-    Ok(Some(Opening::Weekly(windows)))
+}
+
+fn parse_week(cell: &str, remarks: &mut Vec<String>) -> Result<Vec<Window>, String> {
+    match parse_stored_form(cell) {
+        Some(windows) => {
+            remarks.extend(notation::doubtful_times(cell));
+            Ok(windows)
+        }
+        None => notation::parse_week(cell, remarks)?.windows(),
+    }
+}
+
+fn parse_days(
+    cells: [&str; 7],
+    remarks: &mut Vec<String>,
+) -> Result<Vec<Window>, (&'static str, String)> {
+    let mut week = Week::default();
+    for (day, (column, cell)) in DAILY_HOURS.into_iter().zip(cells).enumerate() {
+        if cell.is_empty() {
+            remarks
+                .push(format!("{column} is blank or missing, so the store is closed on that day"));
+            continue;
+        }
+        week.replace(day, notation::parse_day(cell, remarks).map_err(|message| (column, message))?);
+    }
+    week.windows().map_err(|message| (WEEKLY_HOURS, message))
+}
+
+/// Parses hours as an export has them. Their windows add up, and are stored as they are written.
+fn parse_stored_form(cell: &str) -> Option<Vec<Window>> {
+    let texts = cell.split([';', ',', '\n', '\r']).filter(|text| !text.trim().is_empty());
+    let windows: Vec<Window> = texts.map(parse_window).collect::<Option<_>>()?;
+    (!windows.is_empty()).then_some(windows)
 }
 
 /// Accepts the dashes and spaces that word processors and spreadsheets put into a range.
-fn parse_window(text: &str) -> Result<Window, String> {
+fn parse_window(text: &str) -> Option<Window> {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    if text.to_lowercase().ends_with(CLOSED) {
-        return Err(format!(
-            "invalid hours `{}`: list only the days on which the store opens",
-            abbreviate(&text)
-        ));
+    text.split(['-', '–', '—']).map(str::trim).collect::<Vec<_>>().join("-").parse().ok()
+}
+
+/// One warning for each remark, with its first line, in the order of the file.
+fn describe_remarks(remarks: BTreeMap<String, Vec<u64>>) -> Vec<String> {
+    let mut remarks = Vec::from_iter(remarks);
+    remarks.sort_by_key(|(_, lines)| lines.first().copied());
+
+    let mut warnings = Vec::new();
+    for (remark, lines) in remarks.iter().take(REMARKS_LISTED) {
+        let first = lines.first().copied().unwrap_or_default();
+        warnings.push(format!("line {first}: {remark} ({})", counted(lines.len() as u64, "row")));
     }
-    text.split(['-', '–', '—']).map(str::trim).collect::<Vec<_>>().join("-").parse()
+    if let Some((_, lines)) = remarks.get(REMARKS_LISTED) {
+        let more = counted((remarks.len() - REMARKS_LISTED) as u64, "more remark");
+        let first = lines.first().copied().unwrap_or_default();
+        warnings.push(format!("the hours from line {first} on have {more} like these"));
+    }
+    warnings
 }

@@ -90,7 +90,7 @@ fn parse_as<R: Row>(
     labels::read(&table, layout, &mut file);
     if let Rows::Stores(stores) = &file.rows {
         file.openings = openings::read(&table, stores, &file.lines, &mut file.errors);
-        file.hours = hours::read(&table, stores, &file.lines, &mut file.errors);
+        file.hours = hours::read(&table, stores, &file.lines, &mut file.errors, &mut file.notes);
     }
     file
 }

@@ -44,6 +44,15 @@ pub const ACCESS_GROUP: &str = "access_group";
 pub const TILLS: &str = "tills";
 /// Many sheets have free text under a header such as `hours`, which released versions ignore.
 pub const WEEKLY_HOURS: &str = "hours.weekly";
+pub const DAILY_HOURS: [&str; 7] = [
+    "hours.monday",
+    "hours.tuesday",
+    "hours.wednesday",
+    "hours.thursday",
+    "hours.friday",
+    "hours.saturday",
+    "hours.sunday",
+];
 
 // Columns of users that other modules refer to.
 pub const PLACES: &str = "accessibleEntities";
@@ -72,6 +81,13 @@ pub const STORE_COLUMNS: &[Column] = &[
     Column { needs_mapping: true, ..optional(ACCESS_GROUP) },
     Column { needs_mapping: true, ..optional(TILLS) },
     optional(WEEKLY_HOURS),
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[0]) },
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[1]) },
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[2]) },
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[3]) },
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[4]) },
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[5]) },
+    Column { needs_mapping: true, ..optional(DAILY_HOURS[6]) },
 ];
 
 pub const TILL_COLUMNS: &[Column] = &[required("store"), required("code"), optional("name")];

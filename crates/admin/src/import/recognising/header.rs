@@ -3,8 +3,8 @@
 use bailiwick_policy::name::abbreviate;
 
 use super::columns::{
-    ACCESS_GROUP, ACTIVE, Column, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME,
-    START_DATE, WEEKLY_HOURS, is_user_file, lists_inherited_groups,
+    ACCESS_GROUP, ACTIVE, Column, DAILY_HOURS, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME,
+    START_DATE, STORE_COLUMNS, WEEKLY_HOURS, is_user_file, lists_inherited_groups,
 };
 use super::guess::guess_column;
 use super::layout::Layout;
@@ -185,6 +185,7 @@ impl Header {
             .map(|column| column.name)
             .filter(|name| self.index_of(name).is_none() && !layout.ignores(name))
             .filter(|name| self.provider.is_none() || !FOREIGN.contains(name))
+            .filter(|name| !DAILY_HOURS.contains(name))
             .filter(|name| *name != ACCESS_GROUP || !lists_inherited_groups(&self.names))
             .collect();
         let hint = |name: &String| {
@@ -214,7 +215,22 @@ impl Header {
         };
         let staff_headers = self.unread_staff_headers(columns, layout);
         let others = self.unused().filter(|name| !staff_headers.contains(name)).filter_map(hint);
-        self.staff_list_hint(&staff_headers, layout).into_iter().chain(others).collect()
+        let switches =
+            [self.staff_list_hint(&staff_headers, layout), self.daily_hours_hint(columns, layout)];
+        switches.into_iter().flatten().chain(others).collect()
+    }
+
+    fn daily_hours_hint(&self, columns: &[Column], layout: &Layout) -> Option<String> {
+        let is_monday = |name: &&String| is_day_header(DAILY_HOURS[0], name);
+        let monday = self.unused().filter(|name| !layout.ignores(name)).find(is_monday)?;
+        (columns == STORE_COLUMNS).then(|| {
+            format!(
+                "line {}: to read `{}` and the other days as opening hours, add {}",
+                self.line,
+                abbreviate(monday),
+                layout.syntax.switch("daily-hours")
+            )
+        })
     }
 
     fn staff_list_hint(&self, unread: &[&String], layout: &Layout) -> Option<String> {
@@ -264,6 +280,11 @@ impl Header {
         if !theirs.is_empty() || is_foreign || is_external_id {
             return theirs;
         }
+        if DAILY_HOURS.contains(&column.name) && (layout.daily_hours || layout.survey.is_some()) {
+            let found = positions(&self.names, |name| is_day_header(column.name, name));
+            return first_readable([found].into_iter(), ignored);
+        }
+
         let is_staff_list = layout.users.is_staff_list() && self.provider.is_none();
         let usual = if is_staff_list { staff_list_headers(column.name) } else { &[] };
         // A sync must not miss the leavers. Other imports have always ignored this header.
@@ -342,6 +363,14 @@ fn staff_list_headers(column: &str) -> &'static [&'static str] {
 
 fn is_staff_list_header(column: &str, name: &str) -> bool {
     staff_list_headers(column).iter().any(|header| have_same_letters(header, name))
+}
+
+/// Whether a header such as `Mon` or `Monday hours` names the day of one of [`DAILY_HOURS`].
+fn is_day_header(column: &str, name: &str) -> bool {
+    let day = ["opening", "store", "hours", "hrs", "times"]
+        .iter()
+        .fold(letters(name), |rest, word| rest.replace(word, ""));
+    day.len() >= 3 && column.trim_start_matches("hours.").starts_with(&day)
 }
 
 /// Whether a cell has an email address, other than the example in a header of Entra ID's templates.

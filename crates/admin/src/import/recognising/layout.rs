@@ -5,7 +5,7 @@ pub(crate) mod openapi;
 use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 
-use super::columns::{Column, PLACES, is_user_file};
+use super::columns::{Column, PLACES, STORE_COLUMNS, is_user_file};
 use super::dates::DateOrder;
 use super::kind::ImportKind;
 use super::providers::Provider;
@@ -38,6 +38,8 @@ pub struct Layout {
     pub users: UserOptions,
     /// Applies only to stores.
     pub labels: LabelOptions,
+    /// Applies only to stores: whether headers such as `Monday` hold opening hours.
+    pub daily_hours: bool,
     pub deferral: Option<Deferral>,
     pub syntax: OptionSyntax,
     /// Guesses the columns of this kind of file, and reads it even if some are missing.
@@ -143,6 +145,9 @@ impl Layout {
         let defaults = self.defaults.iter().map(|it| (default_column(it), it.value.as_str()));
         check_columns("default", defaults, columns, noun, "has more than one default")?;
 
+        if self.daily_hours && columns != STORE_COLUMNS {
+            return invalid("daily-hours", format!("applies only to stores, not to {noun}"));
+        }
         match self.users.first_given() {
             _ if is_user_file(columns) => self.check_user_options(),
             Some(option) => invalid(option, format!("applies only to users, not to {noun}")),

@@ -84,6 +84,9 @@ struct RowOptions {
     /// A sync stops if more people would leave. The default is 5, or a tenth of the staff if that is
     /// more.
     max_leavers: Option<u64>,
+    /// For stores, reads opening hours from a column for each day, such as `Monday`.
+    #[serde(default)]
+    daily_hours: bool,
     /// For stores, `HEADER` or `KEY=HEADER` keeps a column as a label.
     #[serde(default)]
     label: Vec<String>,
@@ -214,6 +217,7 @@ async fn import_csv(
     let layout = Layout {
         users: options.for_users()?,
         labels: LabelOptions { named: options.label, all: options.all_labels },
+        daily_hours: options.daily_hours,
         deferral: write.deferral(),
         ..layout.parse()?
     };

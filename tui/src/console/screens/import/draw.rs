@@ -99,6 +99,9 @@ pub(super) fn use_name(column_use: ColumnUse) -> String {
         ColumnUse::Field("id") => "User ID".to_owned(),
         ColumnUse::Field("externalId") => "External ID".to_owned(),
         ColumnUse::Field("userRole") => "Designation".to_owned(),
+        ColumnUse::Field(field) if field.starts_with("hours.") => {
+            format!("{} hours", capitalised(field.trim_start_matches("hours.")))
+        }
         ColumnUse::Field(field) => {
             // The fields of users are in camel case.
             let spaced = |it: char| {

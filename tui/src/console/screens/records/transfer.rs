@@ -59,6 +59,7 @@ pub fn import_args(kind: ImportKind) -> Import {
         layout: LayoutFlags::default(),
         users: UserImportFlags::default(),
         labels: LabelFlags::default(),
+        daily_hours: false,
         openapi: OpenApiFlags::default(),
         dry_run: false,
         resume: None,
