@@ -5,14 +5,13 @@ use std::path::Path;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_rpc::api::MemberChange;
+use bailiwick_rpc::api::{FeedStart, MemberChange};
 use futures::future::LocalBoxFuture;
 
 use crate::args::{
     Apply, Approve, AuditFilter, BackupArgs, Denies, Enrol, Export, Import, Notify, Replace, Sure,
     Watch,
 };
-use crate::audit;
 use crate::exit::CliError;
 use crate::render::Report;
 use crate::secret::NewSecret;
@@ -76,7 +75,16 @@ pub(crate) enum Follow<'a> {
     Changes(&'a Watch),
     Denies(&'a Denies),
     Notices(&'a Notify),
-    Audit(audit::Stream<'a>),
+    Audit(Stream<'a>),
+}
+
+/// The arguments of `audit list` with `--follow` or `--from`.
+pub(crate) struct Stream<'a> {
+    pub filter: &'a AuditFilter,
+    pub from: Option<&'a FeedStart>,
+    pub limit: Option<usize>,
+    /// Whether to wait for new entries after the newest one.
+    pub follow: bool,
 }
 
 impl<'a> Action<'a> {

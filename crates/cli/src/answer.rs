@@ -26,7 +26,7 @@ use crate::render::Report;
 use crate::secret::{NewSecret, Purpose};
 use crate::sentence::{self, Names};
 use crate::show;
-use crate::{as_of, build, dispatch, members, replace, run, versions};
+use crate::{as_of, build, dispatch, members, replace, run, upgrade};
 
 /// A subcommand, and the console's defaults for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -114,7 +114,7 @@ pub async fn run_confirmed(
         Action::Replace(args) => {
             Box::new(replace::replace(&context, args, args.sure.dry_run, &mut out).await?)
         }
-        Action::Upgrade(sure) => Box::new(versions::upgrade(&context, sure, &mut out).await?),
+        Action::Upgrade(sure) => Box::new(upgrade::upgrade(&context, sure, &mut out).await?),
         _ => {
             let message = "only imports and cluster operations can run in the background";
             return Err(CliError::Usage(message.to_owned()));
@@ -175,11 +175,10 @@ async fn evaluate(api: &dyn Api, request: &Request) -> Result<Answer, CliError> 
             (render(&replace::replace(&context, args, true, &mut out).await?)?, None)
         }
         Action::Replace(args) => return try_replacement(&context, args).await,
-        Action::Upgrade(sure) => match versions::send(&context, versions::dry_run(&context)).await?
-        {
+        Action::Upgrade(sure) => match upgrade::send(&context, upgrade::dry_run(&context)).await? {
             UpgradeOutcome::DryRun(preview) if !sure.dry_run => {
                 let tried = Tried { typed: Some(preview.to.to_string()), ..Tried::default() };
-                return Ok(Answer::Tried(versions::preview_lines(&preview), Exit::Done, tried));
+                return Ok(Answer::Tried(upgrade::preview_lines(&preview), Exit::Done, tried));
             }
             outcome => (render(&outcome)?, None),
         },

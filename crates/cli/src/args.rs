@@ -5,6 +5,7 @@
 //! subcommands for one or a few kinds of object.
 
 mod applications;
+mod as_of;
 mod assign;
 mod bundles;
 mod catalogue;
@@ -28,7 +29,6 @@ mod schedules;
 mod scopes;
 mod users;
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
@@ -36,9 +36,9 @@ use bailiwick_help::completion::Shell;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::Build;
 use clap::Parser;
-use clap::error::ErrorKind;
 
 pub use self::applications::*;
+pub use self::as_of::*;
 pub use self::assign::*;
 pub use self::bundles::*;
 pub use self::catalogue::*;
@@ -99,26 +99,6 @@ pub struct Cli {
     /// The subcommand. Without one, the console opens.
     #[command(subcommand)]
     pub verb: Option<Verb>,
-}
-
-impl Cli {
-    /// Parses the arguments that follow `bailiwick`.
-    pub(crate) fn from_words<'a>(
-        words: impl IntoIterator<Item = &'a String>,
-    ) -> Result<Self, clap::Error> {
-        let words = std::iter::once("bailiwick").chain(words.into_iter().map(String::as_str));
-        Self::from_args(&words.map(OsString::from).collect::<Vec<_>>())
-    }
-
-    /// Parses a whole command line. The help is arranged only if it may be shown.
-    pub(crate) fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
-        Self::try_parse_from(args).map_err(|error| match error.kind() {
-            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-                crate::help::for_args(args).try_get_matches_from(args).err().unwrap_or(error)
-            }
-            _ => error,
-        })
-    }
 }
 
 /// The top-level subcommands.

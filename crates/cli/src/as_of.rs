@@ -4,57 +4,16 @@ use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{ApiError, At, AuditQuery, RevisionAtRequest};
 
 use crate::action::{Action, Download};
-use crate::args::{Common, ProposalVerb, Subcommand};
+use crate::args::{AsOf, Common, ProposalVerb, Subcommand};
 use crate::context::Context;
 use crate::dispatch;
 use crate::exit::CliError;
 use crate::instants::Concerned;
-use crate::time::{StoreZones, TimeSpec, is_local, moment, parse_past, parse_past_until};
+use crate::time::{is_local, moment};
 
 /// The warning for a revision in which a time limit is overdue.
 pub const OVERDUE: &str = "a time limit had passed that the cluster had not applied yet: \
     the result shows what was enforced at that time";
-
-/// The value of `--as-of`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum AsOf {
-    /// As it was typed. Its meaning may depend on the cluster's time.
-    Text(String),
-    Resolved(Tick),
-}
-
-impl AsOf {
-    /// Validates a date, a day such as `last monday`, a timestamp or a duration before now.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        parse_past(text)?;
-        Ok(Self::Text(text.to_owned()))
-    }
-
-    /// The time to report on. A day means its last millisecond, or `now` if it is not over.
-    /// `stores` are those that `local` refers to.
-    pub fn time(&self, now: Tick, stores: Option<&StoreZones>) -> Result<Tick, String> {
-        let text = match self {
-            Self::Text(text) => text,
-            Self::Resolved(time) => return Ok(*time),
-        };
-
-        let resolve = |time: TimeSpec| match stores {
-            Some(zones) if time.is_local() => zones.resolve(|zone| time.resolve(now, zone)),
-            _ => time.in_utc(now),
-        };
-        let start = resolve(parse_past(text)?)?;
-        let end = resolve(parse_past_until(text)?)?;
-
-        if start > now {
-            return Err(format!(
-                "{} is in the future: the cluster's time is {}",
-                moment(start),
-                moment(now)
-            ));
-        }
-        Ok(if end > start { Tick(end.0 - 1).min(now) } else { start })
-    }
-}
 
 /// The flags of a subcommand after `--as-of` has been resolved.
 pub(crate) struct Pinned {
@@ -115,14 +74,6 @@ impl Pinned {
     /// The context in which the subcommand runs.
     pub fn context<'a>(&'a self, outer: &Context<'a>) -> Context<'a> {
         Context { common: &self.common, org: outer.org.clone(), ..*outer }
-    }
-}
-
-/// The time that [`pin`] has resolved.
-pub(crate) fn pinned_time(common: &Common) -> Option<Tick> {
-    match common.as_of {
-        Some(AsOf::Resolved(time)) => Some(time),
-        Some(AsOf::Text(_)) | None => None,
     }
 }
 

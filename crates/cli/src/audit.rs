@@ -23,9 +23,9 @@ use bailiwick_rpc::call::{
 };
 use serde::Serialize;
 
-pub(crate) use stream::{Stream, export, stream};
+pub(crate) use stream::{export, stream};
 
-use crate::action::{Action, Download, Follow};
+use crate::action::{Action, Download, Follow, Stream};
 use crate::api::{Api, CallError};
 use crate::args::{AuditFilter, AuditVerb};
 use crate::build;

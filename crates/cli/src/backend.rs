@@ -40,7 +40,7 @@ impl Reader for Context<'_> {
     }
 
     async fn hours(&self, org: &OrgCode) -> Result<Vec<Hours>, CallError> {
-        crate::export::read_hours(self.api, org, self.at_for_change()).await
+        crate::rows::read_hours(self.api, org, self.at_for_change()).await
     }
 
     async fn time(&self) -> Result<Tick, CallError> {

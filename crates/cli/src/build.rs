@@ -4,6 +4,7 @@
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bailiwick_admin::import::degrees;
 use bailiwick_policy::access::{Class, Grant};
@@ -17,6 +18,11 @@ use bailiwick_policy::path;
 use crate::args::*;
 use crate::exit::CliError;
 use crate::parse::{ParseError, parse_object, parse_permissions, parse_scopes};
+
+/// Converts a duration to milliseconds.
+pub fn ms(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
 
 /// Parses a value. An error is a usage error.
 pub fn value<T: FromStr<Err: Display>>(flag: &str, text: &str) -> Result<T, CliError> {

@@ -13,7 +13,6 @@ use serde::Serialize;
 
 use crate::api::CallError;
 use crate::args::{Asked, Question};
-use crate::as_of::pinned_time;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::instants::Concerned;
@@ -142,7 +141,7 @@ pub(crate) async fn request(
     validate_subject(&question.subject)?;
     let mut asked = question.asked.clone();
     if asked.table.is_some() && asked.time.is_none() {
-        asked.time = pinned_time(context.common).map(moment);
+        asked.time = context.common.pinned_time().map(moment);
     }
     let (action, resource) = action_and_resource(context, &asked).await?;
     Ok(CheckRequest {

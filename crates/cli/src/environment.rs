@@ -78,12 +78,12 @@ impl<'a> Environment<'a> {
             )));
         }
         if let Some(text) = self.get(TOKEN) {
-            let token = crate::settings::parse_token(&text)
+            let token = crate::token::parse_token(&text)
                 .map_err(|error| CliError::Usage(format!("{TOKEN}: {error}")))?;
             return Ok(Some(Credential::Token(token)));
         }
         if let Some(file) = self.token_file()? {
-            let token = crate::settings::read_token(&file)
+            let token = crate::token::read_token(&file)
                 .map_err(|error| CliError::Local(format!("{TOKEN_FILE}: {error}")))?;
             return Ok(Some(Credential::Token(token)));
         }

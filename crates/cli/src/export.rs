@@ -5,15 +5,13 @@ use std::path::Path;
 use bailiwick_admin::export::{ExportKind, ExportTable};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{GroupFilter, Item};
 use bailiwick_policy::selector::Selector;
 use bailiwick_policy::state::Via;
-use bailiwick_policy::stored::{AttachmentKind, Stored};
-use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, HoursFilter};
+use bailiwick_policy::stored::AttachmentKind;
+use bailiwick_rpc::api::{At, AttachmentsRequest};
 use serde_json::json;
 
-use crate::api::{Api, CallError};
 use crate::args::{Destination, Export};
 use crate::commands::bundle;
 use crate::context::Context;
@@ -121,7 +119,7 @@ async fn list(
     };
     let mut table = ExportTable::new(kind, &listed.items, &attached, observes);
     if matches!(kind, ExportKind::Stores(_)) {
-        let hours = read_hours(context.api, &org, At::AtExactly(listed.revision)).await?;
+        let hours = rows::read_hours(context.api, &org, At::AtExactly(listed.revision)).await?;
         table = table.with_hours(&listed.items, &hours);
     }
     let (file, delimiter) = (new_file::named(to.file.as_deref()), to.delimiter.unwrap_or(b','));
@@ -155,23 +153,6 @@ async fn list(
         ));
     }
     Ok(exported)
-}
-
-/// Reads the opening hours of all places. Nodes that predate them have none.
-pub(crate) async fn read_hours(
-    api: &dyn Api,
-    org: &OrgCode,
-    at: At,
-) -> Result<Vec<Hours>, CallError> {
-    let objects = match rows::read_all(api, org, HoursFilter::All, at).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
-        reply => reply?.rows,
-    };
-    let hours = objects.into_iter().filter_map(|object| match Stored::from(object) {
-        Stored::Hours(hours) => Some((*hours).clone()),
-        _newer => None,
-    });
-    Ok(hours.collect())
 }
 
 async fn default_observes(context: &Context<'_>, org: OrgCode) -> Result<bool, CliError> {

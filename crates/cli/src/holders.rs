@@ -11,7 +11,6 @@ use serde::Serialize;
 
 use crate::api::CallError;
 use crate::args::{SubjectOf, WhoCan};
-use crate::as_of::pinned_time;
 use crate::check::action_and_resource;
 use crate::context::Context;
 use crate::escape::safe_json;
@@ -100,7 +99,7 @@ async fn read(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanReport, CliE
         more,
         complete: !more && caveats.is_empty(),
         caveats,
-        as_of: pinned_time(context.common).map(Into::into),
+        as_of: context.common.pinned_time().map(Into::into),
         ..report
     })
 }

@@ -14,7 +14,7 @@ use lettre::message::{Attachment, Mailbox};
 
 use crate::api::Api;
 use crate::args::Smtp;
-use crate::commands::ms;
+use crate::build::ms;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::mail::{Mail, Mailer, mailbox};

@@ -1,7 +1,6 @@
 //! The `matrix` command: reads a whole permission matrix at one revision, and prints or saves it.
 
 pub(crate) mod actions;
-pub(crate) mod bands;
 mod text;
 
 use std::fs::{self, File};

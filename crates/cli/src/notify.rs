@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::api::CallError;
 use crate::args::Notify;
-use crate::commands::ms;
+use crate::build::ms;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::mail::Failure;

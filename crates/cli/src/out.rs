@@ -7,9 +7,9 @@ use serde_json::Value;
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
+use crate::bands;
 use crate::escape::{for_output, safe, safe_json};
 use crate::exit::{CliError, Exit};
-use crate::matrix::bands;
 use crate::render::{Block, Report, Text};
 
 /// Where output goes.

@@ -15,7 +15,7 @@ use bailiwick_policy::review::ReviewCommand;
 
 use crate::context::Context;
 use crate::instants::Concerned;
-use crate::scheduling::machine_zone;
+use crate::machine::machine_zone;
 use crate::time::{LOCAL, StoreZones};
 
 /// The most users and stores whose time zones are read for these notes.

@@ -10,11 +10,10 @@ use bailiwick_policy::report::list::{Item, List};
 use crate::api::SubmitOutcome;
 use crate::context::{Context, Proposing};
 use crate::exit::CliError;
-use crate::scheduling;
 
 /// Returns the command as it is submitted: unchanged, or wrapped in a schedule, a proposal or both.
 pub(crate) fn wrapped(context: &Context<'_>, command: &Command) -> Result<Command, CliError> {
-    let command = scheduling::wrapped(context, command)?;
+    let command = scheduled(context, command)?;
     let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command) };
     if let Mutation::Expiring { command: plain, .. } = Mutation::from(&command)
         && plain.org().is_none()
@@ -60,4 +59,17 @@ pub(crate) async fn parts(
     }
     parts.sort();
     Ok(parts.into_iter().map(|(_, id)| id).collect())
+}
+
+/// Returns the command unchanged, or wrapped in a schedule if the context asks for that.
+fn scheduled(context: &Context<'_>, command: &Command) -> Result<Command, CliError> {
+    let Some(due) = context.scheduling else { return Ok(command.clone()) };
+    let org = command.org().or(context.org.as_ref());
+    let Some(org) = org.filter(|_| !matches!(command, Command::CreateOrg { .. })) else {
+        return Err(CliError::Usage(format!(
+            "cannot schedule `{}`: only changes within an organisation can be scheduled",
+            command.name()
+        )));
+    };
+    Ok(due.schedule(org, command.clone()))
 }

@@ -1,7 +1,9 @@
 //! Reads all pages of rules, opening hours, placed memberships or assignable groups.
 
 use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_rpc::api::{ApiError, At, RowsReply, RowsRequest};
+use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::stored::Stored;
+use bailiwick_rpc::api::{ApiError, At, HoursFilter, RowsReply, RowsRequest};
 use bailiwick_rpc::call::Call;
 use serde::Serialize;
 
@@ -70,6 +72,23 @@ where
         }
         reply => reply,
     }
+}
+
+/// Reads the opening hours of all places. Nodes that predate them have none.
+pub(crate) async fn read_hours(
+    api: &dyn Api,
+    org: &OrgCode,
+    at: At,
+) -> Result<Vec<Hours>, CallError> {
+    let objects = match read_all(api, org, HoursFilter::All, at).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
+        reply => reply?.rows,
+    };
+    let hours = objects.into_iter().filter_map(|object| match Stored::from(object) {
+        Stored::Hours(hours) => Some((*hours).clone()),
+        _newer => None,
+    });
+    Ok(hours.collect())
 }
 
 impl<List: Render> Render for RowsView<List> {

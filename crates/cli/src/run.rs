@@ -2,7 +2,7 @@
 
 use crate::action::{Action, Change, Download, Follow, Plan};
 use crate::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
-use crate::commands::{self, applications, enrolment, followers};
+use crate::commands::{applications, enrolment, followers};
 use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
 use crate::out::Out;
@@ -10,7 +10,7 @@ use crate::retry_key::retry_key;
 use crate::write::{self, WriteOptions};
 use crate::{
     as_of, audit, backup, denies, dispatch, erase, export, files, import, members, proposals,
-    replace, secret, versions, watch,
+    replace, secret, upgrade, watch,
 };
 
 /// Runs a subcommand.
@@ -51,7 +51,7 @@ pub(crate) async fn subcommand(
             out.report(&outcome)
         }
         Action::Upgrade(sure) => {
-            let outcome = versions::upgrade(context, sure, out).await?;
+            let outcome = upgrade::upgrade(context, sure, out).await?;
             out.report(&outcome)
         }
         Action::Download(what) => download(context, what, out).await,
@@ -94,7 +94,7 @@ pub(crate) async fn preview(
             out.report(&outcome)
         }
         Action::Upgrade(_) => {
-            let outcome = versions::upgrade(context, Sure { dry_run: true }, out).await?;
+            let outcome = upgrade::upgrade(context, Sure { dry_run: true }, out).await?;
             out.report(&outcome)
         }
         Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login => {
@@ -119,7 +119,7 @@ pub(crate) async fn propose(
     }
     let context = Context {
         org: context.org.clone(),
-        proposing: Some(Proposing { lasts_ms: args.lasts.map(commands::ms) }),
+        proposing: Some(Proposing { lasts_ms: args.lasts.map(crate::build::ms) }),
         ..*context
     };
     if args.dry_run {

@@ -1,9 +1,6 @@
 //! `schedule --when`: runs a subcommand in a context that turns its commands into schedules.
 
-use std::path::Path;
-
 use bailiwick_admin::schedule::{Due, DueError};
-use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Tick;
 
 use crate::action::{Action, Change};
@@ -11,6 +8,7 @@ use crate::args::{Common, Import, Schedule, ScheduleTarget, ScheduleVerb, Subcom
 use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
 use crate::instants::Concerned;
+use crate::machine::machine_zone;
 use crate::out::Out;
 use crate::time::{LOCAL, is_local, without_local};
 use crate::{as_of, dispatch, run, versions};
@@ -43,27 +41,6 @@ pub(crate) async fn run(
             usage("--when cannot be used with `schedule list`, `show` or `cancel`: omit it")
         }
     }
-}
-
-/// Returns the command unchanged, or wrapped in a schedule if the context asks for that.
-pub(crate) fn wrapped(context: &Context<'_>, command: &Command) -> Result<Command, CliError> {
-    let Some(due) = context.scheduling else { return Ok(command.clone()) };
-    let org = command.org().or(context.org.as_ref());
-    let Some(org) = org.filter(|_| !matches!(command, Command::CreateOrg { .. })) else {
-        return Err(CliError::Usage(format!(
-            "cannot schedule `{}`: only changes within an organisation can be scheduled",
-            command.name()
-        )));
-    };
-    Ok(due.schedule(org, command.clone()))
-}
-
-/// The name of this machine's time zone, if it has one. Unit tests are always in UTC.
-pub fn machine_zone() -> Option<String> {
-    if cfg!(test) {
-        return Some("UTC".to_owned());
-    }
-    zone_of(std::env::var("TZ").ok().as_deref(), Path::new("/etc"))
 }
 
 async fn schedule(
@@ -155,44 +132,4 @@ fn check_schedulable(context: &Context<'_>, subcommand: &Subcommand) -> Result<(
         _ => "`schedule` requires a command that changes an organisation, such as `suspend`",
     };
     Err(CliError::Usage(message.to_owned()))
-}
-
-/// Finds the time zone as the C library does: in `TZ`, or else in `localtime` in the directory
-/// `etc`. Without either, a machine is in UTC.
-fn zone_of(variable: Option<&str>, etc: &Path) -> Option<String> {
-    let name_in = |path: &str| path.rsplit_once("zoneinfo/").map(|(_, name)| name.to_owned());
-    let localtime = match variable.map(|value| value.strip_prefix(':').unwrap_or(value)) {
-        Some("" | "UTC0") => return Some("UTC".to_owned()),
-        Some(path) if path.starts_with('/') => Path::new(path).to_owned(),
-        Some(name) => return Some(name.to_owned()),
-        None => etc.join("localtime"),
-    };
-    match std::fs::read_link(&localtime) {
-        Ok(target) => name_in(target.to_str()?),
-        Err(_) if variable.is_some() => name_in(localtime.to_str()?),
-        // A copy of a zone's file does not contain its name.
-        Err(_) if localtime.exists() => None,
-        Err(_) => Some("UTC".to_owned()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_machine_zone_comes_from_tz_or_localtime_and_is_never_guessed() {
-        let etc = tempfile::tempdir().unwrap();
-        let zone = |variable: Option<&str>| zone_of(variable, etc.path());
-        assert_eq!(zone(None).as_deref(), Some("UTC"));
-        let localtime = etc.path().join("localtime");
-        std::os::unix::fs::symlink("../usr/share/zoneinfo/Europe/Paris", &localtime).unwrap();
-        assert_eq!(zone(None).as_deref(), Some("Europe/Paris"));
-        for variable in ["Asia/Tokyo", ":Asia/Tokyo", "/nowhere/zoneinfo/Asia/Tokyo"] {
-            assert_eq!(zone(Some(variable)).as_deref(), Some("Asia/Tokyo"), "{variable}");
-        }
-        std::fs::remove_file(&localtime).unwrap();
-        std::fs::write(&localtime, "TZif").unwrap();
-        assert_eq!(zone(None), None);
-    }
 }

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_rpc::api::At;
 use clap::Args;
 
-use crate::as_of::AsOf;
+use super::AsOf;
 use crate::parse::{parse_at, parse_duration};
 
 /// The flags that every subcommand accepts.
@@ -74,6 +74,14 @@ pub struct Common {
 }
 
 impl Common {
+    /// The time of `--as-of`, once it is resolved.
+    pub(crate) fn pinned_time(&self) -> Option<Tick> {
+        match self.as_of {
+            Some(AsOf::Resolved(time)) => Some(time),
+            Some(AsOf::Text(_)) | None => None,
+        }
+    }
+
     /// The flags that select the same cluster and organisation again, each followed by a space.
     pub fn target_flags(&self) -> String {
         let org = self.org.iter().flat_map(|org| ["--org".to_owned(), org.clone()]);

@@ -10,6 +10,7 @@ use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::feed::{Feed, Line};
 use super::{query, table_rows};
+use crate::action::Stream;
 use crate::args::AuditFilter;
 use crate::context::Context;
 use crate::escape::safe_json;
@@ -21,15 +22,6 @@ use crate::watch::{Patience, while_read};
 
 /// How long following goes on without an answer, unless `--deadline` says otherwise.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-
-/// The arguments of `audit list` with `--follow` or `--from`.
-pub(crate) struct Stream<'a> {
-    pub filter: &'a AuditFilter,
-    pub from: Option<&'a FeedStart>,
-    pub limit: Option<usize>,
-    /// Whether to wait for new entries after the newest one.
-    pub follow: bool,
-}
 
 /// Prints entries, oldest first.
 pub(crate) async fn stream(

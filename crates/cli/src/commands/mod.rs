@@ -28,7 +28,6 @@ pub mod users;
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bailiwick_admin::results::item::ItemView;
 use bailiwick_policy::command::{Assign, Command, Verb};
@@ -37,14 +36,10 @@ use bailiwick_policy::reassignment::{Reassignment, Transferable};
 
 use self::bundle::Kind;
 use crate::args::Transfer;
+use crate::build::ms;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::{build, read};
-
-/// Converts a duration to milliseconds.
-pub fn ms(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
-}
 
 /// Reads a bundle that is given by ID or name.
 async fn show_bundle(context: &Context<'_>, kind: Kind, name: &str) -> Result<ItemView, CliError> {

@@ -20,8 +20,8 @@ use self::found::{Found, Line};
 use self::period::Period;
 use super::explain;
 use super::prelude::*;
+use crate::cli::args::AsOf;
 use crate::cli::args::{self, Asked, Common, SubjectOf};
-use crate::cli::as_of::AsOf;
 use crate::console::effect::Effects;
 
 /// The first page of the answer.

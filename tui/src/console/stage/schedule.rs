@@ -5,7 +5,7 @@ use bailiwick_policy::ids::Tick;
 
 use super::pipeline::{current, current_mut};
 use super::{Phase, Staged};
-use crate::cli::scheduling::machine_zone;
+use crate::cli::machine::machine_zone;
 use crate::console::command_line;
 use crate::console::effect::Effects;
 use crate::console::model::Model;

@@ -16,7 +16,7 @@ use rustls::pki_types::ServerName;
 use crate::commands::follower_keys::KEY_FILE;
 use crate::exit::CliError;
 use crate::new_file;
-use crate::settings::read_token;
+use crate::token::read_token;
 
 pub(super) const CERTIFICATE_FILE: &str = "server.pem";
 pub(super) const CERTIFICATE_KEY_FILE: &str = "server.key";

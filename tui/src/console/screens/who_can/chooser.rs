@@ -13,7 +13,7 @@ use bailiwick_policy::permission::Action;
 use bailiwick_policy::report::list::{Anchor, ListQuery};
 
 use super::{Access, Date, Place};
-use crate::cli::as_of::AsOf;
+use crate::cli::args::AsOf;
 use crate::console::filter::parse_stores;
 use crate::console::places;
 use crate::console::screens::explain::{access_of, describe_access};
