@@ -1,5 +1,11 @@
 //! The cluster as one node sees it.
 
+pub(crate) mod backup;
+pub(crate) mod cluster_report;
+pub(crate) mod members;
+pub(crate) mod replace;
+pub(crate) mod upgrade;
+
 use std::collections::BTreeSet;
 
 use bailiwick_admin::results::cluster::NodeBuild;
@@ -10,10 +16,9 @@ use indicatif::HumanCount;
 use serde::Serialize;
 
 use crate::api::CallError;
-use crate::context::Context;
+use crate::context::{Context, versions};
 use crate::exit::{CliError, Exit};
-use crate::render::{Render, Text};
-use crate::versions;
+use crate::output::render::{Render, Text};
 
 /// Number of entries behind the others from which a node counts as lagging.
 pub const LAG_MANY: u64 = 1_000;

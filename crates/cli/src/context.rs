@@ -1,6 +1,16 @@
 //! What all subcommands share: the cluster, the flags, the organisation, and common ways to read
 //! objects and lists.
 
+pub mod attachments;
+pub mod built_ins;
+pub mod group_sets;
+pub(crate) mod instants;
+pub mod machine;
+pub(crate) mod read;
+pub mod rows;
+pub(crate) mod selection;
+pub mod versions;
+
 use std::time::{Duration, Instant};
 
 use bailiwick_admin::schedule::Due;
@@ -11,9 +21,9 @@ use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 use tokio::time::sleep;
 
+use self::built_ins::BuiltIns;
 use crate::api::{Api, CallError};
 use crate::args::Common;
-use crate::built_ins::BuiltIns;
 use crate::exit::CliError;
 
 /// How often a long list is started again because its revision is no longer held.

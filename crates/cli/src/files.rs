@@ -1,7 +1,13 @@
 //! The subcommands `export org` and `apply`. Both rebuild the organisation's state from its lists,
 //! at one revision.
 
+pub(crate) mod diff;
+pub(crate) mod export;
+pub mod import;
+pub(crate) mod jobs;
 mod large;
+pub(crate) mod lint;
+pub(crate) mod policy_tests;
 
 use std::path::{Path, PathBuf};
 
@@ -25,21 +31,20 @@ use bailiwick_rpc::api::{
 use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 use serde::Serialize;
 
-use crate::action::Plan;
+use self::export::Exported;
 use crate::api::CallError;
 use crate::args::Apply;
-use crate::context::Context;
-use crate::document::read_document;
-use crate::escape::safe_json;
+use crate::context::{Context, attachments, rows, versions};
 use crate::exit::{CliError, Exit};
-use crate::export::Exported;
+use crate::input::document::read_document;
 use crate::input::file_error;
-use crate::out::Out;
-use crate::render::{Render, Text};
-use crate::show;
-use crate::widening::note_warnings;
-use crate::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions};
-use crate::{attachments, confirm, new_file, rows, versions};
+use crate::output::escape::safe_json;
+use crate::output::out::Out;
+use crate::output::render::{Render, Text};
+use crate::output::{new_file, show};
+use crate::write::action::Plan;
+use crate::write::widening::note_warnings;
+use crate::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions, confirm};
 
 /// Exports the organisation's policy as YAML or JSON.
 pub(crate) async fn export(

@@ -1,5 +1,10 @@
 //! Reads input files, and prefixes errors in them with their path.
 
+pub(crate) mod build;
+pub(crate) mod document;
+pub(crate) mod narrow;
+pub(crate) mod token;
+
 use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};

@@ -3,105 +3,39 @@
 //! This crate is internal and has no stable API: an item is public only because the console or a
 //! test uses it.
 //!
-//! `args` parses the arguments, and `dispatch` maps them to an `action`: a handler that has not run
-//! yet. A handler returns a typed result or the commands of a change. `run` submits the commands
-//! and prints results through `render` and `out`. `answer` does the same for the console. Both use
-//! `api` and `remote` for calls to a cluster, `show` for objects as text, and `parse` and `time`
-//! for values as people write them.
+//! `grammar` parses a command line into `args`, and `run` maps that to a handler. A handler returns
+//! a typed result for `output`, or the commands of a change, which `write` submits. Each group of
+//! modules below uses only the groups above it.
 
-pub mod answer;
 pub mod api;
-pub mod args;
-pub mod as_of;
-pub mod attachments;
-pub mod audit;
-pub mod built_ins;
-pub mod check;
-pub mod cluster;
-pub mod denies;
 pub mod exit;
-pub mod group_sets;
-pub mod import;
-pub mod invocation;
-pub mod irreversible;
-pub mod limit_table;
-pub mod machine;
-pub mod new_file;
-pub mod offline;
-pub mod rows;
-pub mod schedules;
-pub mod sentence;
-pub mod show;
-pub mod tenures;
-pub mod versions;
-
-mod action;
-mod allocate;
-mod backend;
-mod backup;
-mod bands;
-mod build;
-mod cluster_report;
-mod commands;
-mod compare;
-mod confirm;
-mod context;
-mod credential;
-mod delivery;
-mod diff;
-mod dispatch;
-mod document;
-mod environment;
-mod erase;
-mod escape;
-mod export;
-mod files;
-mod help;
-mod holders;
 mod http;
+
+mod output;
+
+pub mod args;
+
 mod input;
-mod instants;
-mod invitation;
-mod jobs;
-mod last_change;
-mod lint;
-mod login;
-mod mail;
-mod matrix;
-mod members;
-mod narrow;
-mod notify;
-mod open_console;
-mod out;
-pub mod periods;
-mod policy_tests;
-mod progress;
-mod proposals;
-mod proposing;
-mod read;
-mod remote;
-mod render;
-mod replace;
-mod retry_key;
-mod reviews;
-mod run;
-mod scheduling;
-mod secret;
-mod selection;
-mod settings;
-mod sso;
-mod start;
-mod suggest;
-mod suspend;
-mod to_words;
-mod token;
-mod upgrade;
-mod usage;
-mod watch;
-mod who_can;
-mod whoami;
-mod widening;
+
+mod context;
+
+mod grammar;
+
 mod write;
+
+mod questions;
+
+mod commands;
+
+mod reports;
+
+mod files;
+
+pub mod cluster;
+
+mod connection;
+
+mod run;
 
 #[cfg(test)]
 mod testing;
@@ -111,8 +45,17 @@ mod tests;
 use bailiwick_admin::parse;
 use bailiwick_admin::time;
 
-pub use context::list_all;
-pub use open_console::{Opening, SignIn};
-pub use out::wrap;
-pub use start::main;
-pub use to_words::{quoted, to_words};
+pub use self::commands::schedules;
+pub use self::context::list_all;
+pub use self::context::{attachments, built_ins, group_sets, machine, rows, versions};
+pub use self::files::import;
+pub use self::grammar::invocation;
+pub use self::grammar::to_words::{quoted, to_words};
+pub use self::output::out::wrap;
+pub use self::output::{irreversible, limit_table, new_file, sentence, show};
+pub use self::questions::{check, tenures};
+pub use self::reports::{audit, denies};
+pub use self::run::open_console::{Opening, SignIn};
+pub use self::run::start::main;
+pub use self::run::{answer, as_of, offline};
+pub use self::write::periods;

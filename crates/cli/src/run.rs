@@ -1,17 +1,24 @@
 //! Runs, previews or proposes a subcommand, and prints its result.
 
-use crate::action::{Action, Change, Download, Follow, Plan};
+pub mod answer;
+pub mod as_of;
+pub(crate) mod dispatch;
+pub mod offline;
+pub(crate) mod open_console;
+pub(crate) mod scheduling;
+pub(crate) mod start;
+
 use crate::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
-use crate::commands::{applications, enrolment, followers};
+use crate::cluster::{backup, members, replace, upgrade};
+use crate::commands::{applications, enrolment, followers, proposals};
 use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
-use crate::out::Out;
-use crate::retry_key::retry_key;
-use crate::write::{self, WriteOptions};
-use crate::{
-    as_of, audit, backup, denies, dispatch, erase, export, files, import, members, proposals,
-    replace, secret, upgrade, watch,
-};
+use crate::files::{self, export, import};
+use crate::grammar::retry_key::retry_key;
+use crate::output::out::Out;
+use crate::reports::{audit, denies, watch};
+use crate::write::action::{Action, Change, Download, Follow, Plan};
+use crate::write::{self, WriteOptions, erase, secret};
 
 /// Runs a subcommand.
 pub(crate) async fn subcommand(
@@ -57,7 +64,9 @@ pub(crate) async fn subcommand(
         Action::Download(what) => download(context, what, out).await,
         Action::Follow(Follow::Changes(args)) => watch::watch(context, args, out).await,
         Action::Follow(Follow::Denies(args)) => denies::follow(context, args, out).await,
-        Action::Follow(Follow::Notices(args)) => crate::notify::notify(context, args, out).await,
+        Action::Follow(Follow::Notices(args)) => {
+            crate::reports::notify::notify(context, args, out).await
+        }
         Action::Follow(Follow::Audit(args)) => audit::stream(context, args, out).await,
         Action::Login => Err(nested_login()),
     }
@@ -119,7 +128,7 @@ pub(crate) async fn propose(
     }
     let context = Context {
         org: context.org.clone(),
-        proposing: Some(Proposing { lasts_ms: args.lasts.map(crate::build::ms) }),
+        proposing: Some(Proposing { lasts_ms: args.lasts.map(crate::input::build::ms) }),
         ..*context
     };
     if args.dry_run {
@@ -151,7 +160,7 @@ pub(crate) async fn download(
     match what {
         Download::Export(what) => export::export(context, &what, out.json).await?.print(out),
         Download::Audit { file, filter } => audit::export(context, filter, file, out).await,
-        Download::Report(file) => crate::cluster_report::write(context, file, out).await,
+        Download::Report(file) => crate::cluster::cluster_report::write(context, file, out).await,
         Download::Backup(args) => backup::backup(context, args, out).await,
     }
 }
@@ -235,7 +244,7 @@ async fn note_periods(
     plan: &Plan,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
-    let notes = crate::periods::notes(context, &plan.commands).await;
+    let notes = crate::write::periods::notes(context, &plan.commands).await;
     notes.iter().try_for_each(|note| out.note(note))
 }
 

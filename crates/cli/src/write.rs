@@ -1,8 +1,18 @@
 //! Previews, confirms and submits the commands of a subcommand.
 
+pub(crate) mod action;
+pub(crate) mod backend;
+pub(crate) mod confirm;
+pub(crate) mod delivery;
+pub(crate) mod erase;
+pub(crate) mod invitation;
 mod outcome;
+pub mod periods;
 mod preview;
+pub(crate) mod proposing;
 mod rejection;
+pub(crate) mod secret;
+pub(crate) mod widening;
 
 use bailiwick_admin::backend::{CallError, SubmitOutcome};
 use bailiwick_admin::request_id;
@@ -17,17 +27,16 @@ use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
 use bailiwick_rpc::call::OutcomeRequest;
 
+use self::backend::preview_at_least;
 pub use self::outcome::{
     BatchProgress, ChangeResult, Refusal, Scheduled, WriteResult, exit_code, serialize_outcome,
 };
 pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
-use crate::backend::preview_at_least;
 use crate::context::Context;
 use crate::exit::CliError;
-use crate::out::Out;
-use crate::progress::Progress;
-use crate::{confirm, proposing};
+use crate::output::out::Out;
+use crate::output::progress::Progress;
 
 /// How [`execute`] submits a change.
 #[derive(Clone, Copy, Default)]

@@ -18,7 +18,8 @@ const PAGE: &str = "json-output.md";
 /// Fields whose content depends on the machine, or on which node answered.
 const VOLATILE: [&str; 2] = ["alarms", "decisions"];
 /// Files whose serializable types are never printed.
-const NOT_RESULTS: [&str; 2] = ["crates/cli/src/sso/provider.rs", "crates/cli/src/sso/session.rs"];
+const NOT_RESULTS: [&str; 2] =
+    ["crates/cli/src/connection/sso/provider.rs", "crates/cli/src/connection/sso/session.rs"];
 
 #[test]
 fn every_field_of_a_result_is_mentioned() {

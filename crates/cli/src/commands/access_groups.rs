@@ -9,12 +9,12 @@ use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::call::ZoneGroupsRequest;
 
 use super::bundle;
-use crate::action::{Action, Download, Plan};
 use crate::args::{DefaultVerb, Destination, Export, GroupVerb};
-use crate::context::Context;
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::render::{Render, Text};
-use crate::{build, narrow, read};
+use crate::input::{build, narrow};
+use crate::output::render::{Render, Text};
+use crate::write::action::{Action, Download, Plan};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Action<'a> {
     match verb {

@@ -11,15 +11,14 @@ use bailiwick_policy::ids::ScopeId;
 use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::scopes::entity_id;
-use crate::action::{Action, Plan};
 use crate::args::ActionsVerb;
-use crate::attachments::{self, Edits};
-use crate::context::Context;
-use crate::document::read_document;
+use crate::context::attachments::{self, Edits};
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::input::file_error;
-use crate::render::{Render, Text};
-use crate::{build, read};
+use crate::input::document::read_document;
+use crate::input::{build, file_error};
+use crate::output::render::{Render, Text};
+use crate::write::action::{Action, Plan};
 
 pub(super) fn action<'a>(context: &'a Context<'_>, verb: &'a ActionsVerb) -> Action<'a> {
     match verb {

@@ -16,15 +16,14 @@ use bailiwick_rpc::api::{At, HoldingsRequest, WhatCanRequest};
 use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names, values};
-use crate::action::Action;
 use crate::args::{ApplicationRoles, ApplicationVerb, Bundles, KeyFlags};
-use crate::attachments::Edits;
-use crate::build::{self, text_field};
-use crate::context::Context;
+use crate::context::attachments::Edits;
+use crate::context::instants::Concerned;
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::instants::Concerned;
-use crate::read;
-use crate::secret::{self, NewSecret, Purpose};
+use crate::input::build::{self, text_field};
+use crate::write::action::Action;
+use crate::write::secret::{self, NewSecret, Purpose};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ApplicationVerb) -> Action<'a> {
     match verb {

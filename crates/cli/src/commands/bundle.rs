@@ -7,10 +7,10 @@ use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::call::GetRequest;
 
 use crate::api::CallError;
-use crate::build::object_id;
 use crate::context::Context;
 use crate::exit::CliError;
-use crate::show;
+use crate::input::build::object_id;
+use crate::output::show;
 
 /// A kind of bundle that has a name beside its id.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -15,14 +15,14 @@ use bailiwick_rpc::api::{ApiError, AttachmentsRequest, DirectoriesRequest};
 use bailiwick_rpc::token::Token;
 
 use super::{ms, nothing_to_change};
-use crate::action::Action;
 use crate::api::CallError;
 use crate::args::{DirectoryKeyFlags, DirectoryVerb};
-use crate::context::Context;
+use crate::context::versions::require_version_2;
+use crate::context::{Context, attachments};
 use crate::exit::CliError;
-use crate::secret::{self, NewSecret, Purpose};
-use crate::versions::require_version_2;
-use crate::{attachments, build};
+use crate::input::build;
+use crate::write::action::Action;
+use crate::write::secret::{self, NewSecret, Purpose};
 
 /// How an error about the cluster version names these commands.
 const FEATURE: &str = "a directory";

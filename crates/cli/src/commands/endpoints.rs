@@ -6,11 +6,11 @@ use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::{ObjectId, ResourceId};
 use bailiwick_policy::report::list::List;
 
-use crate::action::Action;
 use crate::args::{EndpointVerb, ResourceVerb};
-use crate::context::Context;
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::{build, read};
+use crate::input::build;
+use crate::write::action::Action;
 
 pub(crate) fn resource_action<'a>(context: &'a Context<'_>, verb: &'a ResourceVerb) -> Action<'a> {
     match verb {

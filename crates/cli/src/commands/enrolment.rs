@@ -20,14 +20,14 @@ use serde::Serialize;
 
 use self::directories::{Directories, Keys};
 use super::followers::{apply, find};
-use crate::action::Plan;
 use crate::args::{Enrol, FollowerFlags};
-use crate::context::Context;
+use crate::context::{Context, selection};
 use crate::exit::{CliError, Exit};
-use crate::out::Out;
-use crate::render::{Render, Text};
-use crate::write::{self, ChangeResult, WriteOptions};
-use crate::{build, secret, selection};
+use crate::input::build;
+use crate::output::out::Out;
+use crate::output::render::{Render, Text};
+use crate::write::action::Plan;
+use crate::write::{self, ChangeResult, WriteOptions, secret};
 
 /// A shop takes five objects, and a batch must remain small enough to be proposed.
 const SHOPS_PER_BATCH: usize = 250;

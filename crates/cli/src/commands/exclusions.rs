@@ -7,12 +7,12 @@ use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::stored::AttachmentEdit;
 
 use super::bundle::{self, Kind};
-use crate::action::Action;
 use crate::args::ExclusionVerb;
-use crate::context::Context;
+use crate::context::{Context, attachments};
 use crate::exit::CliError;
-use crate::render::{Render, Text};
-use crate::{attachments, build};
+use crate::input::build;
+use crate::output::render::{Render, Text};
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ExclusionVerb) -> Action<'a> {
     match verb {

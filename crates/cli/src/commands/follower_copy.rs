@@ -5,10 +5,10 @@ use bailiwick_admin::results::overview::RecentChange;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::call::FollowerRequest;
 
-use crate::build;
 use crate::context::Context;
 use crate::exit::CliError;
-use crate::render::{Render, Text};
+use crate::input::build;
+use crate::output::render::{Render, Text};
 
 pub(super) async fn show(context: &Context<'_>, id: &str) -> Result<FollowerDetails, CliError> {
     let org = context.org().await?;

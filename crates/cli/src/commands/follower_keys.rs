@@ -10,10 +10,10 @@ use bailiwick_policy::limits::{ATTACHMENT_EDITS_MAX, EXAMPLES_MAX};
 use bailiwick_rpc::token::Token;
 
 use super::followers::find;
-use crate::action::Plan;
 use crate::context::Context;
 use crate::exit::CliError;
-use crate::secret::{self, NewSecret, Purpose};
+use crate::write::action::Plan;
+use crate::write::secret::{self, NewSecret, Purpose};
 
 /// The name of the key's file in a follower's directory.
 pub(super) const KEY_FILE: &str = "follower.token";

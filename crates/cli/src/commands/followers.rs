@@ -17,13 +17,13 @@ use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_rpc::token::Token;
 
 use super::follower_keys;
-use crate::action::{Action, Change, Plan};
 use crate::args::{FollowerFlags, FollowerVerb};
-use crate::context::Context;
+use crate::context::{Context, selection};
 use crate::exit::CliError;
-use crate::render::{Render, Text};
-use crate::secret::{self, NewSecret, Purpose};
-use crate::{build, selection};
+use crate::input::build;
+use crate::output::render::{Render, Text};
+use crate::write::action::{Action, Change, Plan};
+use crate::write::secret::{self, NewSecret, Purpose};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a FollowerVerb) -> Action<'a> {
     match verb {

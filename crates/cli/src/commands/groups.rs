@@ -17,12 +17,13 @@ use super::{
     assignments, may_assign, nothing_to_change, optional_description, remove_bundle, require_names,
     rules, transfer,
 };
-use crate::action::Action;
 use crate::args::{Bundles, ControlsVerb, GroupSetsVerb, MembersVerb, Placed, UserGroupVerb};
-use crate::context::Context;
+use crate::context::instants::Concerned;
+use crate::context::{Context, read, rows, versions};
 use crate::exit::CliError;
-use crate::instants::Concerned;
-use crate::{build, read, rows, versions, widening};
+use crate::input::build;
+use crate::write::action::Action;
+use crate::write::widening;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> Action<'a> {
     match verb {

@@ -9,12 +9,11 @@ use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::{ClusterVersion, HoursFilter};
 
 use super::values;
-use crate::action::Action;
 use crate::args::HoursVerb;
-use crate::context::Context;
+use crate::context::{Context, read, rows, versions};
 use crate::exit::CliError;
-use crate::render::{Render, Text};
-use crate::{read, rows, versions};
+use crate::output::render::{Render, Text};
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a HoursVerb) -> Action<'a> {
     match verb {

@@ -16,16 +16,15 @@ use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::action::Action;
 use crate::api::CallError;
 use crate::args::{IssuerFlags, IssuerVerb, SubjectClaims};
-use crate::context::Context;
-use crate::document::read_named_document;
+use crate::context::{Context, attachments, versions};
 use crate::exit::CliError;
-use crate::input::file_error;
-use crate::render::{Render, Text};
-use crate::show;
-use crate::{attachments, build, versions};
+use crate::input::document::read_named_document;
+use crate::input::{build, file_error};
+use crate::output::render::{Render, Text};
+use crate::output::show;
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a IssuerVerb) -> Action<'a> {
     match verb {

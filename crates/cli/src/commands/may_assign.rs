@@ -7,13 +7,12 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_rpc::api::{ClusterVersion, MayAssignFilter};
 
 use super::{bundle, require_names};
-use crate::action::Action;
 use crate::args::{AssignableGroups, MayAssignVerb};
-use crate::context::Context;
+use crate::context::rows::{self, RowsView};
+use crate::context::{Context, versions};
 use crate::exit::CliError;
-use crate::render::{Render, Text};
-use crate::rows::{self, RowsView};
-use crate::versions;
+use crate::output::render::{Render, Text};
+use crate::write::action::Action;
 
 pub(super) fn action<'a>(context: &'a Context<'_>, verb: &'a MayAssignVerb) -> Action<'a> {
     match verb {

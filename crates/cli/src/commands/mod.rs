@@ -1,10 +1,12 @@
 //! The handlers for each kind of object. Each file maps the verbs of one or two related subcommands
-//! to an [`Action`](crate::action::Action). This file has what they share.
+//! to an [`Action`](crate::write::action::Action). This file has what they share.
 
 pub mod access_groups;
 pub mod action_tables;
+pub(crate) mod allocate;
 pub mod applications;
 pub mod bundle;
+pub(crate) mod credential;
 pub mod directories;
 pub mod endpoints;
 pub mod enrolment;
@@ -19,10 +21,15 @@ mod may_assign;
 pub mod orgs;
 pub mod places;
 pub mod platform;
+pub(crate) mod proposals;
+pub(crate) mod reviews;
 pub mod roles;
 pub mod rules;
+pub mod schedules;
 pub mod scopes;
 pub mod sets;
+pub(crate) mod suggest;
+pub(crate) mod suspend;
 pub mod users;
 
 use std::fmt::Display;
@@ -36,10 +43,10 @@ use bailiwick_policy::reassignment::{Reassignment, Transferable};
 
 use self::bundle::Kind;
 use crate::args::Transfer;
-use crate::build::ms;
-use crate::context::Context;
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::{build, read};
+use crate::input::build;
+use crate::input::build::ms;
 
 /// Reads a bundle that is given by ID or name.
 async fn show_bundle(context: &Context<'_>, kind: Kind, name: &str) -> Result<ItemView, CliError> {

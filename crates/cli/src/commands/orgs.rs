@@ -5,10 +5,10 @@ use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::list::List;
 
 use super::platform;
-use crate::action::Action;
 use crate::args::OrgVerb;
-use crate::context::Context;
-use crate::{build, read};
+use crate::context::{Context, read};
+use crate::input::build;
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a OrgVerb) -> Action<'a> {
     match verb {

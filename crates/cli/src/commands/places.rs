@@ -7,12 +7,12 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{GroupFilter, List};
 
 use super::{bundle, hours};
-use crate::action::{Action, Plan};
 use crate::args::{PlaceVerb, StoreFields, StoreVerb, TillVerb};
-use crate::attachments::Edits;
-use crate::context::Context;
+use crate::context::attachments::Edits;
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::{build, read};
+use crate::input::build;
+use crate::write::action::{Action, Plan};
 
 /// The two hierarchies that stores belong to.
 #[derive(Clone, Copy)]

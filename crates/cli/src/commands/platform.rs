@@ -13,16 +13,15 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::{ms, values};
-use crate::action::Action;
 use crate::api::CallError;
 use crate::args::{BreakGlass, CatalogueVerb};
-use crate::context::Context;
-use crate::document::read_document;
-use crate::escape::safe_json_lines;
+use crate::context::{Context, read, selection};
 use crate::exit::CliError;
+use crate::input::document::read_document;
 use crate::input::{file_error, read_sets};
-use crate::render::{Render, Text};
-use crate::{read, selection};
+use crate::output::escape::safe_json_lines;
+use crate::output::render::{Render, Text};
+use crate::write::action::Action;
 
 /// The command for an allocation that ends by itself. It needs a reason.
 pub(crate) async fn break_glass(

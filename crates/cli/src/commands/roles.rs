@@ -9,10 +9,10 @@ use super::{
     list_edit, nothing_to_change, optional_description, remove_bundle, show_bundle, transfer,
     values,
 };
-use crate::action::Action;
 use crate::args::{EndpointPrivilegeVerb, Listing, RoleVerb};
-use crate::context::Context;
-use crate::{build, read};
+use crate::context::{Context, read};
+use crate::input::build;
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RoleVerb) -> Action<'a> {
     match verb {

@@ -16,16 +16,15 @@ use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
 
 use super::users::user_id;
 use super::{bundle, nothing_to_change};
-use crate::action::Action;
 use crate::api::CallError;
 use crate::args::{EditRule, ListRules, RuleLimits, RuleVerb, When};
-use crate::context::Context;
+use crate::context::instants::Concerned;
+use crate::context::rows::{self, RowsView};
+use crate::context::{Context, versions};
 use crate::exit::CliError;
-use crate::instants::Concerned;
-use crate::render::{Render, Text};
-use crate::rows::{self, RowsView};
+use crate::output::render::{Render, Text};
 use crate::time::TimeSpec;
-use crate::versions;
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action<'a> {
     match verb {

@@ -9,11 +9,11 @@ use super::{
     action_tables, list_edit, nothing_to_change, optional_description, remove_bundle, show_bundle,
     values,
 };
-use crate::action::Action;
 use crate::args::{ControlVerb, EntityVerb, ScopeVerb};
-use crate::context::Context;
+use crate::context::{Context, read};
 use crate::exit::CliError;
-use crate::{build, read};
+use crate::input::build;
+use crate::write::action::Action;
 
 pub(crate) fn scope_action<'a>(context: &'a Context<'_>, verb: &'a ScopeVerb) -> Action<'a> {
     match verb {

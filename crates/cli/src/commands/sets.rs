@@ -11,11 +11,11 @@ use bailiwick_rpc::api::At;
 
 use super::bundle::{self, Kind};
 use super::{nothing_to_change, optional_description, remove_bundle, transfer};
-use crate::action::Action;
 use crate::args::{ModuleVerb, SetVerb};
-use crate::context::Context;
+use crate::context::{Context, attachments, group_sets, read};
 use crate::exit::CliError;
-use crate::{attachments, build, group_sets, read};
+use crate::input::build;
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SetVerb) -> Action<'a> {
     match verb {

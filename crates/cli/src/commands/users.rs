@@ -19,18 +19,19 @@ use bailiwick_rpc::api::RuleFilter;
 use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names, rules};
-use crate::action::{Action, Plan};
 use crate::args::Smtp;
 use crate::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, WidenWhen};
-use crate::attachments::Edits;
-use crate::build::{self, text_field};
-use crate::context::Context;
+use crate::context::attachments::Edits;
+use crate::context::instants::Concerned;
+use crate::context::{Context, group_sets, read};
 use crate::exit::CliError;
-use crate::instants::Concerned;
-use crate::invitation::Invitation;
+use crate::input::build::{self, text_field};
 use crate::parse::parse_designation;
-use crate::secret::{self, NewSecret, Purpose};
-use crate::{erase, group_sets, read, who_can, widening};
+use crate::questions::who_can;
+use crate::write::action::{Action, Plan};
+use crate::write::invitation::Invitation;
+use crate::write::secret::{self, NewSecret, Purpose};
+use crate::write::{erase, widening};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action<'a> {
     match verb {

@@ -12,9 +12,9 @@ use bailiwick_rpc::tls::KeyFiles;
 
 use super::{Exit, bailiwick, done};
 use crate::api::{CallError, SubmitOutcome};
-use crate::secret::INTERRUPTED;
-use crate::start::reminder;
+use crate::run::start::reminder;
 use crate::testing::Fake;
+use crate::write::secret::INTERRUPTED;
 
 #[test]
 fn an_edit_that_copies_values_depends_on_the_revision_that_it_read() {

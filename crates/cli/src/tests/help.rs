@@ -2,13 +2,14 @@
 
 use clap::{Command, CommandFactory, FromArgMatches};
 
-use crate::action::{Action, Change};
 use crate::args::{Cli, Verb};
 use crate::context::Context;
 use crate::exit::Exit;
-use crate::start::wrong_for_json;
+use crate::grammar::help;
+use crate::run::start::wrong_for_json;
+use crate::run::{self, dispatch};
 use crate::testing::Fake;
-use crate::{dispatch, help, run};
+use crate::write::action::{Action, Change};
 
 /// The commands that the help of a command lists.
 fn listed(path: &str) -> Vec<String> {

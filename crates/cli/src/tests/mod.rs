@@ -63,9 +63,9 @@ use serde_json::Value;
 use crate::args::{Cli, Verb};
 use crate::context::{Context, ReadLine};
 use crate::exit::Exit;
-use crate::out::Out;
+use crate::output::out::Out;
+use crate::run::{self, start};
 use crate::testing::{Fake, NOW};
-use crate::{run, start};
 
 /// What a script sees.
 #[derive(Debug)]
@@ -229,12 +229,15 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
                 run::preview(&context, subcommand, &mut out).await
             }
             Some(Verb::Propose(args)) => run::propose(&context, args, &mut out).await,
-            Some(Verb::Schedule(args)) => crate::scheduling::run(&context, args, &mut out).await,
+            Some(Verb::Schedule(args)) => {
+                crate::run::scheduling::run(&context, args, &mut out).await
+            }
             Some(Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour) | None => Ok(Exit::Done),
         }?;
 
         let Some(limit) = cli.common.wait_for_followers else { return Ok(exit) };
-        crate::delivery::wait(&context, Some([first, fake.revision()]), limit, &mut out).await
+        crate::write::delivery::wait(&context, Some([first, fake.revision()]), limit, &mut out)
+            .await
     });
     let exit = ended.unwrap_or_else(|trouble| start::report_error(&trouble, &mut out));
     Seen {

@@ -36,7 +36,9 @@ fn refused(fake: &Fake, line: &str, code: &str) {
 fn listed(fake: &Fake, line: &str, field: &str) -> Vec<String> {
     let seen = bailiwick(fake, &format!("--org acme {line} --json"));
     let rows = seen.json().get("items").and_then(Value::as_array).cloned().expect("rows");
-    rows.iter().map(|row| row.get(field).map(crate::show::word).unwrap_or_default()).collect()
+    rows.iter()
+        .map(|row| row.get(field).map(crate::output::show::word).unwrap_or_default())
+        .collect()
 }
 
 #[test]

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::in_acme::done;
 use super::rules::{assert_fails, field, may_refund, shop, signed_in};
 use super::{Exit, assert_has};
-use crate::rows;
+use crate::context::rows;
 
 const LOAN: &str = "user-group members add Cashiers kim --place store:east-1";
 

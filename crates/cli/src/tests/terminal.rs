@@ -7,7 +7,7 @@ use bailiwick_policy::version::ClusterVersion;
 use serde_json::Value;
 
 use super::{Exit, ReadLine, Seen, bailiwick_typing, shelled as bailiwick};
-use crate::start::{is_ci_job, reader, width};
+use crate::run::start::{is_ci_job, reader, width};
 use crate::testing::Fake;
 
 #[track_caller]

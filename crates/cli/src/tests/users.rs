@@ -8,9 +8,9 @@ use clap::Parser;
 
 use super::{Exit, shelled as bailiwick};
 use crate::args::{Cli, Subcommand, Verb};
+use crate::connection::login::{Place, login};
 use crate::context::Context;
-use crate::login::{Place, login};
-use crate::out::Out;
+use crate::output::out::Out;
 use crate::testing::Fake;
 
 fn file(fake: &Fake, text: &str) -> String {

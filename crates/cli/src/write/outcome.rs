@@ -11,8 +11,8 @@ use serde::{Serialize, Serializer};
 use super::rejection::{RejectionJson, rejection};
 use crate::context::Context;
 use crate::exit::Exit;
-use crate::render::{Render, Text};
-use crate::widening::note_warnings;
+use crate::output::render::{Render, Text};
+use crate::write::widening::note_warnings;
 
 /// An outcome in `--json` output.
 #[derive(Serialize)]

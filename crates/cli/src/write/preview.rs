@@ -10,10 +10,10 @@ use serde::{Serialize, Serializer};
 
 use super::rejection::{RejectionJson, rejection};
 use crate::exit::Exit;
-use crate::irreversible::ends_sign_in;
-use crate::render::{Render, Text};
-use crate::show;
-use crate::widening::note_warnings;
+use crate::output::irreversible::ends_sign_in;
+use crate::output::render::{Render, Text};
+use crate::output::show;
+use crate::write::widening::note_warnings;
 
 /// Maximum number of changes printed as text; `--json` has all that the cluster sent.
 const CHANGES_SHOWN_MAX: usize = 50;

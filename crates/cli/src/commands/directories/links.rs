@@ -14,13 +14,12 @@ use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 
 use super::{existing, read_attachments};
-use crate::action::Plan;
 use crate::args::{LayoutFlags, LinkArgs, UnlinkArgs};
-use crate::build;
 use crate::commands::bundle::{self, Kind};
 use crate::context::Context;
 use crate::exit::CliError;
-use crate::input::read_table;
+use crate::input::{build, read_table};
+use crate::write::action::Plan;
 
 /// The most rows of a file that one error lists.
 const ROWS_LISTED_MAX: usize = 10;

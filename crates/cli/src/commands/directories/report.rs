@@ -7,10 +7,10 @@ use serde::Serialize;
 
 use super::{FEATURE, not_found};
 use crate::context::Context;
+use crate::context::versions::require_version_2;
 use crate::exit::CliError;
-use crate::render::{Render, Text};
-use crate::show;
-use crate::versions::require_version_2;
+use crate::output::render::{Render, Text};
+use crate::output::show;
 
 /// The result of `directory show`.
 #[derive(Serialize)]

@@ -15,8 +15,8 @@ use rustls::pki_types::ServerName;
 
 use crate::commands::follower_keys::KEY_FILE;
 use crate::exit::CliError;
-use crate::new_file;
-use crate::token::read_token;
+use crate::input::token::read_token;
+use crate::output::new_file;
 
 pub(super) const CERTIFICATE_FILE: &str = "server.pem";
 pub(super) const CERTIFICATE_KEY_FILE: &str = "server.key";

@@ -1,0 +1,202 @@
+//! The job file of an import: what is to be done and how much is done. It is written before the
+//! first batch and after each one, so that `--resume` can continue.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use bailiwick_admin::import::{LabelOptions, UserOptions, openapi};
+use bailiwick_policy::ids::{OrgCode, RequestId, Tick};
+use bailiwick_policy::moment::moment;
+use serde::{Deserialize, Serialize};
+
+use crate::api::Api;
+use crate::exit::CliError;
+use crate::output::new_file::NewFile;
+
+/// An import in progress.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Job {
+    /// Its id.
+    pub job: RequestId,
+    /// The cluster that the rows go to.
+    #[serde(default)]
+    pub cluster: Option<String>,
+    /// The flags that led there.
+    #[serde(default)]
+    pub flags: Vec<String>,
+    /// Whether the changes are proposed instead of made.
+    #[serde(default)]
+    pub proposing: bool,
+    /// The time for which the changes are scheduled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub due: Option<Tick>,
+    /// The kind of rows in the file.
+    pub kind: String,
+    /// The org that they are imported into.
+    pub org: OrgCode,
+    /// The file.
+    pub file: PathBuf,
+    /// SHA-256 of the file, in hex. Another content would make other batches.
+    pub sha256: String,
+    /// Columns with other headings, as `COLUMN=HEADER`.
+    pub maps: Vec<String>,
+    /// The headers and columns that are not read.
+    #[serde(default)]
+    pub ignored: Vec<String>,
+    /// The values of blank cells, as `COLUMN=VALUE`.
+    #[serde(default)]
+    pub defaults: Vec<String>,
+    /// The options of a user import.
+    #[serde(default)]
+    pub users: UserOptions,
+    /// The columns that a store import keeps as labels.
+    #[serde(default, skip_serializing_if = "LabelOptions::is_empty")]
+    pub labels: LabelOptions,
+    /// Whether a store import reads a column of hours for each day.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub daily_hours: bool,
+    /// The separator of the columns, if it was given.
+    pub delimiter: Option<char>,
+    /// The encoding of the text, if it was given.
+    #[serde(default)]
+    pub encoding: Option<String>,
+    /// The sheet of a workbook, if it was given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sheet: Option<String>,
+    /// The options of an OpenAPI import.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub openapi: Option<openapi::Options>,
+    /// The reason, for the audit.
+    #[serde(default)]
+    pub reason: Option<String>,
+    /// The number of batches.
+    pub batches: usize,
+    /// The number of batches that are applied, from the first.
+    pub applied: usize,
+    /// The number of batches in earlier plans of this job, whose request IDs are not used again.
+    #[serde(default)]
+    pub replaced: usize,
+    /// The attempt. It is raised when a batch was refused, so that the next try isn't the same
+    /// request.
+    #[serde(default)]
+    pub attempt: u8,
+}
+
+impl Job {
+    /// Whether the file was standard input, which must be supplied again to resume the job.
+    pub fn read_stdin(&self) -> bool {
+        super::is_stdin(&self.file)
+    }
+
+    /// The command that goes on with the job.
+    pub fn resume(&self) -> String {
+        let wrapper = match (self.due, self.proposing) {
+            (Some(due), true) => Some(format!("schedule --when {} --propose", moment(due))),
+            (Some(due), false) => Some(format!("schedule --when {}", moment(due))),
+            (None, proposing) => proposing.then(|| "propose".to_owned()),
+        };
+        let words = self.flags.iter().chain(&wrapper);
+        format!(
+            "bailiwick {}import {}{} --resume {}",
+            words.map(|word| format!("{word} ")).collect::<String>(),
+            self.kind,
+            if self.read_stdin() { " -" } else { "" },
+            self.job
+        )
+    }
+
+    /// The path of a job's file.
+    pub fn path(directory: &Path, job: RequestId) -> PathBuf {
+        directory.join(format!("{job}.json"))
+    }
+
+    /// All jobs that were begun, the latest first. Files that aren't jobs are ignored.
+    pub fn all(directory: &Path) -> Vec<Self> {
+        let files = fs::read_dir(directory).into_iter().flatten().flatten();
+        let read = |entry: fs::DirEntry| {
+            serde_json::from_str(&fs::read_to_string(entry.path()).ok()?).ok()
+        };
+        let mut jobs: Vec<Self> = files.filter_map(read).collect();
+        jobs.sort_by_key(|job| std::cmp::Reverse(job.job));
+        jobs
+    }
+
+    /// Reads a job.
+    pub fn load(directory: &Path, job: RequestId) -> Result<Self, CliError> {
+        let path = Self::path(directory, job);
+        let text = fs::read_to_string(&path).map_err(|error| {
+            CliError::Local(format!(
+                "{}: {error}: resume the import on the machine where it was started, as the same \
+                 user",
+                path.display()
+            ))
+        })?;
+        serde_json::from_str(&text)
+            .map_err(|error| CliError::Local(format!("{}: {error}", path.display())))
+    }
+
+    /// Writes the file, readable by its owner only. It is replaced as a whole or not at all.
+    pub fn save(&self, directory: &Path) -> Result<(), CliError> {
+        let path = Self::path(directory, self.job);
+        let failed =
+            |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
+        fs::create_dir_all(directory).map_err(failed)?;
+        let text = serde_json::to_vec_pretty(self).map_err(|error| failed(error.into()))?;
+        let mut file = NewFile::with_mode(&path, 0o600)?;
+        file.write(&text)?;
+        file.finish()
+    }
+}
+
+/// The directory of job files.
+pub fn directory(api: &dyn Api) -> Result<PathBuf, CliError> {
+    api.jobs_directory().ok_or_else(|| {
+        CliError::Local(
+            "cannot locate the directory for job files: set XDG_STATE_HOME or HOME".to_owned(),
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_job_is_found_again_as_it_was_left() {
+        let directory = std::env::temp_dir().join(format!("bailiwick-jobs-{}", std::process::id()));
+        let job = Job {
+            job: RequestId(0x0197_5f00_0000_1234_5678_9abc_def0_1234),
+            cluster: Some("demo".to_owned()),
+            flags: vec!["--profile".to_owned(), "north".to_owned()],
+            proposing: true,
+            due: None,
+            kind: "stores".to_owned(),
+            org: "acme".parse().expect("a code"),
+            file: "/tmp/stores.csv".into(),
+            sha256: "00".repeat(32),
+            maps: vec!["code=store_id".to_owned()],
+            ignored: vec!["zone".to_owned()],
+            defaults: vec!["currency=GBP".to_owned()],
+            users: UserOptions { reactivate: true, ..UserOptions::default() },
+            labels: LabelOptions { named: vec!["zip=Postal Code".to_owned()], all: true },
+            daily_hours: true,
+            delimiter: Some(','),
+            encoding: Some("windows-1252".to_owned()),
+            sheet: Some("North".to_owned()),
+            openapi: None,
+            reason: None,
+            batches: 3,
+            applied: 1,
+            replaced: 0,
+            attempt: 0,
+        };
+        job.save(&directory).expect("written");
+        assert_eq!(Job::load(&directory, job.job).ok(), Some(job.clone()));
+        assert_eq!(
+            job.resume(),
+            format!("bailiwick --profile north propose import stores --resume {}", job.job)
+        );
+        assert!(Job::load(&directory, RequestId(1)).is_err());
+        fs::remove_dir_all(&directory).expect("removed");
+    }
+}

@@ -1,0 +1,328 @@
+//! The `import` subcommand (AG-40): reads the file, shows its errors or its impact, asks for
+//! confirmation, and submits it as a job that can be resumed.
+
+mod job;
+mod result;
+mod resume;
+mod send;
+pub mod trial;
+
+use std::fs;
+use std::path::Path;
+
+use bailiwick_admin::backend::Writer;
+use bailiwick_admin::import::openapi::DOCUMENT_BYTES_MAX;
+use bailiwick_admin::import::{
+    self, Batch, Deferral, ImportKind, Layout, Notes, OptionSyntax, ParsedFile, Previews,
+};
+use bailiwick_admin::results::change::ImpactReport;
+use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::impact::counted;
+use bailiwick_rpc::api::PreviewReply;
+use bailiwick_rpc::call::WhoAmIRequest;
+use serde_json::json;
+use sha2::{Digest, Sha256};
+
+pub(crate) use self::job::{Job, directory as jobs_directory};
+pub(crate) use self::result::ImportResult;
+use self::result::{EmptyFile, InvalidFile, LocatedError, Previewed, Validated};
+use crate::args::{Import, OpenApiFlags};
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::input::{csv_error, file_error, is_stdin, read_at_most, read_table_file};
+use crate::output::escape::{safe, safe_json};
+use crate::output::new_file::NewFile;
+use crate::output::out::Out;
+use crate::write::{PreviewResult, Refusal, confirm};
+
+/// What the trial of an import, or of a change of the cluster's members, has shown.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Tried {
+    /// The SHA-256 of the file, in hex.
+    pub sha256: String,
+    /// The digest of its preview; none if the file is too large to be previewed.
+    pub digest: Option<String>,
+    /// Whether somebody may lose access by it.
+    pub takes_access: bool,
+    /// The text that must be typed to confirm it: a node ID or a cluster version.
+    pub typed: Option<String>,
+}
+
+/// Imports a file, previews that, or resumes an import. Only notes on the file, the impact, the
+/// prompt and the progress are written to `out`.
+pub(crate) async fn import(
+    context: &Context<'_>,
+    args: &Import,
+    dry_run: bool,
+    out: &mut Out<'_>,
+) -> Result<(ImportResult, Tried), CliError> {
+    let dry_run = dry_run || args.dry_run;
+    let mut tried = Tried { takes_access: true, ..Tried::default() };
+    let result = match args.resume {
+        Some(_) if dry_run => {
+            let message = "--resume cannot be combined with a preview or dry run: preview the \
+                           whole file instead";
+            return Err(CliError::Usage(message.to_owned()));
+        }
+        Some(id) => resume::resume(context, args, id, out).await?,
+        None => {
+            let mut source = Source::open(context, args, dry_run)?;
+            tried.sha256.clone_from(&source.sha256);
+            start(context, args, &mut source, dry_run, out).await?
+        }
+    };
+    if let ImportResult::Previewed(previewed) = &result {
+        let reply = &previewed.preview.0;
+        tried.takes_access = reply.impact.takes_access();
+        tried.digest = Some(reply.digest.clone());
+    }
+    Ok((result, tried))
+}
+
+/// The file of a new import.
+struct Source<'a> {
+    path: &'a Path,
+    bytes: Vec<u8>,
+    sha256: String,
+    layout: Layout,
+}
+
+impl<'a> Source<'a> {
+    /// Checks the flags and reads the file.
+    fn open(context: &Context<'_>, args: &'a Import, dry_run: bool) -> Result<Self, CliError> {
+        let usage = |message: &str| CliError::Usage(message.to_owned());
+        if context.common.request_id.is_some() {
+            return Err(usage(
+                "--request-id cannot be used with `import`: use --resume to continue an \
+                 interrupted import",
+            ));
+        }
+        if !dry_run {
+            context.writable()?;
+        }
+        let path = args.file.as_deref().ok_or_else(|| usage("no file specified"))?;
+        if args.kind != ImportKind::OpenApi && args.openapi != OpenApiFlags::default() {
+            return Err(usage(
+                "--base-path, --read-prefix, --resource-prefix, --open-anonymous and --prune apply \
+                 only to `import openapi`",
+            ));
+        }
+        let layout = Layout {
+            openapi: (&args.openapi).into(),
+            users: (&args.users).into(),
+            daily_hours: args.daily_hours,
+            deferral: deferral(context),
+            labels: (&args.labels).into(),
+            syntax: if args.corrections.is_some() {
+                OptionSyntax::Form
+            } else {
+                OptionSyntax::Flags
+            },
+            ..Layout::from(&args.layout)
+        };
+        if args.kind == ImportKind::OpenApi
+            && (!layout.maps.is_empty() || layout.delimiter.is_some())
+        {
+            return Err(usage("--map and --delimiter do not apply to `import openapi`"));
+        }
+        if args.kind == ImportKind::OpenApi
+            && !(layout.ignored.is_empty() && layout.defaults.is_empty())
+        {
+            return Err(usage("--ignore and --default do not apply to `import openapi`"));
+        }
+        if args.kind == ImportKind::OpenApi && layout.sheet.is_some() {
+            return Err(usage("--sheet does not apply to `import openapi`"));
+        }
+        layout
+            .check(args.kind.columns(), args.kind.name())
+            .map_err(|error| csv_error(path, error))?;
+        let bytes = read_source(args.kind, path)?;
+        if args.errors.as_ref().is_some_and(|errors| is_same_file(errors, path)) {
+            return Err(usage(
+                "--errors would overwrite the file being imported: specify a different file",
+            ));
+        }
+        let sha256 = digest(&bytes);
+        if args.sha256.as_ref().is_some_and(|expected| *expected != sha256) {
+            return Err(file_error(
+                path,
+                "the file has changed since the dry run: repeat the dry run",
+            ));
+        }
+        Ok(Self { path, bytes, sha256, layout })
+    }
+}
+
+fn deferral(context: &Context<'_>) -> Option<Deferral> {
+    let proposal = context.proposing.map(|_| Deferral::Proposal);
+    context.scheduling.map(|_| Deferral::Schedule).or(proposal)
+}
+
+/// Reads the file to import. Reading stops once it exceeds the size limit.
+fn read_source(kind: ImportKind, path: &Path) -> Result<Vec<u8>, CliError> {
+    if kind == ImportKind::OpenApi {
+        read_at_most(path, DOCUMENT_BYTES_MAX + 1)
+    } else {
+        read_table_file(path)
+    }
+}
+
+async fn start(
+    context: &Context<'_>,
+    args: &Import,
+    source: &mut Source<'_>,
+    dry_run: bool,
+    out: &mut Out<'_>,
+) -> Result<ImportResult, CliError> {
+    let org = context.org().await?;
+    let read =
+        import::read_and_validate(context, &org, args.kind, &source.bytes, &mut source.layout);
+    let (file, validation) = read.await.map_err(|error| csv_error(source.path, error))?;
+
+    if let Some(error) = &validation.incomplete {
+        out.note(&format!("could not validate the remaining rows against the cluster: {error}"))?;
+    }
+    let errors: Vec<LocatedError> =
+        validation.errors.into_iter().map(|error| LocatedError::new(source.path, error)).collect();
+    if let Some(path) = &args.errors {
+        write_errors(&errors, path, out.json)?;
+    }
+    if !errors.is_empty() {
+        return Ok(ImportResult::Invalid(InvalidFile::new(errors, &file.notes)));
+    }
+    let batches = file.batches(&org).map_err(|error| csv_error(source.path, error))?;
+    if batches.is_empty() && file.notes.rows == 0 && !dry_run {
+        return Ok(ImportResult::Empty(EmptyFile::new(source.path)));
+    }
+    if !out.json {
+        for line in file.notes.lines(args.kind.noun()) {
+            out.note(&line)?;
+        }
+    }
+
+    // Rows that are valid one by one may still break a rule together, such as AG-26.
+    let commands: Vec<Command> = batches.iter().map(|batch| batch.command.clone()).collect();
+    crate::files::require_support(context, &commands).await?;
+    let previews = Previews::new(&file, &batches);
+    let sent = send::as_sent(context, &commands, &previews)?;
+    let preview = preview(context, &sent, &file.notes).await?;
+    if preview.is_none()
+        && let Some(rejection) = previews.validate(context, &sent).await?
+    {
+        return Ok(ImportResult::Refused(Refusal(rejection)));
+    }
+
+    if dry_run {
+        return Ok(dry_run_result(file, batches.len(), preview));
+    }
+    if let Some((_, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref()) {
+        return Ok(ImportResult::Refused(Refusal(body.clone())));
+    }
+    match &preview {
+        Some(preview) if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) => {
+            let message = "the change or its impact differs from the dry run: repeat the dry run";
+            return Err(CliError::Local(message.to_owned()));
+        }
+        Some(preview) => confirm::review(context, &commands, preview, true, out).await?,
+        None => {
+            if confirm::is_interactive(context) {
+                confirm::note_warnings(&file.notes.warnings, out)?;
+            }
+            confirm::without_preview(context, &commands, out).await?;
+        }
+    }
+    let job = new_job(context, &file, org, source, &batches).await?;
+    let impact = preview.map(|preview| ImpactReport::from(&preview.impact));
+    send::submit_remaining(context, job, &batches, file, impact, out).await
+}
+
+/// Returns `None` if the import is too large for one preview.
+async fn preview(
+    context: &Context<'_>,
+    sent: &[Command],
+    notes: &Notes,
+) -> Result<Option<PreviewReply>, CliError> {
+    if !can_be_previewed(sent) {
+        return Ok(None);
+    }
+    let mut reply = Writer::preview(context, sent, true).await?;
+    reply.warnings.splice(..0, notes.warnings.iter().cloned());
+    Ok(Some(reply))
+}
+
+fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply>) -> ImportResult {
+    let notes = file.notes;
+    match preview.map(PreviewResult) {
+        Some(preview) => ImportResult::Previewed(Box::new(Previewed { preview, batches, notes })),
+        None => {
+            let message = format!(
+                "no validation errors in {}, but {TOO_LARGE}",
+                counted(notes.keys, file.kind.noun().trim_end_matches('s'))
+            );
+            ImportResult::Validated(Box::new(Validated {
+                message,
+                batches,
+                warnings: notes.warnings.clone(),
+                notes,
+            }))
+        }
+    }
+}
+
+async fn new_job(
+    context: &Context<'_>,
+    file: &ParsedFile,
+    org: OrgCode,
+    source: &Source<'_>,
+    batches: &[Batch],
+) -> Result<Job, CliError> {
+    let layout = &source.layout;
+    let absolute = fs::canonicalize(source.path).ok().filter(|_| !is_stdin(source.path));
+    Ok(Job {
+        job: context.new_id().await?,
+        cluster: Some(context.api.call(WhoAmIRequest::new()).await?.cluster),
+        flags: context.common.flags(),
+        proposing: context.proposing.is_some(),
+        due: context.scheduling.map(|due| due.at),
+        kind: file.kind.name().to_owned(),
+        org,
+        file: absolute.unwrap_or_else(|| source.path.to_owned()),
+        sha256: source.sha256.clone(),
+        maps: layout.maps.iter().map(|map| format!("{}={}", map.ours, map.theirs)).collect(),
+        ignored: layout.ignored.clone(),
+        defaults: layout.defaults.iter().map(|it| format!("{}={}", it.column, it.value)).collect(),
+        users: layout.users.clone(),
+        daily_hours: layout.daily_hours,
+        labels: layout.labels.clone(),
+        delimiter: layout.delimiter.map(char::from),
+        encoding: layout.encoding.map(|encoding| encoding.name().to_owned()),
+        sheet: layout.sheet.clone(),
+        openapi: (file.kind == ImportKind::OpenApi).then(|| layout.openapi.clone()),
+        reason: context.common.reason.clone(),
+        batches: batches.len(),
+        applied: 0,
+        replaced: 0,
+        attempt: 0,
+    })
+}
+
+/// Replaces the file of `--errors` with one line for each error.
+fn write_errors(errors: &[LocatedError], path: &Path, json: bool) -> Result<(), CliError> {
+    let mut file = NewFile::create(path)?;
+    for error in errors {
+        let line = if json { safe_json(&json!(error)) } else { safe(&error.to_string()) };
+        file.write(format!("{line}\n").as_bytes())?;
+    }
+    file.finish()
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    matches!((fs::canonicalize(one), fs::canonicalize(other)), (Ok(one), Ok(other)) if one == other)
+}
+
+/// The SHA-256 of a file, in hex.
+fn digest(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}

@@ -1,0 +1,145 @@
+//! Resumes an interrupted import with the same file, batches and request IDs. A list of users is
+//! planned again instead, because its batches depend on what is already applied.
+
+use bailiwick_admin::import::limits::Limits;
+use bailiwick_admin::import::{self, ImportKind, Layout, OptionSyntax};
+use bailiwick_admin::parse::{ParseError, parse_default, parse_encoding, parse_map};
+use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::limits::REQUEST_KEPT_MS;
+use bailiwick_rpc::call::WhoAmIRequest;
+
+use super::job::Job;
+use super::result::ImportResult;
+use super::{deferral, digest, jobs_directory, read_source, send};
+use crate::args::Import;
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::input::{csv_error, file_error};
+use crate::output::out::Out;
+
+pub(super) async fn resume(
+    context: &Context<'_>,
+    args: &Import,
+    id: RequestId,
+    out: &mut Out<'_>,
+) -> Result<ImportResult, CliError> {
+    context.writable()?;
+    let mut job = Job::load(&jobs_directory(context.api)?, id)?;
+    check_resumable(context, &job, args.kind.name()).await?;
+    if args.file.is_none() && job.read_stdin() {
+        return Err(CliError::Usage(format!(
+            "job {id} read standard input: pipe the same file into `{}`",
+            job.resume()
+        )));
+    }
+    let path = args.file.as_deref().unwrap_or(&job.file);
+    let bytes = read_source(args.kind, path)?;
+    if digest(&bytes) != job.sha256 {
+        return Err(file_error(
+            path,
+            format!("the file has changed since job {id} started: {}", restart_advice(&job)),
+        ));
+    }
+    let layout = layout(&job).map_err(|error| CliError::Local(error.to_string()))?;
+    let mut layout = Layout { deferral: deferral(context), ..layout };
+    if layout.openapi.prune {
+        return Err(CliError::Usage(format!(
+            "cannot resume job {id}, because --prune could now remove other endpoints: import the \
+             file again without --resume (unchanged rows have no effect)"
+        )));
+    }
+
+    let in_file = |error| csv_error(path, error);
+    let is_replanned =
+        args.kind == ImportKind::Users && job.applied < job.batches && layout.deferral.is_none();
+    let file = if is_replanned {
+        let read = import::read_and_validate(context, &job.org, args.kind, &bytes, &mut layout);
+        let (mut file, validation) = read.await.map_err(in_file)?;
+        file.errors = validation.errors;
+        file
+    } else {
+        import::read(context, &job.org, args.kind, &bytes, &layout).await.map_err(in_file)?
+    };
+    let mut batches = file.batches(&job.org).map_err(in_file)?;
+
+    if let Some(error) = file.errors.first() {
+        return Err(file_error(
+            path,
+            format!("line {error}; cannot resume job {id}: {}", restart_advice(&job)),
+        ));
+    }
+    if is_replanned {
+        job = Job {
+            replaced: job.replaced + job.batches,
+            batches: batches.len(),
+            applied: 0,
+            attempt: 0,
+            ..job
+        };
+    } else if job.applied == job.batches {
+        batches.clear();
+    } else if batches.len() != job.batches {
+        return Err(CliError::Local(format!(
+            "cannot resume job {id}: the file now splits into different batches, because some \
+             of its changes have been made since, or the client version has changed; {}",
+            restart_advice(&job)
+        )));
+    }
+    send::submit_remaining(context, job, &batches, file, None, out).await
+}
+
+/// Checks that the job was started in the same way, and that its outcomes are still recorded.
+async fn check_resumable(context: &Context<'_>, job: &Job, kind: &str) -> Result<(), CliError> {
+    let id = job.job;
+    if job.kind != kind {
+        return Err(CliError::Usage(format!("job {id} imports {}, not {kind}", job.kind)));
+    }
+    let who = context.api.call(WhoAmIRequest::new()).await?;
+    if let Some(cluster) = job.cluster.as_ref().filter(|cluster| **cluster != who.cluster) {
+        return Err(CliError::Usage(format!(
+            "job {id} was started on cluster `{cluster}`: select that cluster with `--profile` \
+             or `--nodes`"
+        )));
+    }
+    if job.proposing != context.proposing.is_some()
+        || job.due != context.scheduling.map(|due| due.at)
+    {
+        let command = job.resume();
+        return Err(CliError::Usage(format!(
+            "job {id} was started by a different command: resume it with `{command}`"
+        )));
+    }
+    if who.now.is_some_and(|now| now.0.saturating_sub(id.made_at().0) >= REQUEST_KEPT_MS) {
+        return Err(CliError::Local(format!(
+            "job {id} has expired, because it started more than a day ago: start a new import of \
+             the file{} (unchanged rows have no effect)",
+            if job.users.staff_list { " with --staff-list" } else { "" }
+        )));
+    }
+    Ok(())
+}
+
+/// A staff list whose users exist by now is no longer recognised as one.
+fn restart_advice(job: &Job) -> String {
+    let flag = if job.users.staff_list { " and with --staff-list" } else { "" };
+    format!("import it again without --resume{flag} (unchanged rows have no effect)")
+}
+
+fn layout(job: &Job) -> Result<Layout, ParseError> {
+    Ok(Layout {
+        maps: job.maps.iter().map(|text| parse_map(text)).collect::<Result<_, _>>()?,
+        ignored: job.ignored.clone(),
+        defaults: job.defaults.iter().map(|text| parse_default(text)).collect::<Result<_, _>>()?,
+        users: job.users.clone(),
+        daily_hours: job.daily_hours,
+        deferral: None,
+        labels: job.labels.clone(),
+        syntax: OptionSyntax::Flags,
+        survey: None,
+        delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
+        encoding: job.encoding.as_deref().map(parse_encoding).transpose()?,
+        sheet: job.sheet.clone(),
+        limits: Limits::default(),
+        openapi: job.openapi.clone().unwrap_or_default(),
+    })
+}

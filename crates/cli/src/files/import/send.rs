@@ -1,0 +1,137 @@
+//! Submits an import's batches in order, and records each in the job file once it is applied.
+
+use std::path::Path;
+use std::time::Instant;
+
+use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_admin::import::{Batch, ParsedFile, Previews};
+use bailiwick_admin::request_id;
+use bailiwick_admin::results::change::ImpactReport;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::impact::counted;
+
+use super::job::Job;
+use super::jobs_directory;
+use super::result::{Completed, ImportResult, Stopped};
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::output::out::Out;
+use crate::output::progress::Progress;
+use crate::write::{self, proposing};
+
+/// The commands as they are sent. A sync's suspensions take effect at once, even if it is proposed.
+pub(super) fn as_sent(
+    context: &Context<'_>,
+    commands: &[Command],
+    previews: &Previews,
+) -> Result<Vec<Command>, CliError> {
+    let mut sent = commands.to_vec();
+    for command in sent.iter_mut().skip(previews.suspensions) {
+        *command = proposing::wrapped(context, command)?;
+    }
+    Ok(sent)
+}
+
+/// Submits the batches that aren't applied yet. `impact` is that of the whole import.
+pub(super) async fn submit_remaining(
+    context: &Context<'_>,
+    mut job: Job,
+    batches: &[Batch],
+    file: ParsedFile,
+    impact: Option<ImpactReport>,
+    out: &mut Out<'_>,
+) -> Result<ImportResult, CliError> {
+    // Only `--resume` needs the job file, so the import runs without one too.
+    let saved = jobs_directory(context.api).and_then(|path| job.save(&path).map(|()| path));
+    let directory = match saved {
+        Ok(path) => Some(path),
+        Err(error) => {
+            out.note(&format!("this import cannot be resumed if it is interrupted: {error}"))?;
+            None
+        }
+    };
+    let total = job.batches;
+    out.note(&format!(
+        "job {}: {} {} into organisation `{}` in {total} {}",
+        job.job,
+        if job.applied == 0 { "importing" } else { "resuming the import of" },
+        counted(file.notes.rows, "row"),
+        job.org,
+        if total == 1 { "batch" } else { "batches" }
+    ))?;
+    let started = Instant::now();
+    let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
+    let progress = Progress::new(rows_done as u64, file.rows.len() as u64, "rows", out);
+    let suspensions = Previews::new(&file, batches).suspensions;
+    let unproposed = Context { org: context.org.clone(), proposing: None, ..*context };
+
+    let mut any_changed = false;
+    let mut all_warnings = file.notes.warnings.clone();
+    let mut last = None;
+    for (number, batch) in (1..).zip(batches).skip(job.applied) {
+        let id = request_id::for_import_batch(job.job, job.replaced + number, job.attempt);
+        let context = if number <= suspensions { &unproposed } else { context };
+        let outcome =
+            write::submit(context, &batch.command, id, Some(job.job), job.reason.clone()).await?;
+        let SubmitOutcome::Committed { receipt, revision, changed, warnings } = outcome else {
+            progress.end();
+            if let SubmitOutcome::Rejected(_) = outcome {
+                job.attempt = job.attempt.wrapping_add(1);
+                save(&job, directory.as_deref(), out)?;
+            }
+            return Ok(ImportResult::Stopped(Stopped {
+                outcome,
+                job: job.job,
+                batch: number,
+                batches: total,
+                applied: job.applied,
+                resume: directory.map(|_| job.resume()),
+            }));
+        };
+
+        any_changed |= changed;
+        all_warnings.extend(warnings);
+        (job.applied, job.attempt) = (number, 0);
+        save(&job, directory.as_deref(), out)?;
+
+        let rows = batch.rows.len() as u64;
+        let content = match rows {
+            _ if number <= suspensions => "suspensions".to_owned(),
+            0 => "related changes".to_owned(),
+            _ => counted(rows, "row"),
+        };
+        let line = format!("batch {number} of {total}: {content}, revision {revision}");
+        progress.batch(&line, rows, out)?;
+        if let Some(on_batch) = out.on_batch {
+            on_batch(number);
+        }
+        last = Some((receipt, revision));
+    }
+    progress.end();
+
+    let (receipt, mut revision) = last.unzip();
+    if total == 0 {
+        revision = Some(context.newest().await);
+    }
+    Ok(ImportResult::Completed(Box::new(Completed {
+        job: job.job,
+        batches: total,
+        applied: job.applied,
+        revision,
+        receipt,
+        changed: any_changed,
+        impact,
+        warnings: all_warnings,
+        notes: file.notes,
+        elapsed_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
+    })))
+}
+
+/// Updates the job file, if there is one. A failure isn't fatal: `--resume` sends an unrecorded
+/// batch again under the same ID, so it is still applied once.
+fn save(job: &Job, directory: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
+    match directory.map(|directory| job.save(directory)) {
+        Some(Err(error)) => out.note(&format!("could not update the job file: {error}")),
+        Some(Ok(())) | None => Ok(()),
+    }
+}

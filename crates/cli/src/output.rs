@@ -1,0 +1,13 @@
+//! Text for people and programs: results, tables, sentences, files and mail.
+
+pub(crate) mod bands;
+pub(crate) mod escape;
+pub mod irreversible;
+pub mod limit_table;
+pub(crate) mod mail;
+pub mod new_file;
+pub(crate) mod out;
+pub(crate) mod progress;
+pub(crate) mod render;
+pub mod sentence;
+pub mod show;

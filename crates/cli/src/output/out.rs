@@ -1,0 +1,361 @@
+//! Output: results go to standard output, everything else to standard error.
+//! All text is escaped on the way.
+
+use std::io::{self, Write};
+
+use serde_json::Value;
+use unicode_segmentation::UnicodeSegmentation;
+use unicode_width::UnicodeWidthStr;
+
+use crate::exit::{CliError, Exit};
+use crate::output::bands;
+use crate::output::escape::{for_output, safe, safe_json};
+use crate::output::render::{Block, Report, Text};
+
+/// Where output goes.
+pub struct Out<'a> {
+    /// Results.
+    pub stdout: &'a mut dyn Write,
+    /// Everything else.
+    pub stderr: &'a mut dyn Write,
+    /// Whether results are printed as JSON.
+    pub json: bool,
+    /// Whether standard error is a terminal, so that a progress bar can be drawn.
+    pub bars: bool,
+    /// The width of the terminal that results go to. None if they go to a file or another program,
+    /// which gets them unchanged.
+    pub columns: Option<usize>,
+    /// The flags that lead to the same cluster and org again, each with a blank after it. Commands
+    /// in remarks get them.
+    pub again: String,
+    /// What the exit code says if the reader of the results ends before all are printed.
+    pub verdict: Exit,
+    /// Receives the number of an import's applied batches.
+    pub on_batch: Option<&'a dyn Fn(usize)>,
+}
+
+impl Out<'_> {
+    /// Prints a result as text or as JSON, and returns its exit code.
+    pub(crate) fn report(&mut self, result: &dyn Report) -> Result<Exit, CliError> {
+        self.verdict = result.exit();
+        if self.json {
+            self.value(&result.to_json()?)?;
+        } else {
+            let mut text = Text::default();
+            result.render(&mut text);
+            self.text(&text)?;
+        }
+        for remark in result.remarks() {
+            self.note(&remark)?;
+        }
+        Ok(self.verdict)
+    }
+
+    fn text(&mut self, text: &Text) -> Result<(), CliError> {
+        for block in &text.blocks {
+            match block {
+                Block::Line(line) => self.line(line)?,
+                Block::Table { header, rows } => self.lines(table(header, rows, self.columns))?,
+                Block::Grid(rows) => self.lines(bands::lines(rows, self.columns))?,
+                Block::Raw(content) => self.raw(content.as_bytes())?,
+                Block::Note(note) => self.note(note)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// A line of a result.
+    pub fn line(&mut self, text: &str) -> Result<(), CliError> {
+        Ok(writeln!(self.stdout, "{}", for_output(text, self.columns.is_some()))?)
+    }
+
+    /// Several lines of a result.
+    pub fn lines(
+        &mut self,
+        lines: impl IntoIterator<Item = impl AsRef<str>>,
+    ) -> Result<(), CliError> {
+        lines.into_iter().try_for_each(|line| self.line(line.as_ref()))
+    }
+
+    /// A result as one line of JSON.
+    pub fn value(&mut self, value: &Value) -> Result<(), CliError> {
+        Ok(writeln!(self.stdout, "{}", safe_json(value))?)
+    }
+
+    /// A remark beside the result. That nobody reads remarks, or that their terminal is gone, is no
+    /// reason to end in the middle of a change.
+    pub fn note(&mut self, text: &str) -> Result<(), CliError> {
+        let _unread = writeln!(self.stderr, "{}", for_output(&self.leading_here(text), self.bars));
+        Ok(())
+    }
+
+    /// Adds the flags to commands of this program that have none yet.
+    fn leading_here(&self, text: &str) -> String {
+        let mut parts = text.split("`bailiwick ");
+        let first = parts.next().unwrap_or_default().to_owned();
+        parts.fold(first, |told, rest| {
+            told + "`bailiwick " + if rest.starts_with('-') { "" } else { &self.again } + rest
+        })
+    }
+
+    /// Prints the content of a file. A terminal gets it with escapes, so that nothing in it acts
+    /// there.
+    pub fn raw(&mut self, bytes: &[u8]) -> Result<(), CliError> {
+        if self.columns.is_none() {
+            return Ok(self.stdout.write_all(bytes)?);
+        }
+        let text = String::from_utf8_lossy(bytes);
+        let shown: Vec<String> = text
+            .split('\n')
+            .map(|line| line.split('\t').map(safe).collect::<Vec<_>>().join("\t"))
+            .collect();
+        Ok(write!(self.stdout, "{}", shown.join("\n"))?)
+    }
+
+    /// Waits until everything is written.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.stdout.flush()?;
+        self.stderr.flush()
+    }
+}
+
+/// An escaped line of a rendered result.
+pub(crate) struct RenderedLine {
+    pub text: String,
+    /// Whether the command line would print it to standard error.
+    pub is_note: bool,
+}
+
+/// Renders a result for the console, with tables fitted to `columns`.
+pub(crate) fn to_lines(
+    result: &dyn Report,
+    json: bool,
+    columns: usize,
+) -> Result<Vec<RenderedLine>, CliError> {
+    let mut text = Text::default();
+    if json {
+        text.line(safe_json(&result.to_json()?));
+    } else {
+        result.render(&mut text);
+    }
+    text.blocks.extend(result.remarks().into_iter().map(Block::Note));
+    let line = |text: &String| RenderedLine { text: for_output(text, true), is_note: false };
+    let mut lines = Vec::new();
+    for block in &text.blocks {
+        match block {
+            Block::Line(text) => lines.push(line(text)),
+            Block::Table { header, rows } => {
+                lines.extend(table(header, rows, Some(columns)).iter().map(line))
+            }
+            Block::Grid(rows) => lines.extend(bands::lines(rows, Some(columns)).iter().map(line)),
+            Block::Raw(content) => lines.extend(content.lines().map(|text| line(&text.to_owned()))),
+            Block::Note(note) => lines.push(RenderedLine { text: safe(note), is_note: true }),
+        }
+    }
+    Ok(lines)
+}
+
+/// The width of a text on a terminal. Characters that are drawn together are counted as the console
+/// counts them.
+pub(crate) fn width(text: &str) -> usize {
+    text.graphemes(true).map(UnicodeWidthStr::width).sum()
+}
+
+/// Formats rows under a header. Columns are as wide as their widest cell; the last one isn't
+/// padded. If the table is wider than the terminal, cells with several words are wrapped. A word is
+/// never broken, so that ids can be copied.
+fn table(header: &[impl AsRef<str>], rows: &[Vec<String>], room: Option<usize>) -> Vec<String> {
+    const GAP: usize = 2;
+    let head: Vec<String> = header.iter().map(|h| h.as_ref().to_uppercase()).collect();
+    let rows: Vec<Vec<String>> = std::iter::once(head)
+        .chain(rows.iter().map(|row| row.iter().map(|cell| safe(cell)).collect()))
+        .collect();
+    let widest = |of: &dyn Fn(&str) -> usize| -> Vec<usize> {
+        (0..header.len())
+            .map(|at| {
+                rows.iter().filter_map(|row| row.get(at)).map(|cell| of(cell)).max().unwrap_or(0)
+            })
+            .collect()
+    };
+    let mut widths = widest(&width);
+    let least = widest(&|cell| cell.split(' ').map(width).max().unwrap_or(0));
+    let room = room.unwrap_or(usize::MAX).saturating_sub(GAP * header.len().saturating_sub(1));
+    while widths.iter().sum::<usize>() > room {
+        let Some((widest, _)) =
+            widths.iter_mut().zip(&least).filter(|(width, least)| **width > **least).max()
+        else {
+            break;
+        };
+        *widest -= 1;
+    }
+    rows.iter().flat_map(|row| lines_of(row, &widths, GAP)).collect()
+}
+
+/// The lines of a row: as many as its tallest cell has.
+fn lines_of(row: &[String], widths: &[usize], gap: usize) -> Vec<String> {
+    let cells: Vec<Vec<String>> =
+        row.iter().zip(widths).map(|(cell, width)| wrap(cell, *width)).collect();
+    let height = cells.iter().map(Vec::len).max().unwrap_or(0);
+    let line = |at: usize| {
+        let mut text = String::new();
+        for (cell, column) in cells.iter().zip(widths) {
+            let part = cell.get(at).map_or("", String::as_str);
+            text.push_str(part);
+            text.extend(std::iter::repeat_n(' ', gap + column.saturating_sub(width(part))));
+        }
+        text.trim_end().to_owned()
+    };
+    (0..height).map(line).collect()
+}
+
+/// Wraps a text to lines of this width. A word that is wider has a line of its own.
+pub fn wrap(text: &str, columns: usize) -> Vec<String> {
+    if width(text) <= columns {
+        return vec![text.to_owned()];
+    }
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.is_empty() => line.push_str(word),
+            Some(line) if width(line) + 1 + width(word) <= columns => line.extend([" ", word]),
+            Some(_) | None => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::escape::{is_unsafe, isolate_right_to_left};
+    use serde_json::json;
+
+    #[test]
+    fn nothing_printed_acts_on_a_terminal() {
+        assert_eq!(safe("a\u{1b}[2Jb\u{202e}c\u{9b}d"), "a\\u{1b}[2Jb\\u{202e}c\\u{9b}d");
+        let value = json!({"name": "a\u{1b}b\u{202e}c\u{7f}"});
+        let text = safe_json(&value);
+        assert!(!text.contains(is_unsafe), "{text:?}");
+        assert_eq!(serde_json::from_str::<Value>(&text).ok(), Some(value));
+    }
+
+    fn row(cells: &[&str]) -> Vec<String> {
+        cells.iter().map(|cell| (*cell).to_owned()).collect()
+    }
+
+    #[test]
+    fn columns_line_up() {
+        let rows = [row(&["north-7", "Hexham"]), row(&["a", ""])];
+        assert_eq!(
+            table(&["code", "name"], &rows, None),
+            ["CODE     NAME", "north-7  Hexham", "a"]
+        );
+    }
+
+    #[test]
+    fn columns_hold_whatever_names_are_written_in() {
+        // Wide characters; a base with a mark beside it; an emoji of several; letters that join; a
+        // control character as its escape.
+        for (name, columns) in [
+            ("北京店", 6),
+            ("Zoe\u{308}", 3),
+            ("👩\u{200d}🚀", 2),
+            ("السلام", 6),
+            ("קפה", 3),
+            ("a\u{1b}b", 8),
+            ("हिन्दी", 5),
+            ("", 0),
+        ] {
+            let shown =
+                table(&["n", "zone"], &[row(&[name, "north"]), row(&["0123456789", "east"])], None);
+            let line = shown.get(1).expect("a row");
+            let blanks = line
+                .strip_suffix("north")
+                .expect("the second column")
+                .chars()
+                .rev()
+                .take_while(|c| *c == ' ')
+                .count();
+            assert_eq!(blanks, 12 - columns, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_narrow_terminal_breaks_cells_and_no_words() {
+        let rows =
+            [row(&["01JD3ZK5V8ABCDEFGHJKMNPQRS", "the till software is being replaced", "x"])];
+        let shown = table(&["id", "reason", "by"], &rows, Some(50));
+        assert_eq!(
+            shown,
+            [
+                "ID                          REASON              BY",
+                "01JD3ZK5V8ABCDEFGHJKMNPQRS  the till software   x",
+                "                            is being replaced"
+            ]
+        );
+        assert_eq!(
+            table(&["id", "reason", "by"], &rows, Some(10)).len(),
+            5,
+            "a terminal that has no room for the words breaks the lines"
+        );
+        assert_eq!(table(&["id", "reason", "by"], &rows, None).len(), 2, "a file has room");
+    }
+
+    #[test]
+    fn names_from_right_to_left_dont_reorder_what_stands_beside_them() {
+        assert_eq!(
+            isolate_right_to_left("קפה תל אביב 7  north  7"),
+            "\u{2068}קפה תל אביב\u{2069} 7  north  7"
+        );
+        assert_eq!(
+            isolate_right_to_left("שלום  עולם"),
+            "\u{2068}שלום\u{2069}  \u{2068}עולם\u{2069}"
+        );
+        assert_eq!(isolate_right_to_left("plain"), "plain");
+    }
+
+    #[test]
+    fn what_reaches_a_terminal_is_shown_and_what_reaches_a_file_is_kept() {
+        let printed = |columns: Option<usize>| {
+            let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+            let mut out = Out {
+                stdout: &mut stdout,
+                stderr: &mut stderr,
+                json: false,
+                bars: false,
+                columns,
+                again: String::new(),
+                verdict: Exit::Done,
+                on_batch: None,
+            };
+            out.raw("a,b\n\u{1b}[2J,\u{202e}c\td\n".as_bytes()).expect("written");
+            out.line("שלום").expect("written");
+            String::from_utf8(stdout).expect("UTF-8")
+        };
+        assert_eq!(printed(None), "a,b\n\u{1b}[2J,\u{202e}c\td\nשלום\n");
+        assert_eq!(printed(Some(80)), "a,b\n\\u{1b}[2J,\\u{202e}c\td\n\u{2068}שלום\u{2069}\n");
+    }
+
+    #[test]
+    fn commands_in_remarks_lead_to_the_same_cluster() {
+        let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+        let again = "--dev --org acme ".to_owned();
+        let mut out = Out {
+            stdout: &mut stdout,
+            stderr: &mut stderr,
+            json: false,
+            bars: false,
+            columns: None,
+            again,
+            verdict: Exit::Done,
+            on_batch: None,
+        };
+        out.note("see `bailiwick org list`, `bailiwick --dev jobs` or `bailiwick-node serve`")
+            .expect("written");
+        let said = String::from_utf8(stderr).expect("UTF-8");
+        assert_eq!(
+            said,
+            "see `bailiwick --dev --org acme org list`, `bailiwick --dev jobs` or `bailiwick-node serve`\n"
+        );
+    }
+}

@@ -1,0 +1,304 @@
+//! The `check` and `explain` commands. If the cluster cannot be reached, the decision is
+//! indeterminate, never a denial.
+
+use bailiwick_admin::check::{Target, unknown_target};
+use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision};
+use bailiwick_admin::results::denies::CurrentDecision;
+use bailiwick_policy::action_resource::parse_time;
+use bailiwick_policy::decide::request::Subject;
+use bailiwick_policy::moment::moment;
+use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
+use bailiwick_rpc::call::ExplainRequest;
+use serde::Serialize;
+
+use crate::api::CallError;
+use crate::args::{Asked, Question};
+use crate::context::Context;
+use crate::context::instants::Concerned;
+use crate::exit::{CliError, Exit};
+use crate::output::render::{Render, Text};
+use crate::time::parse_ahead;
+
+/// The result of `check` or `explain`.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum CheckResult {
+    Decided(Box<DecisionView>),
+    Unavailable(NoDecision),
+}
+
+#[derive(Serialize)]
+pub(crate) struct DecisionView {
+    #[serde(flatten)]
+    decision: Decision,
+    /// Whether the node could not confirm that its policy is current.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    stale: bool,
+    #[serde(flatten)]
+    explanation: Option<ExplanationRecord>,
+    /// The current decision, if a past one is explained.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    now: Option<CurrentDecision>,
+    /// Why the current decision is unknown.
+    #[serde(skip)]
+    now_error: Option<String>,
+    /// Whether the command was `explain`. The cluster may still send no explanation.
+    #[serde(skip)]
+    is_explain: bool,
+    /// The error message if the request named a place or a sub-module that does not exist.
+    #[serde(skip)]
+    unknown_target: Option<String>,
+}
+
+/// Asks for a decision.
+pub(crate) async fn check(
+    context: &Context<'_>,
+    question: &Question,
+) -> Result<CheckResult, CliError> {
+    if !question.given.is_empty() {
+        return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
+    }
+    let request = request(context, question).await?;
+    // A live check never grants a right outside its period, so a fixed time needs `explain`.
+    let reply = match question.asked.time {
+        Some(_) => context.api.call(ExplainRequest::new(request)).await.map(|it| it.reply),
+        None => context.api.call(request).await,
+    };
+    Ok(match reply {
+        Ok(reply) => {
+            let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
+            let stale = is_decided && context.api.is_stale(reply.staleness_ms);
+            CheckResult::Decided(Box::new(DecisionView {
+                stale,
+                ..DecisionView::new(&reply, question)
+            }))
+        }
+        Err(error) => CheckResult::Unavailable(error.try_into()?),
+    })
+}
+
+/// Asks for a decision and its explanation. `request` is that of `question`, plus the commands that
+/// it assumes.
+pub(crate) async fn explain(
+    context: &Context<'_>,
+    question: &Question,
+    request: CheckRequest,
+) -> Result<CheckResult, CliError> {
+    let reply = match context.api.call(ExplainRequest::new(request.clone())).await {
+        Ok(reply) => reply,
+        Err(error) => return Ok(CheckResult::Unavailable(error.try_into()?)),
+    };
+    let mut view = DecisionView {
+        explanation: reply.explanation.map(|it| ExplanationRecord::new(it, &reply.reply)),
+        is_explain: true,
+        ..DecisionView::new(&reply.reply, question)
+    };
+    if view.explanation.is_some() && request.given.is_empty() {
+        match current_decision(context, request).await {
+            Ok(now) => view.now = now,
+            Err(error) => {
+                view.now_error = Some(format!("cannot show what has changed since: {error}"))
+            }
+        }
+    }
+    Ok(CheckResult::Decided(Box::new(view)))
+}
+
+/// The current decision on a request, and the change that led to it. `None` unless the request is
+/// about a past revision.
+pub(crate) async fn current_decision(
+    context: &Context<'_>,
+    request: CheckRequest,
+) -> Result<Option<CurrentDecision>, CallError> {
+    let At::AtExactly(since) = request.at else { return Ok(None) };
+    let request = DecisionHistoryRequest {
+        org: context.org.clone(),
+        subject: request.subject,
+        action: request.action,
+        resource: request.resource,
+        context: request.context,
+        since,
+        at: At::Local,
+    };
+    let reply = context.api.call(request).await?;
+    // A node that lags behind knows nothing about the time since.
+    Ok((reply.current.revision >= since).then(|| CurrentDecision::from(&reply)))
+}
+
+/// Describes a current decision, as in `permitted since r42: allocate store:north-7, by Ada …`.
+pub(crate) fn current_line(now: &CurrentDecision) -> String {
+    match &now.cause {
+        Some(cause) => format!("{}: {cause}", now.summary),
+        None => now.summary.clone(),
+    }
+}
+
+/// Validates the flags and builds the request.
+pub(crate) async fn request(
+    context: &Context<'_>,
+    question: &Question,
+) -> Result<CheckRequest, CliError> {
+    validate_subject(&question.subject)?;
+    let mut asked = question.asked.clone();
+    if asked.table.is_some() && asked.time.is_none() {
+        asked.time = context.common.pinned_time().map(moment);
+    }
+    let (action, resource) = action_and_resource(context, &asked).await?;
+    Ok(CheckRequest {
+        org: context.org.as_ref().map(ToString::to_string),
+        subject: question.subject.clone(),
+        action,
+        resource,
+        at: context.at(),
+        context: CheckContext {
+            place: question.asked.place.clone(),
+            instance: question.instance,
+            created_by: question.created_by.clone(),
+            assigned_to: question.assigned_to.clone(),
+            body_type: question.body_type.clone(),
+            ..CheckContext::default()
+        },
+        ..CheckRequest::default()
+    })
+}
+
+pub(crate) fn validate_subject(text: &str) -> Result<(), CliError> {
+    Subject::parse(text).map(drop).map_err(|error| CliError::Usage(format!("--subject: {error}")))
+}
+
+/// The action and the resource of a request, from the flags.
+pub(crate) async fn action_and_resource(
+    context: &Context<'_>,
+    flags: &Asked,
+) -> Result<(String, String), CliError> {
+    let time = timestamp(context, flags).await?;
+    let target = Target {
+        table: flags.table.as_deref(),
+        properties: &flags.properties,
+        time: time.as_deref(),
+        module: flags.module.as_deref(),
+        scope: flags.scope.as_deref(),
+        entity: flags.entity.as_deref(),
+        verb: flags.act.as_deref(),
+        resource: flags.resource.as_deref(),
+        action: flags.action.as_deref(),
+    };
+    target.action_and_resource().map_err(|error| CliError::Usage(error.to_string()))
+}
+
+/// The value of `--time` in RFC 3339 format.
+async fn timestamp(context: &Context<'_>, flags: &Asked) -> Result<Option<String>, CliError> {
+    let Some(text) = flags.time.as_deref().filter(|text| parse_time(text).is_err()) else {
+        return Ok(flags.time.clone());
+    };
+
+    let time = parse_ahead(text).map_err(|cause| CliError::Usage(format!("--time: {cause}")))?;
+    let concerned = Concerned::at_flag(flags.place.as_deref());
+    Ok(context.instant("--time", Some(&time), &concerned).await?.map(moment))
+}
+
+/// The exit code for `permit`, `deny` or any other decision.
+fn exit_code(decision: &str) -> Exit {
+    match decision {
+        "permit" => Exit::Done,
+        "deny" => Exit::Denied,
+        _ => Exit::Indeterminate,
+    }
+}
+
+/// Describes the obligations of a decision.
+fn obligation_lines(decision: &Decision) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !decision.obligations.is_empty() {
+        lines.push(format!("obligations: {}", decision.obligations.join(", ")));
+    }
+    if !decision.places.is_empty() {
+        lines.push(format!("only at: {}", decision.places.join(", ")));
+    }
+    lines
+}
+
+/// Describes the revision of a decision, and how stale it may be.
+pub fn freshness(decision: &Decision) -> String {
+    match decision.staleness_ms {
+        Some(ms) => format!("revision {}, at most {ms} ms stale", decision.revision),
+        None => format!("revision {}, staleness unknown", decision.revision),
+    }
+}
+
+impl DecisionView {
+    fn new(reply: &CheckReply, question: &Question) -> Self {
+        let Asked { place, module, resource, .. } = &question.asked;
+        let module = module.as_deref().or(resource.as_deref());
+        Self {
+            decision: reply.into(),
+            stale: false,
+            explanation: None,
+            now: None,
+            now_error: None,
+            is_explain: false,
+            unknown_target: unknown_target(
+                &reply.reason,
+                &question.subject,
+                place.as_deref(),
+                module,
+            ),
+        }
+    }
+}
+
+impl Render for CheckResult {
+    fn render(&self, text: &mut Text) {
+        let view = match self {
+            Self::Decided(view) => view,
+            Self::Unavailable(unavailable) => return unavailable.render(text),
+        };
+        let decision = &view.decision;
+        if let Some(explanation) = &view.explanation {
+            text.lines(&explanation.lines);
+        } else {
+            let Decision { decision: word, reason, .. } = decision;
+            text.line(format!("{word}: {reason} ({})", freshness(decision)));
+            text.lines(&decision.detail);
+            if view.stale {
+                text.line("stale: the node cannot confirm that this policy is still current");
+            }
+            if let Some(reason) = &decision.would_deny {
+                text.line(format!("would deny: {reason} (the access group is in observe mode)"));
+            }
+        }
+        text.lines(obligation_lines(decision));
+        if view.is_explain {
+            text.line(freshness(decision));
+        }
+        text.lines(view.now.iter().map(current_line));
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        match self {
+            Self::Decided(view) => {
+                view.unknown_target.iter().chain(&view.now_error).cloned().collect()
+            }
+            Self::Unavailable(_) => Vec::new(),
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        match self {
+            Self::Decided(view) if view.unknown_target.is_some() => Exit::Failed,
+            Self::Decided(view) => exit_code(&view.decision.decision),
+            Self::Unavailable(unavailable) => unavailable.exit(),
+        }
+    }
+}
+
+impl Render for NoDecision {
+    fn render(&self, text: &mut Text) {
+        text.line(format!("indeterminate: {}", self.reason));
+        text.note(&self.message);
+    }
+
+    fn exit(&self) -> Exit {
+        Exit::Indeterminate
+    }
+}

@@ -1,0 +1,62 @@
+//! `matrix actions`: the limits of each user group.
+
+use bailiwick_admin::results::actions::GroupActionReport;
+use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
+use bailiwick_rpc::call::ActionMatrixRequest;
+use serde::Serialize;
+
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::output::limit_table::{self, Line};
+use crate::output::render::{Render, Text};
+
+#[derive(Serialize)]
+pub(crate) struct ActionMatrixView {
+    #[serde(flatten)]
+    report: GroupActionReport,
+    #[serde(skip)]
+    matrix: ActionMatrix,
+}
+
+pub(crate) async fn read(context: &Context<'_>) -> Result<ActionMatrixView, CliError> {
+    let request = ActionMatrixRequest::new(Some(context.org().await?), context.at()).with_rules();
+    let reply = context.api.call(request).await?;
+    Ok(ActionMatrixView { report: (&reply).into(), matrix: reply.matrix })
+}
+
+impl Render for ActionMatrixView {
+    fn render(&self, text: &mut Text) {
+        let groups = &self.matrix.groups;
+        if groups.is_empty() {
+            return text.note("no user group has a limit: create one with `bailiwick rule set`");
+        }
+
+        let mut header = vec!["action", "place"];
+        header.extend(groups.iter().map(|group| group.name.as_str()));
+        text.table(&header, limit_table::lines(&self.matrix).into_iter().map(matrix_row));
+
+        text.line("");
+        text.table(&["group", "action", "from", "limit"], groups.iter().flat_map(limit_rows));
+    }
+}
+
+fn matrix_row(line: Line) -> Vec<String> {
+    let (entity, action) = line.action;
+    let mut row = vec![format!("{action} {entity}"), line.place.name];
+    row.extend(line.cells.into_iter().map(|cell| cell.map(|it| it.text).unwrap_or_default()));
+    row
+}
+
+/// A row for each limit of a group, with the conditions that its cell omits.
+fn limit_rows(group: &GroupActions) -> Vec<Vec<String>> {
+    let mut rows = Vec::new();
+    for right in &group.rights {
+        let origin = match &right.rule {
+            Some(rule) => rule.to_string(),
+            None => format!("table row {}", right.row),
+        };
+        let action = format!("{} {}", right.action, right.entity);
+        rows.push(vec![group.name.clone(), action, origin, right.words().to_string()]);
+    }
+    rows
+}

@@ -1,0 +1,7 @@
+//! What has happened: the audit log, denials, usage and notifications.
+
+pub mod audit;
+pub mod denies;
+pub(crate) mod notify;
+pub(crate) mod usage;
+pub(crate) mod watch;

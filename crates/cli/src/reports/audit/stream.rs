@@ -1,0 +1,142 @@
+//! The commands that write one line for each audit log entry: `audit export`, and `audit list` with
+//! `--follow` or `--from`.
+
+use std::path::Path;
+use std::time::Duration;
+
+use bailiwick_admin::results::audit::{AuditLine, AuditRecord};
+use bailiwick_rpc::api::{AuditEntry, FeedStart};
+use bailiwick_rpc::call::WhoAmIRequest;
+
+use super::feed::{Feed, Line};
+use super::{query, table_rows};
+use crate::args::AuditFilter;
+use crate::context::Context;
+use crate::exit::{CliError, Exit};
+use crate::output::escape::safe_json;
+use crate::output::new_file::{self, NewFile};
+use crate::output::out::Out;
+use crate::output::show;
+use crate::reports::watch::{Patience, while_read};
+use crate::write::action::Stream;
+
+/// How long following goes on without an answer, unless `--deadline` says otherwise.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+
+/// Prints entries, oldest first.
+pub(crate) async fn stream(
+    context: &Context<'_>,
+    args: Stream<'_>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let query = query(context, args.filter, true).await?;
+    if let Some(org) = &query.org {
+        out.note(&format!(
+            "warning: --org {org} omits the cluster's own entries, such as platform credentials, \
+             membership changes and restores: remove it to get the complete audit log"
+        ))?;
+    }
+    if let Ok(caller) = context.api.call(WhoAmIRequest::new()).await
+        && let Some(org) = caller.org
+    {
+        out.note(&format!(
+            "warning: this credential sees only entries of organisation `{org}`: use an audit \
+             credential to get the complete audit log"
+        ))?;
+    }
+    let default = if query.since.is_some() { FeedStart::Oldest } else { FeedStart::Now };
+    let object = query.object.clone();
+    let mut feed = Feed::new(query, args.from.cloned().unwrap_or(default));
+    let mut patience = Patience::new(context.common.deadline.unwrap_or(SILENCE_MAX));
+    let (mut left, mut is_caught_up) = (args.limit.unwrap_or(usize::MAX), false);
+    while left > 0 && (args.follow || !is_caught_up) {
+        let result = while_read(feed.next_page(context.api, left, is_caught_up)).await?;
+        let page = if args.follow { patience.hear(result).await? } else { Some(result?) };
+        let Some(page) = page else { continue };
+        page.notes.iter().try_for_each(|note| out.note(note))?;
+        left = left.saturating_sub(page.lines.len());
+        is_caught_up = !page.has_more;
+        for line in page.lines {
+            if out.json {
+                note_missing(&line.entry, out)?;
+                out.value(&to_json(line))?;
+            } else {
+                let record = AuditRecord::with_events(&line.entry, &line.events);
+                for cells in table_rows(&record, object.as_ref()) {
+                    out.line(cells.join("  ").trim_end())?;
+                }
+            }
+        }
+        out.flush()?;
+    }
+    Ok(Exit::Done)
+}
+
+/// Writes all entries with all their changes. An existing file is never replaced, because a new
+/// node may have fewer entries than an earlier export.
+pub(crate) async fn export(
+    context: &Context<'_>,
+    filter: &AuditFilter,
+    file: &Path,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let mut feed = Feed::new(query(context, filter, true).await?, FeedStart::Oldest);
+    let mut to = match new_file::named(Some(file)) {
+        Some(file) if file.is_file() => {
+            return Err(CliError::Local(format!(
+                "file {} already exists: choose another name",
+                file.display()
+            )));
+        }
+        file => file.map(NewFile::create).transpose()?,
+    };
+    let (mut count, mut exit, mut has_more) = (0u64, Exit::Done, true);
+    while has_more {
+        let page = feed.next_page(context.api, usize::MAX, false).await?;
+        page.notes.iter().try_for_each(|note| out.note(note))?;
+        has_more = page.has_more;
+        for line in page.lines {
+            if note_missing(&line.entry, out)? {
+                exit = Exit::Failed;
+            }
+            let text = format!("{}\n", safe_json(&to_json(line)));
+            match &mut to {
+                Some(to) => to.write(text.as_bytes())?,
+                None => out.raw(text.as_bytes())?,
+            }
+            count += 1;
+        }
+    }
+    if let Some(to) = to {
+        to.finish()?;
+        out.note(&format!(
+            "wrote {count} {} to {}",
+            if count == 1 { "entry" } else { "entries" },
+            file.display()
+        ))?;
+    }
+    if context.sees_a_part().await {
+        out.note(
+            "the export contains only what you are permitted to see: ask an owner for a complete \
+             export",
+        )?;
+    }
+    Ok(exit)
+}
+
+fn to_json(Line { entry, receipt, hash, events }: Line) -> serde_json::Value {
+    show::fields(&AuditLine { record: AuditRecord::with_events(&entry, &events), receipt, hash })
+}
+
+/// Prints a note if an entry is incomplete, and returns whether it is.
+fn note_missing(entry: &AuditEntry, out: &mut Out<'_>) -> Result<bool, CliError> {
+    let (revision, total) = (entry.revision, entry.changes_total);
+    let missing = total.saturating_sub(entry.changes.len() as u64);
+    if missing > 0 {
+        out.note(&format!(
+            "entry {revision} exceeds the response size limit: {missing} of its {total} changes \
+             are omitted"
+        ))?;
+    }
+    Ok(missing > 0)
+}

@@ -1,0 +1,129 @@
+//! The `--as-of` flag: resolves a time to the revision that a report then reads.
+
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_rpc::api::{ApiError, At, AuditQuery, RevisionAtRequest};
+
+use crate::args::{AsOf, Common, ProposalVerb, Subcommand};
+use crate::context::Context;
+use crate::context::instants::Concerned;
+use crate::exit::CliError;
+use crate::run::dispatch;
+use crate::time::{is_local, moment};
+use crate::write::action::{Action, Download};
+
+/// The warning for a revision in which a time limit is overdue.
+pub const OVERDUE: &str = "a time limit had passed that the cluster had not applied yet: \
+    the result shows what was enforced at that time";
+
+/// The flags of a subcommand after `--as-of` has been resolved.
+pub(crate) struct Pinned {
+    /// Reads at exactly the chosen revision. Its `as_of` is the resolved time.
+    pub common: Common,
+    /// Says which revision was chosen.
+    pub notes: Vec<String>,
+}
+
+/// Resolves `--as-of`, if it is given. Fails for a subcommand that cannot read a past revision.
+pub(crate) async fn pin(
+    context: &Context<'_>,
+    subcommand: &Subcommand,
+) -> Result<Option<Pinned>, CliError> {
+    let Some(as_of) = &context.common.as_of else { return Ok(None) };
+    if context.common.at.is_some() {
+        let message = "--as-of cannot be used with --at: both select the revision to read";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+    ensure_reads_the_past(context, subcommand)?;
+    let stores = match as_of {
+        AsOf::Text(text) if is_local(text) => Some(concerned(subcommand).zones(context).await?),
+        AsOf::Text(_) | AsOf::Resolved(_) => None,
+    };
+    let time = as_of.time(context.now().await?, stores.as_ref());
+    let time = time.map_err(|error| CliError::Usage(format!("--as-of: {error}")))?;
+    let request = RevisionAtRequest { org: context.org.clone(), time };
+    let (revision, is_overdue) = match context.api.call(request).await {
+        Ok(reply) => (reply.revision, reply.has_overdue_limits),
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+            (revision_in_audit_log(context, time).await?, false)
+        }
+        Err(error) => return Err(error.into()),
+    };
+    let mut notes = vec![format!("as of {}: revision {revision}", moment(time))];
+    if is_overdue {
+        notes.push(format!("warning: {OVERDUE}"));
+    }
+    let common = Common {
+        at: Some(At::AtExactly(revision)),
+        as_of: Some(AsOf::Resolved(time)),
+        ..context.common.clone()
+    };
+    Ok(Some(Pinned { common, notes }))
+}
+
+fn concerned(subcommand: &Subcommand) -> Concerned {
+    match subcommand {
+        Subcommand::Check(question) | Subcommand::Explain(question) => {
+            Concerned::at_flag(question.asked.place.as_deref())
+        }
+        Subcommand::WhoCan(args) => Concerned::at_flag(args.asked.place.as_deref()),
+        _other => Concerned::default(),
+    }
+}
+
+impl Pinned {
+    /// The context in which the subcommand runs.
+    pub fn context<'a>(&'a self, outer: &Context<'a>) -> Context<'a> {
+        Context { common: &self.common, org: outer.org.clone(), ..*outer }
+    }
+}
+
+/// Fails if `--as-of` is given to something that only deals with the present.
+pub(crate) fn refuse(common: &Common) -> Result<(), CliError> {
+    if common.as_of.is_none() {
+        return Ok(());
+    }
+    Err(CliError::Usage(
+        "--as-of applies only to commands that read the policy, such as `check`, `who-can`, \
+         `user list` and `export`"
+            .to_owned(),
+    ))
+}
+
+fn ensure_reads_the_past(context: &Context<'_>, subcommand: &Subcommand) -> Result<(), CliError> {
+    let instead = |advice: &str| {
+        Err(CliError::Usage(format!("--as-of cannot be used with this command: {advice}")))
+    };
+    match subcommand {
+        Subcommand::Audit(_) => instead("use --since and --until"),
+        Subcommand::WhoCan(args) if args.during.is_some() => instead("--during selects the time"),
+        Subcommand::Denies(_) => instead("use --since"),
+        Subcommand::Diff(_) => instead("specify revisions, which `audit list --until` shows"),
+        Subcommand::Cluster(_)
+        | Subcommand::Jobs { .. }
+        | Subcommand::Lint(_)
+        | Subcommand::Proposal(ProposalVerb::Show { .. })
+        | Subcommand::Suggest(_)
+        | Subcommand::Usage(_) => refuse(context.common),
+        _ => match dispatch::action(context, subcommand) {
+            Action::Query(_) | Action::Download(Download::Export(_)) => Ok(()),
+            _ => refuse(context.common),
+        },
+    }
+}
+
+/// Finds the revision on nodes that lack `revision_at`.
+async fn revision_in_audit_log(context: &Context<'_>, time: Tick) -> Result<Revision, CliError> {
+    let query = AuditQuery {
+        until: Some(Tick(time.0.saturating_add(1))),
+        max: 1,
+        at: At::Linearizable,
+        ..AuditQuery::default()
+    };
+    context.api.call(query).await?.in_force.ok_or_else(|| {
+        CliError::Local(format!(
+            "no revision found for {}: specify a time within the retained history, or upgrade the \
+             nodes",
+            moment(time)
+        ))
+    })
+}

@@ -1,0 +1,162 @@
+//! Implements the backend traits of `bailiwick_admin` with calls to a cluster.
+
+use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
+use bailiwick_admin::policy_tests::Checker;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::stored::Attachment;
+use bailiwick_policy::version::ClusterVersion;
+use bailiwick_rpc::api::{
+    ApiError, AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest,
+    CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
+    TestChecksReply, TestChecksRequest, encode_command,
+};
+use bailiwick_rpc::call::{
+    DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest, WhoAmIRequest,
+};
+
+use crate::api::Api;
+use crate::context::{Context, attachments, no_older, versions};
+use crate::exit::CliError;
+
+impl Reader for Context<'_> {
+    async fn get(&self, id: ObjectId) -> Result<Item, CallError> {
+        let (item, _) = self.get_at(id, self.at_for_change()).await.map_err(call_error)?;
+        Ok(item)
+    }
+
+    async fn list(&self, org: &OrgCode, list: List) -> Result<Vec<Item>, CallError> {
+        let listed = self.list_at(Some(org.clone()), list, "", None, self.at_for_change()).await;
+        Ok(listed.map_err(call_error)?.items)
+    }
+
+    async fn attachments(&self, org: &OrgCode) -> Result<Vec<Attachment>, CallError> {
+        let (org, at) = (Some(org.clone()), self.at_for_change());
+        let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
+        attachments::read_all(self.api, request).await
+    }
+
+    async fn hours(&self, org: &OrgCode) -> Result<Vec<Hours>, CallError> {
+        crate::context::rows::read_hours(self.api, org, self.at_for_change()).await
+    }
+
+    async fn time(&self) -> Result<Tick, CallError> {
+        self.now().await.map_err(call_error)
+    }
+
+    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
+        versions::has_version(self, version).await.map_err(call_error)
+    }
+
+    async fn sees_all(&self) -> Result<bool, CallError> {
+        Ok(self.api.call(WhoAmIRequest::new()).await?.sees_all != Some(false))
+    }
+
+    async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {
+        let encoded = encode_command(command).map_err(CallError::Api)?;
+        // An earlier import may not have reached every node yet.
+        let request = async || Ok(self.api.call(FaultsRequest::new(encoded.clone())).await?);
+        let reply = no_older(self.newest().await, request, |(revision, _)| *revision).await;
+        Ok(reply.map_err(call_error)?.1)
+    }
+}
+
+impl Writer for Context<'_> {
+    async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
+        self.api.submit(request).await
+    }
+
+    async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
+        self.api.call(OutcomeRequest::new(id)).await
+    }
+
+    async fn preview(
+        &self,
+        commands: &[Command],
+        with_impact: bool,
+    ) -> Result<PreviewReply, CallError> {
+        preview_at_least(self, commands, with_impact, self.newest().await).await
+    }
+
+    async fn has_changed(
+        &self,
+        org: &OrgCode,
+        from: Revision,
+        to: Revision,
+    ) -> Result<bool, CallError> {
+        let diff = self.api.call(DiffRequest::new(Some(org.clone()), from, to)).await?;
+        Ok(diff.changes_total > 0 || !diff.impact.is_none())
+    }
+}
+
+impl Checker for Context<'_> {
+    async fn check(&self, request: TestChecksRequest) -> Result<TestChecksReply, CallError> {
+        match self.api.call(request.clone()).await {
+            Err(error) if error.code() == ApiError::UNSUPPORTED => {
+                Ok(check_on_older_node(self.api, request.assumed).await?.into())
+            }
+            reply => reply,
+        }
+    }
+}
+
+/// Decides the checks of policy tests on a node that has no `test_checks`.
+async fn check_on_older_node(
+    api: &dyn Api,
+    request: AssumedChecksRequest,
+) -> Result<AssumedChecksReply, CallError> {
+    match api.call(request.clone()).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {}
+        reply => return reply,
+    }
+
+    // A still older node plans the change again for each check.
+    let AssumedChecksRequest { org, given, checks, at } = request;
+    let mut answers = Vec::new();
+    for check in checks {
+        let request = CheckRequest {
+            org: org.clone(),
+            subject: check.subject,
+            action: check.action,
+            resource: check.resource,
+            context: check.context,
+            at: at.clone(),
+            given: given.clone(),
+            is_test: true,
+        };
+        let reply = if given.is_empty() {
+            api.call(request).await?
+        } else {
+            api.call(ExplainRequest::new(request)).await?.reply
+        };
+        answers.push(AssumedAnswer { reply, is_resource_unknown: false });
+    }
+    Ok(AssumedChecksReply { rejected: None, answers })
+}
+
+/// Previews commands as they are given, waiting for the node to reach `revision`.
+pub(crate) async fn preview_at_least(
+    context: &Context<'_>,
+    commands: &[Command],
+    with_impact: bool,
+    revision: Revision,
+) -> Result<PreviewReply, CallError> {
+    let commands =
+        commands.iter().map(encode_command).collect::<Result<_, _>>().map_err(CallError::Api)?;
+    let at_least = match &context.common.at {
+        Some(At::AtLeast(receipt)) => Some(receipt.clone()),
+        _ => None,
+    };
+    let request = PreviewRequest { commands, without_impact: !with_impact, at_least };
+    let preview = async || Ok(context.api.call(request.clone()).await?);
+    no_older(revision, preview, |reply| reply.revision).await.map_err(call_error)
+}
+
+fn call_error(error: CliError) -> CallError {
+    match error {
+        CliError::Call(error) => error,
+        other => CallError::Refused(other.to_string()),
+    }
+}
