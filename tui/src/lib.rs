@@ -11,12 +11,8 @@ use bailiwick_cli::{self as cli, api, built_ins, irreversible, limit_table, sent
 
 pub mod console;
 
-// The cluster in memory that the command line's tests use too, and the module that it imports.
 #[cfg(test)]
-#[path = "../../crates/cli/src/testing/mod.rs"]
-mod testing;
-#[cfg(test)]
-use bailiwick_cli::offline;
+use bailiwick_cli::testing;
 
 /// Runs a subcommand, or the console if there is none.
 pub fn main() -> ExitCode {

@@ -37,8 +37,8 @@ mod connection;
 
 mod run;
 
-#[cfg(test)]
-mod testing;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
 #[cfg(test)]
 mod tests;
 
@@ -57,5 +57,5 @@ pub use self::questions::{check, tenures};
 pub use self::reports::{audit, denies};
 pub use self::run::open_console::{Opening, SignIn};
 pub use self::run::start::main;
-pub use self::run::{answer, as_of, offline};
+pub use self::run::{answer, as_of};
 pub use self::write::periods;

@@ -3,7 +3,7 @@
 pub mod answer;
 pub mod as_of;
 pub(crate) mod dispatch;
-pub mod offline;
+pub(crate) mod offline;
 pub(crate) mod open_console;
 pub(crate) mod scheduling;
 pub(crate) mod start;

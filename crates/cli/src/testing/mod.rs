@@ -1,10 +1,7 @@
 //! A cluster in memory, for tests of the console and the command line. It runs the real commands
 //! and reads on one state, and fails on demand.
-//!
-//! The console's tests include this module by its path, so it may use only the crate's public items.
 
-// The tests of each crate use only a part of it.
-#![allow(dead_code)]
+#![expect(clippy::indexing_slicing, reason = "only tests use it")]
 
 mod cluster;
 mod host;

@@ -12,7 +12,7 @@ use bailiwick_rpc::call::*;
 
 use super::{CLUSTER, Fake, cluster};
 use crate::api::{CallError, Message};
-use crate::offline;
+use crate::run::offline;
 
 /// The rows in a page of most reports, so that callers have to read on.
 const SHORT_PAGE: usize = 2;
