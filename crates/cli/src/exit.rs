@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use crate::api::CallError;
-use crate::output::escape::safe;
+use crate::escape::safe;
 
 /// The exit codes, which scripts rely on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -8,12 +8,12 @@
 //! modules below uses only the groups above it.
 
 pub mod api;
+pub mod args;
+mod escape;
 pub mod exit;
 mod http;
 
 mod output;
-
-pub mod args;
 
 mod input;
 

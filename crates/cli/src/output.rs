@@ -1,7 +1,6 @@
 //! Text for people and programs: results, tables, sentences, files and mail.
 
 pub(crate) mod bands;
-pub(crate) mod escape;
 pub mod irreversible;
 pub mod limit_table;
 pub(crate) mod mail;

@@ -16,10 +16,10 @@ use super::{ms, values};
 use crate::api::CallError;
 use crate::args::{BreakGlass, CatalogueVerb};
 use crate::context::{Context, read, selection};
+use crate::escape::safe_json_lines;
 use crate::exit::CliError;
 use crate::input::document::read_document;
 use crate::input::{file_error, read_sets};
-use crate::output::escape::safe_json_lines;
 use crate::output::render::{Render, Text};
 use crate::write::action::Action;
 

@@ -15,9 +15,9 @@ use serde_json::json;
 use crate::args::{Destination, Export};
 use crate::commands::bundle;
 use crate::context::{Context, attachments, rows};
+use crate::escape::safe_json;
 use crate::exit::{CliError, Exit};
 use crate::files;
-use crate::output::escape::safe_json;
 use crate::output::new_file::{self, NewFile};
 use crate::output::out::Out;
 

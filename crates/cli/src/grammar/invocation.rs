@@ -4,8 +4,8 @@ use bailiwick_admin::schedule::Due;
 use clap::error::ErrorKind;
 
 use crate::args::{Cli, Common, Schedule, ScheduleTarget, ScheduleVerb, Subcommand, Verb};
+use crate::escape::safe;
 use crate::exit::CliError;
-use crate::output::escape::safe;
 
 /// Flags that select a cluster or a credential. The console has its own.
 const CONNECTION_FLAGS: [&str; 7] =

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::output::escape::safe;
+use crate::escape::safe;
 use crate::output::out::{width, wrap};
 
 const GAP: usize = 2;

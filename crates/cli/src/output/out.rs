@@ -7,9 +7,9 @@ use serde_json::Value;
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
+use crate::escape::{for_output, safe, safe_json};
 use crate::exit::{CliError, Exit};
 use crate::output::bands;
-use crate::output::escape::{for_output, safe, safe_json};
 use crate::output::render::{Block, Report, Text};
 
 /// Where output goes.
@@ -227,7 +227,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::escape::{is_unsafe, isolate_right_to_left};
+    use crate::escape::{is_unsafe, isolate_right_to_left};
     use serde_json::json;
 
     #[test]

@@ -18,8 +18,8 @@ use serde_json::json;
 use crate::args::MatrixVerb;
 use crate::context::Context;
 use crate::context::built_ins::BuiltIns;
+use crate::escape::safe_json;
 use crate::exit::CliError;
-use crate::output::escape::safe_json;
 use crate::output::new_file;
 use crate::output::render::{Block, Render, Text};
 

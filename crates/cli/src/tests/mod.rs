@@ -26,6 +26,7 @@ mod imports;
 mod in_acme;
 mod issuers;
 mod labels;
+mod layers;
 mod local_times;
 mod members;
 mod openapi;
