@@ -16,6 +16,7 @@ mod files;
 mod followers;
 mod issuers;
 mod matrix;
+mod mode;
 mod notify;
 mod people;
 mod places;
@@ -49,6 +50,7 @@ pub use self::files::*;
 pub use self::followers::*;
 pub use self::issuers::*;
 pub use self::matrix::*;
+pub use self::mode::*;
 pub use self::notify::*;
 pub use self::people::*;
 pub use self::places::*;
@@ -93,6 +95,9 @@ static LONG_VERSION: LazyLock<String> =
 #[command(name = "bailiwick", version, about, after_help = AFTER_HELP, max_term_width = 110, subcommand_help_heading = "Commands")]
 #[command(long_version = LONG_VERSION.as_str())]
 pub struct Cli {
+    /// Empty once `grammar` has combined it with `verb`.
+    #[command(flatten)]
+    pub(crate) mode: Mode,
     /// The flags that every subcommand accepts.
     #[command(flatten)]
     pub common: Common,
@@ -108,25 +113,20 @@ pub enum Verb {
     /// The subcommands that can also follow `preview`, `propose` and `schedule`.
     #[command(flatten)]
     Subcommand(Subcommand),
-    /// Show a command's changes, impact and revision without applying it
-    #[command(after_help = "Example:\n  bailiwick --dev preview default set Instore")]
+    /// Like --dry-run
+    #[command(hide = true)]
     Preview {
         /// The command to preview.
         #[command(subcommand)]
         subcommand: Box<Subcommand>,
     },
-    /// Propose a change, which takes effect once a second person approves it
-    #[command(after_help = "\
-Examples:
-  bailiwick --dev propose allocate --group Instore --zone north --reason 'spring pilot'
-  bailiwick --dev propose --dry-run default set Instore
-  bailiwick --dev propose --for 2d undo 41")]
+    /// Like --propose
+    #[command(hide = true)]
     Propose(Propose),
-    /// Schedule a change for a later time, or list, show and cancel scheduled changes
+    /// List, show and cancel the changes that were scheduled with --when
     #[command(after_help = "\
 Examples:
-  bailiwick --dev schedule --when '31 December 24:00 America/Chicago' suspend zone north
-  bailiwick --dev schedule --when 2h --dry-run default set Instore
+  bailiwick --dev suspend zone north --when '31 December 24:00 America/Chicago'
   bailiwick --dev schedule list")]
     Schedule(Schedule),
     /// Open the console with a five-minute guided tour of the demo organisation

@@ -177,7 +177,7 @@ impl Context<'_> {
     pub fn writable(&self) -> Result<(), CliError> {
         if self.read_only {
             return Err(CliError::Local(
-                "read-only mode: the change was not sent; use `preview` to see its effect"
+                "read-only mode: the change was not sent; use --dry-run to see its effect"
                     .to_owned(),
             ));
         }

@@ -2,5 +2,6 @@
 
 pub(crate) mod help;
 pub mod invocation;
+mod parsing;
 pub(crate) mod retry_key;
 pub(crate) mod to_words;

@@ -108,7 +108,8 @@ pub(crate) async fn preview(
         }
         Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login => {
             Err(CliError::Usage(
-                "`preview` requires a command that makes a change, such as `allocate`".to_owned(),
+                "--dry-run requires a command that makes a change, such as `user create`"
+                    .to_owned(),
             ))
         }
     }
@@ -122,7 +123,7 @@ pub(crate) async fn propose(
 ) -> Result<Exit, CliError> {
     if !can_be_proposed(&args.subcommand) {
         return Err(CliError::Usage(
-            "`propose` requires a command that changes an organisation, such as `allocate`"
+            "--propose requires a command that changes an organisation, such as `user create`"
                 .to_owned(),
         ));
     }

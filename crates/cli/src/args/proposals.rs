@@ -14,8 +14,7 @@ pub struct Propose {
     /// Time until the proposal expires, such as 12h or 3d; at most 30d [default: 7d]
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
-    /// Show what the change would do once approved, without proposing it
-    #[arg(long)]
+    #[arg(skip)]
     pub dry_run: bool,
     /// The command to propose.
     #[command(subcommand)]

@@ -1,27 +1,28 @@
 //! Arguments for scheduled changes.
 
+use std::time::Duration;
+
 use bailiwick_admin::schedule::parse_status;
 use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
 use clap::Args;
 
 use super::Subcommand;
 
-/// Arguments of `schedule`.
+/// Arguments of `schedule`. [`Mode`](super::Mode) supplies those that are not flags here.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Schedule {
-    /// When the change runs: a date and time such as `2026-12-31 24:00` or `2027-01-01 00:00
-    /// America/Chicago`, an RFC 3339 timestamp, or a duration such as 2h
-    #[arg(long, value_name = "TIME")]
+    #[arg(skip)]
     pub when: Option<String>,
-    /// IANA time zone of --when, such as America/Chicago [default: this machine's]
-    #[arg(long, value_name = "ZONE", requires = "when")]
+    /// The time zone of `when`.
+    #[arg(long, value_name = "ZONE", hide = true)]
     pub time_zone: Option<String>,
-    /// Show what the change would do to the current policy, without scheduling it
-    #[arg(long, requires = "when")]
+    #[arg(skip)]
     pub dry_run: bool,
-    /// Propose the schedule, which a second person must approve before it is due
-    #[arg(long, requires = "when")]
+    #[arg(skip)]
     pub propose: bool,
+    /// The time until the proposal expires.
+    #[arg(skip)]
+    pub lasts: Option<Duration>,
     /// The command to schedule, or a command about schedules.
     #[command(subcommand)]
     pub target: ScheduleTarget,

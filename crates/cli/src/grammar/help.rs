@@ -3,8 +3,7 @@
 
 use std::ffi::OsString;
 
-use clap::error::ErrorKind;
-use clap::{Command, CommandFactory, Parser};
+use clap::{Command, CommandFactory};
 
 use crate::args::Cli;
 
@@ -69,26 +68,6 @@ const IMMEDIATE: &str = "audit catalogue cluster credential/create/audit \
 const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \
     directory/create directory/rotate-key follower/create follower/enrol follower/rotate-key \
     review undo user/erase user/invite";
-
-impl Cli {
-    /// Parses the arguments that follow `bailiwick`.
-    pub(crate) fn from_words<'a>(
-        words: impl IntoIterator<Item = &'a String>,
-    ) -> Result<Self, clap::Error> {
-        let words = std::iter::once("bailiwick").chain(words.into_iter().map(String::as_str));
-        Self::from_args(&words.map(OsString::from).collect::<Vec<_>>())
-    }
-
-    /// Parses a whole command line. The help is arranged only if it may be shown.
-    pub(crate) fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
-        Self::try_parse_from(args).map_err(|error| match error.kind() {
-            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-                for_args(args).try_get_matches_from(args).err().unwrap_or(error)
-            }
-            _ => error,
-        })
-    }
-}
 
 /// The definition in which the wrappers show only the changes that they accept.
 pub(crate) fn filtered() -> Command {

@@ -3,7 +3,7 @@
 use bailiwick_admin::schedule::Due;
 use clap::error::ErrorKind;
 
-use crate::args::{Cli, Common, Schedule, ScheduleTarget, ScheduleVerb, Subcommand, Verb};
+use crate::args::{Cli, Common, Schedule, ScheduleTarget, Subcommand, Verb};
 use crate::escape::safe;
 use crate::exit::CliError;
 
@@ -87,22 +87,20 @@ impl Invocation {
             Err(error) => return Err(CliError::from(&error)),
         };
         let verb = match cli.verb {
-            Some(Verb::Schedule(Schedule {
-                target: ScheduleTarget::Manage(ScheduleVerb::Cancel { propose: true, .. }),
-                ..
-            })) => {
+            Some(Verb::Propose(_) | Verb::Schedule(Schedule { propose: true, .. })) => {
                 return Err(CliError::Usage(
                     "omit --propose: the console proposes a change that needs approval".to_owned(),
                 ));
             }
             Some(Verb::Schedule(Schedule {
                 when: None,
+                dry_run: false,
                 target: ScheduleTarget::Manage(verb),
                 ..
             })) => Some(Verb::Subcommand(Subcommand::Schedules(verb))),
-            Some(Verb::Schedule(_)) => {
+            Some(Verb::Schedule(Schedule { when: Some(_), .. })) => {
                 return Err(CliError::Usage(
-                    "run the command without `schedule`, then press @ in its preview".to_owned(),
+                    "run the command without --when, then press @ in its preview".to_owned(),
                 ));
             }
             other => other,

@@ -1,13 +1,14 @@
-//! `schedule --when`: runs a subcommand in a context that turns its commands into schedules.
+//! `--when`: runs a subcommand in a context that turns its commands into schedules.
 
 use bailiwick_admin::schedule::{Due, DueError};
 use bailiwick_policy::ids::Tick;
 
-use crate::args::{Common, Import, Schedule, ScheduleTarget, ScheduleVerb, Subcommand};
+use crate::args::{Common, Import, Schedule, ScheduleTarget, Subcommand};
 use crate::context::instants::Concerned;
 use crate::context::machine::machine_zone;
 use crate::context::{Context, Proposing, versions};
 use crate::exit::{CliError, Exit};
+use crate::input::build::ms;
 use crate::output::out::Out;
 use crate::run::{self, as_of, dispatch};
 use crate::time::{LOCAL, is_local, without_local};
@@ -24,23 +25,29 @@ pub(crate) async fn run(
         (ScheduleTarget::Change(subcommand), Some(when)) => {
             Box::pin(schedule(context, args, when, subcommand, out)).await
         }
-        (ScheduleTarget::Change(_), None) => usage(
-            "--when is required: put it before the command, as in `schedule --when 2h suspend store north-7`",
-        ),
+        (ScheduleTarget::Change(_), None) => {
+            usage("--when is required, as in `bailiwick suspend store north-7 --when 2h`")
+        }
+        (ScheduleTarget::Manage(_), None) if args.time_zone.is_some() => {
+            usage("--time-zone applies only to --when: omit it")
+        }
         (ScheduleTarget::Manage(verb), None) => {
             let subcommand = Subcommand::Schedules(verb.clone());
-            let proposes = matches!(verb, ScheduleVerb::Cancel { propose: true, .. });
-            let context = Context {
-                org: context.org.clone(),
-                proposing: proposes.then_some(Proposing { lasts_ms: None }),
-                ..*context
-            };
+            let context =
+                Context { org: context.org.clone(), proposing: proposing(args), ..*context };
+            if args.dry_run {
+                return Box::pin(run::preview(&context, &subcommand, out)).await;
+            }
             Box::pin(run::subcommand(&context, &subcommand, out)).await
         }
         (ScheduleTarget::Manage(_), Some(_)) => {
             usage("--when cannot be used with `schedule list`, `show` or `cancel`: omit it")
         }
     }
+}
+
+fn proposing(args: &Schedule) -> Option<Proposing> {
+    args.propose.then_some(Proposing { lasts_ms: args.lasts.map(ms) })
 }
 
 async fn schedule(
@@ -68,7 +75,7 @@ async fn schedule(
     let context = Context {
         common: &common,
         org: context.org.clone(),
-        proposing: args.propose.then_some(Proposing { lasts_ms: None }),
+        proposing: proposing(args),
         scheduling: Some(&due),
         ..*context
     };
@@ -129,7 +136,7 @@ fn check_schedulable(context: &Context<'_>, subcommand: &Subcommand) -> Result<(
             "this command cannot be scheduled, because it creates a secret: run it directly"
         }
         Action::Change(_) | Action::Import(_) if run::can_be_proposed(subcommand) => return Ok(()),
-        _ => "`schedule` requires a command that changes an organisation, such as `suspend`",
+        _ => "--when requires a command that changes an organisation, such as `user suspend`",
     };
     Err(CliError::Usage(message.to_owned()))
 }

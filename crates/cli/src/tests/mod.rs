@@ -58,7 +58,6 @@ mod workbooks;
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::version::ClusterVersion;
-use clap::Parser;
 use serde_json::Value;
 
 use crate::args::{Cli, Verb};
@@ -187,7 +186,7 @@ fn words_of(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>) -> Seen
 }
 
 fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused: bool) -> Seen {
-    let cli = match Cli::try_parse_from(words) {
+    let cli = match Cli::from_words(&words[1..]) {
         Ok(cli) => cli,
         Err(error) => {
             let exit = if error.exit_code() == 2 { Exit::Usage } else { Exit::Done };

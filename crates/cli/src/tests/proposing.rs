@@ -60,7 +60,7 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
     let direct = bailiwick(&fake, "allocate --group Instore north-7");
     assert_eq!(direct.exit, Exit::Failed);
     assert!(
-        direct.stderr.contains("approval_required") && direct.stderr.contains("bailiwick propose"),
+        direct.stderr.contains("approval_required") && direct.stderr.contains("add --propose"),
         "{}",
         direct.stderr
     );

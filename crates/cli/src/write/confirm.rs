@@ -118,7 +118,7 @@ async fn show_and_ask(
         let more = lines.len().saturating_sub(LINES_MAX);
         if more > 0 {
             out.note(&format!(
-                "  and {}: put `preview` before the command to see the full impact",
+                "  and {}: use --dry-run to see the full impact",
                 counted(more as u64, "more line")
             ))?;
         }

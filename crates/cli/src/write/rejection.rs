@@ -61,8 +61,7 @@ fn remedy(code: &str) -> Option<&'static str> {
         }
         "request_expired" => Some("run the command without --request-id"),
         "approval_required" => Some(
-            "put `propose` before the command, as in `bailiwick propose default set POS`, or \
-             add --propose to a `schedule` command; then ask another user to run \
+            "add --propose to the command, then ask another user to run \
              `bailiwick proposal approve`",
         ),
         "proposal_unknown" => Some("run `bailiwick proposal list` to list pending proposals"),
