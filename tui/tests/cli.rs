@@ -22,7 +22,7 @@ fn it_ends_with_the_code_that_the_words_deserve() {
     let table: [(&[&str], i32, &str); 7] = [
         (&["--help"], 0, ""),
         (&["--version"], 0, ""),
-        (&["frobnicate"], 2, "unrecognized subcommand"),
+        (&["frobnicate"], 2, "unknown command `frobnicate`"),
         (&["check", "--subject", "till:a/b"], 2, "--resource"),
         (&["whoami"], 2, "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca"),
         (&["--dev", "whoami"], 1, "bailiwick-node dev"),
@@ -92,10 +92,10 @@ fn man_pages_cover_the_subcommands_once() {
     let dir = tempfile::tempdir().expect("a directory");
     let output = bailiwick(&["man", dir.path().to_str().expect("UTF-8")]);
     assert!(output.status.success(), "{}", text(&output.stderr));
-    for page in ["bailiwick.1", "bailiwick-preview.1", "bailiwick-user-create.1"] {
+    for page in ["bailiwick.1", "bailiwick-user-suspend.1", "bailiwick-user-create.1"] {
         assert!(dir.path().join(page).is_file(), "{page}");
     }
-    assert!(!dir.path().join("bailiwick-preview-user.1").exists());
+    assert!(!dir.path().join("bailiwick-suspend-user.1").exists());
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 pub(crate) mod help;
 pub mod invocation;
-mod parsing;
+pub(crate) mod parsing;
 pub(crate) mod retry_key;
+pub(crate) mod spellings;
+mod suggestions;
 pub(crate) mod to_words;

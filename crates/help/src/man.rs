@@ -9,21 +9,12 @@ use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
 
 /// Writes the pages into a directory, which is created if needed. Existing pages are replaced.
-///
-/// `wrappers` names the subcommands that take another command as their argument. The commands below
-/// them get no second page.
-pub fn write_pages(program: Command, wrappers: &[&str], dir: &Path) -> io::Result<()> {
+pub fn write_pages(program: Command, dir: &Path) -> io::Result<()> {
     let mut program = program.disable_help_subcommand(true);
     program.build();
     fs::create_dir_all(dir).map_err(|error| cannot_write(dir, &error))?;
     let mut pending = vec![(program.clone(), None)];
-    while let Some((mut command, parent)) = pending.pop() {
-        if wrappers.contains(&command.get_name()) {
-            command = command.mut_subcommands(|child| {
-                let is_wrapped = program.find_subcommand(child.get_name()).is_some();
-                if is_wrapped { child.hide(true) } else { child }
-            });
-        }
+    while let Some((command, parent)) = pending.pop() {
         let name = command.get_display_name().unwrap_or(command.get_name()).to_owned();
         let children = command.get_subcommands().filter(|child| !child.is_hide_set());
         pending.extend(children.map(|child| (child.clone(), Some(name.clone()))));
@@ -111,25 +102,24 @@ mod tests {
         Command::new("tool")
             .version("1.2.3")
             .arg(Arg::new("profile").long("profile").global(true))
-            .subcommand(user.clone())
-            .subcommand(Command::new("preview").subcommand(user))
+            .subcommand(user)
             .subcommand(Command::new("internal").hide(true))
     }
 
     #[test]
     fn each_visible_command_has_one_page() {
         let dir = tempfile::tempdir().unwrap();
-        write_pages(program(), &["preview"], dir.path()).unwrap();
+        write_pages(program(), dir.path()).unwrap();
         let mut names: Vec<_> =
             fs::read_dir(dir.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
         names.sort();
-        assert_eq!(names, ["tool-preview.1", "tool-user-create.1", "tool-user.1", "tool.1"]);
+        assert_eq!(names, ["tool-user-create.1", "tool-user.1", "tool.1"]);
     }
 
     #[test]
     fn a_page_has_its_own_options_and_examples() {
         let dir = tempfile::tempdir().unwrap();
-        write_pages(program(), &[], dir.path()).unwrap();
+        write_pages(program(), dir.path()).unwrap();
         let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
         let page = read("tool-user-create.1");
         assert!(page.contains("TOOL_EMAIL") && !page.contains("profile"), "{page}");
@@ -140,7 +130,7 @@ mod tests {
     #[test]
     fn an_error_names_the_path() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let error = write_pages(program(), &[], file.path()).unwrap_err().to_string();
+        let error = write_pages(program(), file.path()).unwrap_err().to_string();
         assert!(error.starts_with(&format!("cannot write `{}`", file.path().display())), "{error}");
     }
 }

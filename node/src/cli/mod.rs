@@ -224,7 +224,7 @@ pub fn main() -> ExitCode {
         Verb::Completions { shell } => completion::script(shell, "bailiwick-node")
             .and_then(|script| std::io::stdout().write_all(&script))
             .map_err(BoxError::from),
-        Verb::Man { dir } => man::write_pages(Cli::command(), &[], &dir).map_err(BoxError::from),
+        Verb::Man { dir } => man::write_pages(Cli::command(), &dir).map_err(BoxError::from),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -2,25 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_cli::args::Subcommand;
-use clap::{Arg, Command, CommandFactory, Subcommand as _};
+use clap::{Arg, Command, CommandFactory};
 
 use super::page::Page;
-
-/// Commands whose subcommands repeat the top-level commands.
-const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
 
 #[test]
 fn commands_match_the_help() {
     let mut text = String::new();
     for (name, mut command) in [
-        ("bailiwick", bailiwick_cli::args::Cli::command()),
+        ("bailiwick", bailiwick_cli::presented()),
         ("bailiwick-node", bailiwick_node::cli::Cli::command()),
     ] {
         command.build();
         describe_command(&command, name, &BTreeSet::new(), &mut text);
     }
-    assert!(text.contains("bailiwick allocate") && text.contains("bailiwick-node serve"));
+    assert!(text.contains("bailiwick store allocate") && text.contains("bailiwick-node serve"));
     Page::read("commands.md").assert_blocks(&[("commands", text)]);
 }
 
@@ -60,10 +56,8 @@ fn describe_command(command: &Command, path: &str, inherited: &BTreeSet<&str>, t
         *text += &format!("```\n{}\n```\n\n", examples.to_string().trim());
     }
 
-    let is_wrapper = WRAPPERS.contains(&command.get_name());
     for child in command.get_subcommands() {
-        let is_repeated = is_wrapper && Subcommand::has_subcommand(child.get_name());
-        if child.get_name() != "help" && !child.is_hide_set() && !is_repeated {
+        if child.get_name() != "help" && !child.is_hide_set() {
             describe_command(child, &format!("{path} {}", child.get_name()), &inherited, text);
         }
     }

@@ -1,10 +1,11 @@
 //! Arguments for organisations and for places: zones, concepts, stores, tills.
 
 use bailiwick_policy::labels::{LabelKey, LabelValue, parse_edit};
+use bailiwick_policy::place::Place;
 use bailiwick_policy::selector::Selector;
 use clap::{Args, Subcommand};
 
-use crate::parse::parse_switch;
+use crate::parse::{parse_place, parse_switch};
 
 /// The filter and the row limit of a list.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -221,6 +222,17 @@ pub enum StoreVerb {
     Show {
         /// Store code
         code: String,
+    },
+    /// Move a store to another zone or concept
+    #[command(
+        after_help = "Example:\n  bailiwick --dev store move north-7 --to zone:east --dry-run"
+    )]
+    Move {
+        /// Store code
+        code: String,
+        /// Destination: zone:CODE or concept:CODE
+        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+        to: Place,
     },
     /// Remove a store; its code cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview store remove north-40 --force")]

@@ -129,17 +129,17 @@ pub enum UserVerb {
     },
     /// Move users to another place, with the permission sets that they have there
     #[command(
-        after_help = "Examples:\n  bailiwick --dev user move bob --from-place zone:north --to-place zone:east\n  bailiwick --dev schedule --when 'next monday' user move bob --from-place zone:north --to-place zone:east"
+        after_help = "Examples:\n  bailiwick --dev user move bob --to zone:east\n  bailiwick --dev schedule --when 'next monday' user move bob --from-place zone:north --to zone:east"
     )]
     Move {
         /// User IDs
         #[arg(required = true, value_name = "ID", value_delimiter = ',')]
         ids: Vec<String>,
-        /// The place that the users leave
+        /// The place that the users leave [default: the only place of the first user]
         #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-        from_place: Place,
+        from_place: Option<Place>,
         /// Their new place
-        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+        #[arg(long = "to", alias = "to-place", value_name = "PLACE", value_parser = parse_place)]
         to_place: Place,
     },
     /// Remove a user; the ID cannot be reused

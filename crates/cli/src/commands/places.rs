@@ -61,6 +61,17 @@ pub(crate) fn store_action<'a>(context: &'a Context<'_>, verb: &'a StoreVerb) ->
         StoreVerb::Edit { code, name, fields } => {
             Action::plan(put_store(context, PutMode::Edit, code, name.as_deref(), fields))
         }
+        StoreVerb::Move { code, to } => Action::plan(async {
+            let destination = Some(to.code().to_owned());
+            let fields = match to {
+                Place::Zone(_) => StoreFields { zone: destination, ..StoreFields::default() },
+                Place::Concept(_) => StoreFields { concept: destination, ..StoreFields::default() },
+                Place::Org | Place::Store(_) => {
+                    return Err(CliError::Usage("--to: expected zone:CODE or concept:CODE".into()));
+                }
+            };
+            put_store(context, PutMode::Edit, code, None, &fields).await
+        }),
         StoreVerb::Remove { code, force } => Action::command(async {
             Ok(Command::Remove { target: store_id(context, code).await?, force: *force })
         }),

@@ -85,8 +85,12 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
         }),
         UserVerb::Move { ids, from_place, to_place } => Action::command(async {
             let users = ids.iter().map(|id| user_id(id)).collect::<Result<_, _>>()?;
-            let (from, to) = (from_place.clone(), to_place.clone());
-            Ok(Reassignment::Move { users, from, to }.into_command(context.org().await?))
+            let from = match from_place {
+                Some(place) => place.clone(),
+                None => only_place(context, ids.first().map_or("", String::as_str)).await?,
+            };
+            Ok(Reassignment::Move { users, from, to: to_place.clone() }
+                .into_command(context.org().await?))
         }),
         UserVerb::Remove { id, force } => Action::command(async {
             Ok(Command::Remove { target: object_id(context, id).await?, force: *force })
@@ -121,6 +125,16 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
             who_can::scopes(context, format!("user:{}", user_id(id)?)).await
         }),
     }
+}
+
+async fn only_place(context: &Context<'_>, id: &str) -> Result<Place, CliError> {
+    let (item, _) = context.get_at(object_id(context, id).await?, context.at_for_change()).await?;
+    if let Item::User { user } = item
+        && let [place] = user.more().places.as_slice()
+    {
+        return Ok(place.clone());
+    }
+    Err(CliError::Usage(format!("user `{id}` does not have exactly one place: pass --from-place")))
 }
 
 pub(super) fn user_id(id: &str) -> Result<UserId, CliError> {

@@ -1,14 +1,13 @@
-//! Arranges the commands for `--help`: grouped by task, and with only changes under `preview`,
-//! `propose` and `schedule`.
+//! Arranges the commands for help, completion and the reference: under their current paths, with
+//! the flags that apply to each, and grouped by task.
 
 use std::ffi::OsString;
 
-use clap::{Command, CommandFactory};
+use clap::builder::StyledStr;
+use clap::{Args, Command, CommandFactory};
 
-use crate::args::Cli;
-
-/// The commands that take another command as their argument.
-pub(crate) const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
+use super::spellings::{MOVED, find};
+use crate::args::{Cli, Mode};
 
 /// The output of `bailiwick -h`, which fits a terminal of 80 × 24 characters.
 const SHORT_HELP: &str = "\
@@ -17,101 +16,147 @@ const SHORT_HELP: &str = "\
 {usage-heading} {usage}
 
 Everyday commands:
-  login     Sign in with an invitation code or by single sign-on
-  check     Check whether a person, till or application has access
-  explain   Explain why a request is permitted or denied
-  who-can   List who has a given access
-  store     Manage stores
-  allocate  Allocate an access group to stores
-  user      Manage users
-  rule      Manage rules, such as a refund limit
-  import    Import stores, users and more from a file
-  preview   Show what a command would change, without applying it
-  proposal  List, approve and decline proposed changes
-  audit     Search and export the audit log
-  undo      Undo a change
+  login       Sign in with an invitation code or by single sign-on
+  check       Check whether a person, till or application has access
+  explain     Explain why a request is permitted or denied
+  who-can     List who has a given access
+  store       Manage stores, their hours and their access groups
+  user        Manage users
+  user-group  Manage user groups and their members
+  rule        Manage rules, such as a refund limit
+  import      Import stores, users and more from a file
+  proposal    List, approve and decline proposed changes
+  audit       Search and export the audit log
+  undo        Undo a change
 
+Add --dry-run to a change to see what it would do.
 Run `bailiwick` without a command to open the console.
 Run `bailiwick --help` for all commands and options.
 ";
 
 /// The headings, each with its commands in the order in which they are listed.
-const GROUPS: [(&str, &str); 12] = [
-    ("Schedule", "list show cancel"),
-    ("Access query", "check explain who-can what-can compare matrix"),
-    ("Organisation and store", "org zone concept store till hours suspend resume"),
-    ("Till access", "access-group allocate default break-glass resource endpoint suggest"),
-    (
-        "User access",
-        "user user-group rule permission-set module access-control scope entity exclusion",
-    ),
-    ("Application", "application role endpoint-privilege"),
-    ("Authentication", "login logout whoami credential issuer directory"),
-    ("Change control", "preview schedule undo propose proposal"),
-    ("File", "import jobs export apply test lint"),
-    ("Audit", "audit diff review denies usage watch notify"),
-    ("Cluster", "cluster follower catalogue"),
-    ("Other", "tour completions man"),
+const GROUPS: [(&str, &str); 9] = [
+    ("Access query", "check explain who-can what-can"),
+    ("Organisation and store", "org zone concept store till"),
+    ("User access", "user user-group rule permission-set access-control"),
+    ("Till and application access", "access-group endpoint application role"),
+    ("Authentication", "login logout whoami credential directory"),
+    ("Change control", "proposal schedule undo review audit"),
+    ("Whole policy", "policy import export"),
+    ("Cluster", "cluster follower"),
+    ("Other", "tour setup"),
 ];
 
-/// The queries and the sign-in commands, by their name at any depth.
-const QUERIES: &str = "check compare denies diff explain export jobs lint list login logout matrix \
-    modules notify privileges report scopes show status stores test usage \
+/// The nouns that only hold commands that have moved.
+const NOUNS: [(&str, &str); 2] = [
+    ("policy", "Apply and test policy files, and inspect the policy as a whole"),
+    ("setup", "Generate shell completion and man pages"),
+];
+
+/// The commands that change no policy, by their name at any depth.
+const QUERIES: &str = "check compare completions denies diff explain export jobs lint list login \
+    logout man matrix modules notify privileges report scopes show status stores test tour usage \
     verify watch what-can who-can whoami zones";
 
-/// The changes that cannot be proposed or scheduled, by their path.
-const IMMEDIATE: &str = "audit catalogue cluster credential/create/audit \
+/// The changes that cannot be proposed or scheduled, by their defined path.
+const IMMEDIATE: &str = "audit/retention catalogue cluster credential/create/audit \
     credential/create/backup credential/create/metrics credential/create/operator \
     credential/revoke follower/revoke org/create proposal";
 
 /// The other changes that cannot be scheduled.
 const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \
     directory/create directory/rotate-key follower/create follower/enrol follower/rotate-key \
-    review undo user/erase user/invite";
+    review schedule/cancel undo user/erase user/invite";
 
-/// The definition in which the wrappers show only the changes that they accept.
-pub(crate) fn filtered() -> Command {
-    let refused: [&[&str]; 3] = [&["cluster/backup"], &[IMMEDIATE], &[IMMEDIATE, UNSCHEDULABLE]];
-    WRAPPERS.into_iter().zip(refused).fold(Cli::command(), |program, (name, refused)| {
-        program.mut_subcommand(name, |wrapper| {
-            let wrapper = wrapper.mut_subcommands(|child| match child.get_name() {
-                "list" | "show" => child,
-                // Its only change always fails.
-                "endpoint-privilege" => child.hide(true),
-                _ => hide_queries(child),
-            });
-            refused.iter().flat_map(|paths| paths.split(' ')).fold(wrapper, hide)
-        })
+const ALL_FLAGS: &[&str] = &["dry_run", "propose", "propose_for", "when"];
+const DEFERRING_FLAGS: &[&str] = &["propose", "propose_for", "when"];
+
+/// The definition in which each command is visible only under its current path.
+pub fn presented() -> Command {
+    let defined = with_applicable_flags(Cli::command());
+
+    let nouns = NOUNS.map(|(name, about)| {
+        Command::new(name).about(about).subcommand_required(true).arg_required_else_help(true)
+    });
+    let mut program = defined.clone().subcommands(nouns);
+    for (current, released) in MOVED {
+        let Some(command) = find(&defined, released.split(' ')) else { continue };
+        let Some((noun, name)) = current.split_once(' ') else { continue };
+
+        let moved = renamed(command.clone(), name);
+        program = edit(program, noun, &|noun| noun.subcommand(moved.clone()));
+        program = edit(program, &released.replace(' ', "/"), &|it| it.hide(true));
+    }
+
+    for emptied in ["suspend", "resume", "suggest"] {
+        program = edit(program, emptied, &|it| it.hide(true));
+    }
+    program = edit(program, "import", &|it| it.subcommand_negates_reqs(true));
+    edit(program, "schedule", &hide_scheduled_commands)
+}
+
+/// Adds the headings to [`presented`]. Only the top level has a short help.
+pub(crate) fn for_args(program: Command, args: &[OsString]) -> Command {
+    let grouped = group(program.override_usage("bailiwick [OPTIONS] [COMMAND]"));
+    if args.iter().any(|arg| arg == "-h") { grouped.help_template(SHORT_HELP) } else { grouped }
+}
+
+/// Changes the command at a path such as `user/erase`.
+fn edit(command: Command, path: &str, change: &dyn Fn(Command) -> Command) -> Command {
+    let (name, rest) = path.split_once('/').unwrap_or((path, ""));
+    command.mut_subcommands(|child| match rest {
+        _ if child.get_name() != name => child,
+        "" => change(child),
+        _ => edit(child, rest, change),
     })
 }
 
-fn hide(command: Command, path: &str) -> Command {
-    match path.split_once('/') {
-        Some((name, rest)) => command.mut_subcommand(name, |child| hide(child, rest)),
-        None => command.mut_subcommand(path, |child| child.hide(true)),
+/// Lists a moved command after the noun's own. `suspend` and `resume` share their definitions.
+fn renamed(command: Command, name: &'static str) -> Command {
+    let verb = if name == "resume" { "Resume" } else { "Suspend" };
+    let reword = |text: &StyledStr| text.to_string().replace("Suspend or resume", verb);
+
+    let about = command.get_about().map(reword).unwrap_or_default();
+    let moved = match command.get_long_about().map(reword) {
+        Some(long_about) => command.long_about(long_about),
+        None => command,
+    };
+    moved.name(name).about(about).display_order(100)
+}
+
+fn with_applicable_flags(program: Command) -> Command {
+    let mut program = program.mut_subcommands(hide_flags_of_queries);
+    let restricted =
+        [("cluster/backup", ALL_FLAGS), (IMMEDIATE, DEFERRING_FLAGS), (UNSCHEDULABLE, &["when"])];
+    for (paths, flags) in restricted {
+        for path in paths.split(' ') {
+            program = edit(program, path, &|command| hide_flags(command, flags));
+        }
     }
+    program
 }
 
-/// Like [`filtered`], with headings in the long lists of commands.
-pub(crate) fn grouped() -> Command {
-    let program = WRAPPERS.into_iter().fold(filtered(), |program, name| {
-        let usage = format!("bailiwick {name} [OPTIONS] <COMMAND>");
-        program.mut_subcommand(name, |wrapper| group(wrapper.override_usage(usage)))
-    });
-    group(program.override_usage("bailiwick [OPTIONS] [COMMAND]"))
-}
-
-/// The definition whose help a command line asks for. Only the top level has a short form.
-pub(crate) fn for_args(args: &[OsString]) -> Command {
-    if args.iter().any(|arg| arg == "-h") { grouped().help_template(SHORT_HELP) } else { grouped() }
-}
-
-fn hide_queries(command: Command) -> Command {
+fn hide_flags_of_queries(command: Command) -> Command {
     if QUERIES.split(' ').any(|name| name == command.get_name()) {
-        command.hide(true)
+        hide_flags(command, ALL_FLAGS)
     } else {
-        command.mut_subcommands(hide_queries)
+        command.mut_subcommands(hide_flags_of_queries)
     }
+}
+
+/// A command's own copy of a common flag replaces the inherited one, also below it.
+fn hide_flags(command: Command, ids: &[&str]) -> Command {
+    let mode = Mode::augment_args(Command::new(""));
+    let flags = mode.get_arguments().filter(|flag| ids.contains(&flag.get_id().as_str()));
+    command.args(flags.map(|flag| flag.clone().hide(true)))
+}
+
+/// Any change can follow `schedule`, in its released spelling.
+fn hide_scheduled_commands(schedule: Command) -> Command {
+    schedule.mut_subcommands(|child| {
+        let is_own = ["list", "show", "cancel"].contains(&child.get_name());
+        child.hide(!is_own)
+    })
 }
 
 /// clap has one heading for all subcommands, so each group is rendered as a command of its own.

@@ -3,9 +3,10 @@
 use std::ffi::OsString;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches};
 
-use super::help;
+use super::spellings::Line;
+use super::{help, suggestions};
 use crate::args::{Cli, Mode};
 
 impl Cli {
@@ -17,15 +18,14 @@ impl Cli {
         Self::from_args(&words.map(OsString::from).collect::<Vec<_>>())
     }
 
-    /// Parses a whole command line. The help is arranged only if it may be shown.
+    /// Parses a whole command line, in any spelling.
     pub fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
-        let cli = Self::try_parse_from(args).map_err(|error| match error.kind() {
-            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-                help::for_args(args).try_get_matches_from(args).err().unwrap_or(error)
-            }
-            _ => error,
-        })?;
-        cli.with_mode_applied()
+        let program = Self::command();
+        let line = Line::read(&program, args);
+
+        let matches = program.try_get_matches_from(line.as_defined());
+        let matches = matches.map_err(|error| in_current_spelling(error, &line))?;
+        Self::from_arg_matches(&matches)?.with_mode_applied()
     }
 
     fn with_mode_applied(mut self) -> Result<Self, clap::Error> {
@@ -38,4 +38,23 @@ impl Cli {
         let refusal = || Self::command().error(ErrorKind::ArgumentConflict, message);
         Ok(Self { verb: Some(mode.apply(self.verb).ok_or_else(refusal)?), ..self })
     }
+}
+
+/// Repeats a failed parse with the commands as the help shows them, which are costly to arrange.
+fn in_current_spelling(error: clap::Error, line: &Line<'_>) -> clap::Error {
+    let args = if line.has_prefix { line.as_defined() } else { line.as_current() };
+    let program = help::presented();
+
+    let error =
+        help::for_args(program.clone(), &args).try_get_matches_from(args).err().unwrap_or(error);
+    suggestions::improve(error, &program, &line.path, &line.rest)
+}
+
+/// Translates the arguments that follow `bailiwick` to the current spelling.
+pub fn respelled(words: &[String]) -> Vec<String> {
+    let args = Vec::from_iter(
+        ["bailiwick"].into_iter().chain(words.iter().map(String::as_str)).map(OsString::from),
+    );
+    let current = Line::read(&Cli::command(), &args).as_current();
+    current.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect()
 }

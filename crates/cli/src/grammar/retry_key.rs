@@ -293,6 +293,9 @@ fn user(verb: &UserVerb) -> Option<String> {
         UserVerb::Invite { .. } => return None,
         // The key would put an unsalted hash of the user's ID into the request ID.
         UserVerb::Erase { .. } => return None,
+        UserVerb::Move { ids, from_place: None, to_place } => {
+            record!("Move", "ids": ids, "to": to_place)
+        }
         // The command does not depend on the time or on the current state.
         UserVerb::Move { .. } => return None,
         UserVerb::List { .. } | UserVerb::Show { .. } | UserVerb::Scopes { .. } => return None,

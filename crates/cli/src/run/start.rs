@@ -13,7 +13,6 @@ use bailiwick_client::{Client, Credential};
 use bailiwick_help::{completion, man};
 use bailiwick_rpc::renewal::Expiry;
 use bailiwick_rpc::token::Token;
-use clap::CommandFactory;
 use clap::error::ErrorKind;
 use tokio::runtime::{Builder, Runtime};
 
@@ -45,7 +44,7 @@ const COLUMNS: usize = 80;
 pub fn main(
     console: impl AsyncFn(Remote, Opening) -> Result<Option<SignIn>, CliError>,
 ) -> ExitCode {
-    completion::serve_request(help::filtered);
+    completion::serve_request(help::presented);
     // Arguments that can't be parsed end the program here, with code 2; `--help` and `--version`
     // with 0.
     let cli =
@@ -75,7 +74,7 @@ pub fn main(
             .map_err(CliError::from)
             .and_then(|script| out.raw(&script))
             .map(|()| Exit::Done),
-        Some(Verb::Man { dir }) => man::write_pages(Cli::command(), &help::WRAPPERS, dir)
+        Some(Verb::Man { dir }) => man::write_pages(help::presented(), dir)
             .map(|()| Exit::Done)
             .map_err(|error| CliError::Local(error.to_string())),
         // Looks through a file: no cluster is needed.

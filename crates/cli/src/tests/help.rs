@@ -1,6 +1,6 @@
 //! Tests of the `--help` text, its examples, and the aliases of renamed flags.
 
-use clap::{Command, CommandFactory, FromArgMatches};
+use clap::{Command, CommandFactory};
 
 use crate::args::{Cli, Verb};
 use crate::context::Context;
@@ -21,7 +21,7 @@ fn listed(path: &str) -> Vec<String> {
 
 #[test]
 fn the_help_of_the_top_level() {
-    let help = help::grouped().term_width(100).render_help().to_string();
+    let help = help::for_args(help::presented(), &[]).term_width(100).render_help().to_string();
     // Descriptions are wrapped to the terminal in which the test runs, so their lines are joined.
     let lines = help.lines().map(|line| match line.strip_prefix("       ") {
         Some(continued) => format!(" {}", continued.trim()),
@@ -45,81 +45,77 @@ fn the_short_help_fits_one_screen_and_names_existing_commands() {
 
 #[test]
 fn every_command_is_in_one_group() {
-    let program = help::filtered();
-    for path in ["", "preview", "propose", "schedule"] {
-        let children = program.find_subcommand(path).unwrap_or(&program).get_subcommands();
-        let mut visible: Vec<_> =
-            children.filter(|child| !child.is_hide_set()).map(Command::get_name).collect();
-        let mut listed = listed(path);
-        visible.sort_unstable();
-        listed.sort_unstable();
-        assert_eq!(listed, visible, "bailiwick {path}");
-    }
-    assert_eq!(listed("schedule")[..3], ["list", "show", "cancel"]);
-    assert_eq!(listed("propose store"), ["create", "remove", "edit", "help"]);
+    let program = help::presented();
+    let mut visible = Vec::from_iter(visible(&program).map(Command::get_name));
+    let mut listed = listed("");
+    visible.sort_unstable();
+    listed.sort_unstable();
+
+    assert_eq!(listed, visible);
+    assert!(listed.len() <= 35, "{}", listed.len());
+}
+
+/// Whether a subcommand can be previewed, proposed and scheduled.
+fn accepted_flags(fake: &Fake, cli: &Cli) -> [bool; 3] {
+    let subcommand = match cli.verb.clone() {
+        Some(Verb::Subcommand(subcommand)) => subcommand,
+        Some(Verb::Preview { subcommand }) => *subcommand,
+        _ => return [false; 3],
+    };
+    let context = Context {
+        api: fake,
+        common: &cli.common,
+        org: None,
+        read_only: true,
+        terminal: None,
+        proposing: None,
+        scheduling: None,
+    };
+
+    let action = dispatch::action(&context, &subcommand);
+    let changes = !matches!(
+        action,
+        Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login
+    );
+    let can_wait = changes && run::can_be_proposed(&subcommand);
+    let has_secret = matches!(action, Action::Change(Change::Secret(_) | Change::Enrol(_)));
+    [changes, can_wait, can_wait && !has_secret]
 }
 
 #[test]
-fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
-    let (program, fake, mut found) = (help::filtered(), Fake::empty(), Vec::new());
-    leaves(program.find_subcommand("preview").expect("a command"), "", &mut found);
-    assert!(found.len() > 120, "{}", found.len());
-    let (mut parser, mut wrong) = (Cli::command(), Vec::new());
-    for (path, examples) in found {
+fn a_command_shows_the_flags_of_a_change_if_one_of_its_examples_accepts_them() {
+    let fake = Fake::empty();
+    let mut wrong = Vec::new();
+    for (path, command) in leaves() {
         let mut accepted = [false; 3];
-        for line in examples.lines().map(str::trim).filter(|line| line.starts_with("bailiwick ")) {
-            let words = shell(line.split(" > ").next().unwrap_or(line));
-            let matches = parser.try_get_matches_from_mut(words).expect("an example");
-            let cli = Cli::from_arg_matches(&matches).expect("an example");
-            let subcommand = match cli.verb {
-                Some(Verb::Subcommand(subcommand)) => subcommand,
-                Some(Verb::Preview { subcommand }) => *subcommand,
-                _ => continue,
-            };
-            let context = Context {
-                api: &fake,
-                common: &cli.common,
-                org: None,
-                read_only: true,
-                terminal: None,
-                proposing: None,
-                scheduling: None,
-            };
-            let action = dispatch::action(&context, &subcommand);
-            let changes = !matches!(
-                action,
-                Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login
-            );
-            let can_wait = changes && run::can_be_proposed(&subcommand);
-            accepted[0] |= changes;
-            accepted[1] |= can_wait;
-            accepted[2] |=
-                can_wait && !matches!(action, Action::Change(Change::Secret(_) | Change::Enrol(_)));
+        for cli in examples(&command).iter().map(|line| parse(line).expect("an example")) {
+            let flags = accepted_flags(&fake, &cli);
+            accepted = [0, 1, 2].map(|at| accepted[at] || flags[at]);
         }
-        match path.split_whitespace().collect::<Vec<_>>()[..] {
+        match path.split(' ').collect::<Vec<_>>()[..] {
             // With `--without-key`, it creates no secret.
-            ["application", "register"] => accepted[2] = true,
+            ["application", "create"] => accepted[2] = true,
+            ["schedule", "cancel"] => accepted = [true, true, false],
             // These are rejected only once the command is built.
-            ["endpoint-privilege", _] => accepted.fill(false),
-            ["catalogue", _]
+            ["role", "endpoint-privilege", "create"] => continue,
+            ["cluster", "catalogue", _]
             | ["org", "create"]
             | ["credential" | "follower", "revoke"]
             | ["credential", "create", "audit" | "backup" | "metrics" | "operator"] => {
                 accepted[1..].fill(false);
             }
-            ["break-glass" | "review" | "undo", ..]
+            ["review" | "undo", ..]
+            | ["access-group", "break-glass" | "end-break-glass"]
             | ["user", "erase"]
             | ["credential", "create", ..] => accepted[2] = false,
             _ => {}
         }
-        for (wrapper, accepts) in help::WRAPPERS.into_iter().zip(accepted) {
-            let path = format!("{wrapper}{path}");
-            let shown = path.split(' ').try_fold(&program, |command, name| {
-                command.find_subcommand(name).filter(|child| !child.is_hide_set())
-            });
-            if shown.is_some() != accepts {
-                wrong.push(path);
-            }
+
+        let is_shown = |flag| {
+            command.get_arguments().any(|it| it.get_long() == Some(flag) && !it.is_hide_set())
+        };
+        if ["dry-run", "propose", "when"].map(is_shown) != accepted {
+            wrong.push(path);
         }
     }
     assert!(wrong.is_empty(), "wrongly shown or hidden: {wrong:?}");
@@ -128,11 +124,11 @@ fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
 #[test]
 fn words_are_consistent() {
     Cli::command().debug_assert();
+    help::presented().debug_assert();
 }
 
 #[test]
 fn released_flag_names_are_hidden_aliases() {
-    let parse = |line: &str| <Cli as clap::Parser>::try_parse_from(shell(line));
     for (command, name, alias, value) in [
         ("application register erp", "--key-ttl", "--key-lasts", "90d"),
         ("application rotate-key erp", "--key-ttl", "--key-lasts", "90d"),
@@ -141,15 +137,14 @@ fn released_flag_names_are_hidden_aliases() {
         ("credential create owner laptop --user ada", "--ttl", "--lasts", "3d"),
         ("login bw_1", "--ttl", "--lasts", "3d"),
     ] {
-        let verb =
-            |flags: &str| parse(&format!("bailiwick {command} {flags}")).expect("valid").verb;
+        let verb = |flags: &str| parse(&format!("{command} {flags}")).expect("valid").verb;
         let expected = verb(&format!("{name} {value}"));
         assert_eq!(verb(&format!("{alias} {value}")), expected, "{alias}");
         assert_ne!(verb(""), expected, "{name} has no effect");
-        let help = parse(&format!("bailiwick {command} --help")).expect_err("help").to_string();
+        let help = parse(&format!("{command} --help")).expect_err("help").to_string();
         assert!(help.contains(name) && !help.contains(alias), "{help}");
     }
-    let conflict = parse("bailiwick application rotate-key erp --key-lasts 9d --key-no-expiry");
+    let conflict = parse("application rotate-key erp --key-lasts 9d --key-no-expiry");
     assert_eq!(conflict.expect_err("rejected").kind(), clap::error::ErrorKind::ArgumentConflict);
 }
 
@@ -170,54 +165,47 @@ fn login_takes_either_a_code_or_the_flags_of_single_sign_on() {
     }
 }
 
-/// Collects the path, such as `zone create`, and the examples of each leaf command.
-fn leaves(command: &Command, path: &str, found: &mut Vec<(String, String)>) {
-    let mut below = command.get_subcommands().peekable();
-    if below.peek().is_none() {
-        let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-        found.push((path.to_owned(), after));
+/// Parses the arguments that follow `bailiwick`.
+pub(super) fn parse(line: &str) -> Result<Cli, clap::Error> {
+    Cli::from_words(&shell(line))
+}
+
+pub(super) fn visible(command: &Command) -> impl Iterator<Item = &Command> {
+    command.get_subcommands().filter(|child| !child.is_hide_set())
+}
+
+/// The visible commands that can be run, each with its path, such as `zone create`.
+pub(super) fn leaves() -> Vec<(String, Command)> {
+    let mut program = help::presented().disable_help_subcommand(true);
+    program.build();
+
+    let mut found = Vec::new();
+    let mut pending = vec![(String::new(), &program)];
+    while let Some((path, command)) = pending.pop() {
+        let children = visible(command).map(|it| (format!("{path} {}", it.get_name()), it));
+        pending.extend(children);
+        if !path.is_empty() && !command.is_subcommand_required_set() {
+            found.push((path.trim().to_owned(), command.clone()));
+        }
     }
-    let is_alias =
-        |sub: &&Command| sub.get_about().is_some_and(|it| it.to_string().starts_with("Alias of"));
-    for sub in below.filter(|sub| !is_alias(sub)) {
-        leaves(sub, &format!("{path} {}", sub.get_name()), found);
-    }
+    assert!(found.len() > 120, "{}", found.len());
+    found
+}
+
+/// The arguments of each example in a command's help.
+pub(super) fn examples(command: &Command) -> Vec<String> {
+    let notes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let lines = notes.lines().filter_map(|line| line.trim().strip_prefix("bailiwick "));
+    lines.map(|line| line.split(" > ").next().unwrap_or(line).to_owned()).collect()
 }
 
 #[test]
 fn every_subcommand_has_an_example_that_is_its_own() {
-    let mut found = Vec::new();
-    leaves(&Cli::command(), "bailiwick", &mut found);
-    assert!(found.len() > 120, "{}", found.len());
-    for (path, after) in &found {
-        let words = path.strip_prefix("bailiwick ").unwrap_or_default();
-        let words = words
-            .strip_prefix("preview ")
-            .or_else(|| words.strip_prefix("propose "))
-            .or_else(|| words.strip_prefix("schedule "))
-            .unwrap_or(words);
+    for (path, command) in leaves() {
         // Zones and concepts share their words, and their examples name zones.
-        let shared = words.replacen("concept", "zone", 1);
-        assert!(after.contains(words) || after.contains(&shared), "{path}: {after}");
-    }
-}
-
-#[test]
-fn every_example_is_words_that_parse() {
-    let mut found = Vec::new();
-    leaves(&Cli::command(), "bailiwick", &mut found);
-    // `preview`, `propose` and `schedule` repeat the other subcommands and their examples.
-    let mut seen = std::collections::BTreeSet::new();
-    for (path, after) in found.iter().filter(|(_, after)| seen.insert(after.clone())) {
-        for line in after.lines().map(str::trim).filter(|line| line.starts_with("bailiwick ")) {
-            let line = line.split(" > ").next().unwrap_or(line);
-            let parsed = <Cli as clap::Parser>::try_parse_from(shell(line));
-            assert!(
-                parsed.is_ok(),
-                "{path}: {line}: {}",
-                parsed.err().map(|e| e.to_string()).unwrap_or_default()
-            );
-        }
+        let shared = path.replacen("concept", "zone", 1);
+        let examples = examples(&command).join("\n");
+        assert!(examples.contains(&path) || examples.contains(&shared), "{path}: {examples}");
     }
 }
 

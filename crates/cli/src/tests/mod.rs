@@ -17,6 +17,7 @@ mod directories;
 mod erasure;
 mod exchange;
 mod followers;
+mod grammar;
 mod group_sets;
 mod help;
 mod histories;

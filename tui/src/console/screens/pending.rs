@@ -133,25 +133,15 @@ fn refresh_derived(model: &mut Model) {
 
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
     let staged = current(model)?;
-    let verb = if staged.propose { "propose" } else { "preview" };
-    let mut words = match &staged.timing {
-        Some(timing) => {
-            let mode = if staged.propose { "--propose" } else { "--dry-run" };
-            of_org(staged.command.org(), &["schedule", "--when", &moment(timing.due.at), mode])
-        }
-        None if matches!(
-            Mutation::from(&staged.command),
-            Mutation::Schedule { .. } | Mutation::CancelSchedule { .. }
-        ) =>
-        {
-            of_org(staged.command.org(), &[])
-        }
-        None => of_org(staged.command.org(), &[verb]),
-    };
+    let mut words = of_org(staged.command.org(), &[]);
     words.extend(staged.words()?);
-    if staged.propose && matches!(Mutation::from(&staged.command), Mutation::CancelSchedule { .. })
-    {
-        words.push("--propose".to_owned());
+
+    if let Some(timing) = &staged.timing {
+        words.extend(["--when".to_owned(), moment(timing.due.at)]);
+    }
+    let is_typed_schedule = matches!(Mutation::from(&staged.command), Mutation::Schedule { .. });
+    if !is_typed_schedule || staged.timing.is_some() {
+        words.push(if staged.propose { "--propose" } else { "--dry-run" }.to_owned());
     }
     Some(words)
 }

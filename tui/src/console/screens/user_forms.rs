@@ -128,7 +128,7 @@ pub fn move_users(model: &mut Model) {
     fill_for_users(model, "Move", note, &["user", "move", IT], lines, |ids, [from, to]| {
         Ok(Subcommand::User(UserVerb::Move {
             ids: ids.split(',').map(str::to_owned).collect(),
-            from_place: from.parse_required(parse_place)?,
+            from_place: Some(from.parse_required(parse_place)?),
             to_place: to.parse_required(parse_place)?,
         }))
     });

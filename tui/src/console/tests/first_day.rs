@@ -5,7 +5,6 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::decode_command;
-use clap::Parser;
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 
 use super::driver::{Driver, GROUPS, RESOURCES, STORES, event_of};
@@ -752,11 +751,8 @@ fn the_same_on_the_command_line_is_a_command_line() {
     ];
     let check = |driver: &Driver, way: &str| {
         if let Some(line) = words(&driver.model) {
-            assert!(
-                Cli::try_parse_from(&line).is_ok(),
-                "{way}: {line:?}: {}",
-                Cli::try_parse_from(&line).err().map(|e| e.to_string()).unwrap_or_default()
-            );
+            let parsed = Cli::from_args(&Vec::from_iter(line.iter().map(Into::into)));
+            assert_eq!(parsed.err().map(|error| error.to_string()), None, "{way}: {line:?}");
         }
     };
     for way in ways {

@@ -719,7 +719,7 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
     });
     driver.press(":credentials /").type_text("stolen").press("enter d p");
     let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command line");
-    assert_eq!(words, ["preview", "credential", "revoke", "stolen"], "{}", driver.screen());
+    assert_eq!(words, ["credential", "revoke", "stolen", "--dry-run"], "{}", driver.screen());
     driver.press("enter").type_text("stolen").press("enter");
     assert!(
         driver

@@ -53,7 +53,7 @@ fn text(model: &Model) -> Vec<TextLine> {
 /// The command line that prints what the view shows, on the same cluster, quoted for a shell; none
 /// if there isn't one.
 fn command_line(model: &Model) -> Option<String> {
-    let words = (model.view.screen().command_line)(model)?;
+    let words = crate::cli::respelled(&(model.view.screen().command_line)(model)?);
     Some(quoted(
         std::iter::once("bailiwick").chain(model.flags.iter().chain(&words).map(String::as_str)),
     ))
