@@ -23,7 +23,7 @@ fn it_ends_with_the_code_that_the_words_deserve() {
         (&["--help"], 0, ""),
         (&["--version"], 0, ""),
         (&["frobnicate"], 2, "unknown command `frobnicate`"),
-        (&["check", "--subject", "till:a/b"], 2, "--resource"),
+        (&["check", "--subject", "till:a/b"], 2, "<QUESTION>"),
         (&["whoami"], 2, "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca"),
         (&["--dev", "whoami"], 1, "bailiwick-node dev"),
         (&["--profile", "north", "whoami"], 1, "profile `north` not found"),

@@ -3,6 +3,8 @@
 
 use bailiwick_policy::action_resource::{ActionResource, parse_time};
 use bailiwick_policy::decide::request::Ask;
+use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::permission::Action;
 
 use crate::parse::ParseError;
 
@@ -25,7 +27,38 @@ pub struct Target<'a> {
     pub time: Option<&'a str>,
 }
 
-impl Target<'_> {
+impl<'a> Target<'a> {
+    /// Parses an access that is spelt as in its grant, such as `refund/issue`,
+    /// `POST /v2/customers`, `Member Care/Customer PII=V` or `order.order_read`.
+    pub fn from_spelling(text: &'a str) -> Result<Self, ParseError> {
+        let blank = Self::default();
+        if let Some((action, rest)) = text.split_once(' ') {
+            if rest.starts_with('/') || rest.starts_with("entity:") {
+                return Ok(Self { action: Some(action), resource: Some(rest), ..blank });
+            }
+            if action.parse::<Action>().is_ok() && rest.contains('/') && !rest.contains('=') {
+                return Ok(Self { verb: Some(action), module: Some(rest), ..blank });
+            }
+        }
+        if let Some((module, action)) = text.rsplit_once('=').filter(|(it, _)| it.contains('/')) {
+            return Ok(Self { module: Some(module), verb: Some(action_name(action)), ..blank });
+        }
+
+        let is_word = !text.is_empty() && !text.contains([' ', '=']) && !text.starts_with('/');
+        match text.split_once('/') {
+            Some((entity, action)) if is_word => {
+                Ok(Self { table: Some(entity), verb: Some(action), ..blank })
+            }
+            None if is_word => Ok(Self { scope: Some(text.trim_start_matches("scope:")), ..blank }),
+            Some(_) | None => Err(ParseError::Value(format!(
+                "invalid access `{}`: expected an action such as `refund/issue`, a call such as \
+                 `POST /v2/customers`, a permission such as `Member Care/Customer PII=view`, or a \
+                 scope",
+                abbreviate(text)
+            ))),
+        }
+    }
+
     /// Returns the `action` and `resource` of a check request.
     pub fn action_and_resource(&self) -> Result<(String, String), ParseError> {
         if let Some(resource) = self.table_action().map_err(ParseError::Value)? {
@@ -53,6 +86,11 @@ impl Target<'_> {
         Ask::parse(&action, &resource)
             .map_err(|error| ParseError::Value(error + hint.unwrap_or_default()))?;
         Ok((action, resource))
+    }
+
+    /// Whether rules or an action table decide.
+    pub fn names_action(&self) -> bool {
+        self.table.is_some() || self.resource.is_some_and(|it| it.starts_with("action:"))
     }
 
     fn table_action(&self) -> Result<Option<ActionResource>, String> {
@@ -83,6 +121,18 @@ impl Target<'_> {
         resource.insert_written(self.properties)?;
         resource.time = self.time.map(parse_time).transpose()?.or(resource.time);
         Ok(Some(resource))
+    }
+}
+
+/// Expands the letter with which a grant abbreviates an action.
+fn action_name(text: &str) -> &str {
+    match text {
+        "V" => "view",
+        "C" => "create",
+        "E" => "edit",
+        "D" => "delete",
+        "A" => "approval",
+        name => name,
     }
 }
 

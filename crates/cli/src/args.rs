@@ -57,6 +57,7 @@ pub use self::places::*;
 pub use self::platform::*;
 pub use self::proposals::*;
 pub use self::questions::*;
+use self::questions::{access_forms, subject_forms};
 pub use self::reports::*;
 pub use self::reviews::*;
 pub use self::rules::*;
@@ -85,7 +86,7 @@ Exit codes:
   7  applied, but not yet at every follower (`--wait-for-followers`)
 
 Example:
-  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42";
+  bailiwick --dev check kit refund/issue amount=80";
 
 static LONG_VERSION: LazyLock<String> =
     LazyLock::new(|| Build::current(env!("BUILD_COMMIT")).long_version());
@@ -153,12 +154,21 @@ Examples:
 pub enum Subcommand {
     /// Check whether a subject has access (exit code 0 permit, 3 deny, 4 indeterminate)
     #[command(
-        after_help = "Example:\n  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42 --json"
+        override_usage = "bailiwick check [WHO] WHAT [NAME=VALUE]... [OPTIONS]",
+        after_help = concat!(subject_forms!(), access_forms!(), "
+Examples:
+  bailiwick --dev check kit refund/issue amount=80
+  bailiwick --dev check north-7/t1 POST /v2/customers/42 --json
+  bailiwick --dev check bob 'Member Care/Customer PII=view' --place north-7")
     )]
     Check(Question),
     /// Check access and explain the decision, including the nearest miss for a denial
     #[command(
-        after_help = "Example:\n  bailiwick --dev explain --subject till:north-7/t1 --action DELETE --resource /v2/customers/42"
+        override_usage = "bailiwick explain [WHO] WHAT [NAME=VALUE]... [OPTIONS]",
+        after_help = concat!(subject_forms!(), access_forms!(), "
+Examples:
+  bailiwick --dev explain kit refund/issue amount=80
+  bailiwick --dev explain north-7/t1 DELETE /v2/customers/42")
     )]
     Explain(Question),
     /// Allocate an access group to stores, or return them to the default group
@@ -262,17 +272,22 @@ pub enum Subcommand {
     /// Lists everyone who is permitted anywhere within --place or the organisation, with place,
     /// source and end date. All pages of the result are read at one revision.
     #[command(
-        after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --during 90d.."
+        override_usage = "bailiwick who-can WHAT [NAME=VALUE]... [OPTIONS]",
+        after_help = concat!(access_forms!(), "
+Examples:
+  bailiwick --dev who-can refund/issue amount=80 --place north-7
+  bailiwick --dev who-can POST /v2/customers --kind till --limit 20
+  bailiwick --dev who-can 'Member Care/Customer PII=view' --during 90d..")
     )]
     WhoCan(WhoCan),
     /// List what a subject can access: endpoints, sub-modules, scopes or navigation nodes
     #[command(
-        after_help = "Examples:\n  bailiwick --dev what-can --subject application:erp\n  bailiwick --dev what-can --subject user:bob --navigation"
+        after_help = "Examples:\n  bailiwick --dev what-can erp\n  bailiwick --dev what-can bob --navigation"
     )]
     WhatCan(WhatCan),
     /// Compare two subjects' access, including its conditions, at one revision
     #[command(
-        after_help = "Examples:\n  bailiwick --dev compare user:bob user:ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
+        after_help = "Examples:\n  bailiwick --dev compare bob ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
     )]
     Compare(Compare),
     /// Show a permission matrix as a table, CSV or JSON
@@ -336,12 +351,10 @@ Examples:
 Test file format:
   tests:
     - subject: till:north-7/t1
-      action: POST
-      resource: /v2/customers
+      action: POST /v2/customers
       expect: permit
     - subject: user:ann
-      module: Member Care/Customer PII
-      do: view
+      action: Member Care/Customer PII=view
       place: zone:south
       expect: deny
       reason: out_of_scope

@@ -94,17 +94,8 @@ impl TestCase {
             return Err(format!("`deliberate` lists `{name}`, but `properties` does not have it"));
         }
 
-        let target = Target {
-            table: self.table.as_deref(),
-            properties: &properties.values,
-            time: self.time.as_deref().filter(|_| self.asks_table()),
-            module: self.module.as_deref(),
-            scope: self.scope.as_deref(),
-            entity: self.entity.as_deref(),
-            verb: self.verb.as_deref(),
-            resource: self.resource.as_deref(),
-            action: self.action.as_deref(),
-        };
+        let mut target = Target { properties: &properties.values, ..self.target()? };
+        target.time = self.time.as_deref().filter(|_| target.names_action());
         let (action, resource) = target.action_and_resource().map_err(|error| error.to_string())?;
         let context = CheckContext {
             place: self.place.clone(),
@@ -148,9 +139,27 @@ impl TestCase {
         Verdict { failure, notes }
     }
 
-    /// Whether the test is about an action of an action table.
-    fn asks_table(&self) -> bool {
-        self.table.is_some() || self.resource.as_ref().is_some_and(|it| it.starts_with("action:"))
+    fn target(&self) -> Result<Target<'_>, String> {
+        if let Some(text) = self.spelling() {
+            return Target::from_spelling(text).map_err(|error| error.to_string());
+        }
+        Ok(Target {
+            table: self.table.as_deref(),
+            module: self.module.as_deref(),
+            scope: self.scope.as_deref(),
+            entity: self.entity.as_deref(),
+            verb: self.verb.as_deref(),
+            resource: self.resource.as_deref(),
+            action: self.action.as_deref(),
+            ..Target::default()
+        })
+    }
+
+    /// The whole access, if `action` has it. A single word could be a method without its path.
+    fn spelling(&self) -> Option<&str> {
+        let Self { resource, module, scope, entity, table, verb, .. } = self;
+        let is_alone = [resource, module, scope, entity, table, verb].iter().all(|it| it.is_none());
+        self.action.as_deref().filter(|text| is_alone && text.contains(['/', '.', ':']))
     }
 
     /// Describes the faulty properties that are not marked as deliberate.
@@ -194,7 +203,7 @@ impl TestCase {
                 .then_some("`do`: add the action, as in `do: view`");
         }
         match &self.resource {
-            _ if self.scope.is_some() => None,
+            _ if self.scope.is_some() || self.spelling().is_some() => None,
             None => Some("`resource`, `module`, `scope` or `entity`: add what the test checks"),
             Some(resource) if is_set(&self.action) || resource.starts_with("scope:") => None,
             Some(_) => Some("`action`: add the method or the action, as in `action: GET`"),
@@ -207,7 +216,7 @@ impl TestCase {
         if self.reason.as_ref() == Some(reason) {
             return None;
         }
-        let module = self.module.as_deref().or(self.resource.as_deref());
+        let module = self.target().ok().and_then(|target| target.module.or(target.resource));
         if let Some(message) = unknown_target(reason, &self.subject, self.place.as_deref(), module)
         {
             return Some(message);

@@ -4,42 +4,63 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
 
-/// The access to check: an API call, an action on a sub-module, a scope, or an action on an entity.
+/// How a subject is named, for the help.
+macro_rules! subject_forms {
+    () => {
+        "WHO is a user's ID or email address, an application, a store, or a till as STORE/TILL. If that is
+ambiguous, add its kind, as in user:kit. The default is you. A user who has one store is checked
+there, unless you pass --place.
+
+"
+    };
+}
+pub(super) use subject_forms;
+
+/// How an access is spelt, for the help.
+macro_rules! access_forms {
+    () => {
+        "WHAT is spelt as in its grant:
+  refund/issue amount=80           An action of a rule or table, with what its tests read
+  POST /v2/customers               A call of an endpoint
+  'Member Care/Customer PII=view'  A permission on a sub-module
+  order.order_read                 A scope
+  view entity:ID                   A navigation node
+"
+    };
+}
+pub(super) use access_forms;
+
+/// The hidden flags of which one names the access.
+const KIND_FLAGS: [&str; 5] = ["resource", "module", "scope", "entity", "table"];
+
+/// The access to check. The hidden flags are its released spelling, and what `words` resolve to.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-#[command(group(ArgGroup::new("asked").required(true).args(["resource", "module", "scope", "entity", "table"])))]
+#[command(group(ArgGroup::new("asked").arg("words").args(KIND_FLAGS)))]
 pub struct Asked {
-    /// HTTP method of the request, or an action as for --do
-    #[arg(long, value_name = "NAME", requires = "resource")]
+    /// The question, as described below
+    #[arg(value_name = "QUESTION", required_unless_present_any = KIND_FLAGS, conflicts_with_all = ["action", "act"])]
+    pub words: Vec<String>,
+    #[arg(long, hide = true, requires = "resource")]
     pub action: Option<String>,
-    /// Request path (/path or endpoint:/path), or module:…, scope:… or entity:… as an alternative
-    /// to --module, --scope and --entity
-    #[arg(long, value_name = "TYPE:ID", requires = "action")]
+    #[arg(long, hide = true, requires = "action")]
     pub resource: Option<String>,
-    /// Back-office sub-module, as MODULE/SUB-MODULE
-    #[arg(long, value_name = "MODULE", requires = "act")]
+    #[arg(long, hide = true, requires = "act")]
     pub module: Option<String>,
-    /// Scope to check
-    #[arg(long, value_name = "SCOPE")]
+    #[arg(long, hide = true)]
     pub scope: Option<String>,
-    /// Entity to check, or a navigation node with `--do view`
-    #[arg(long, value_name = "ENTITY", requires = "act")]
+    #[arg(long, hide = true, requires = "act")]
     pub entity: Option<String>,
-    /// Type of resource whose rules and action table decide, as they do in AuthZEN, such as refund
-    #[arg(long, value_name = "ENTITY", requires = "act")]
+    #[arg(long, hide = true, requires = "act")]
     pub table: Option<String>,
-    /// Property that conditions read, such as resource.amount=80; text that looks like a number
-    /// needs double quotes (repeatable)
-    #[arg(long = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
+    #[arg(long = "property", hide = true, value_name = "NAME=VALUE", value_parser = parse_property)]
     pub properties: Vec<(String, String)>,
     /// Time at which opening hours and, except for `who-can`, the periods of rights are tested, such
     /// as 'sunday 09:30 local' [default: now; for `who-can`, any time]
     #[arg(long, value_name = "TIME")]
     pub time: Option<String>,
-    /// Action: view, create, edit, delete or approve for a sub-module; view, read, create or manage
-    /// for an entity; with --table, any action of its rules or rows
-    #[arg(long = "do", value_name = "NAME", id = "act", conflicts_with_all = ["action", "scope"])]
+    #[arg(long = "do", hide = true, id = "act", conflicts_with_all = ["action", "scope"])]
     pub act: Option<String>,
-    /// Place of the action: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Place of the action: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
 }
@@ -53,8 +74,8 @@ fn parse_property(text: &str) -> Result<(String, String), &'static str> {
 /// Arguments of `check` and `explain`.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Question {
-    /// Subject to check: till:STORE/TILL, store:STORE, user:ID or application:ID
-    #[arg(long, value_name = "TYPE:ID")]
+    /// Empty if `asked.words` name the subject.
+    #[arg(long, hide = true, default_value = "")]
     pub subject: String,
     /// The access to check.
     #[command(flatten)]
@@ -128,10 +149,13 @@ pub struct WhoCan {
 /// Arguments of `what-can`.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct WhatCan {
-    /// Subject: till:STORE/TILL, store:STORE, user:ID or application:ID [default: the caller]
-    #[arg(long, value_name = "TYPE:ID")]
+    /// A user's ID or email address, an application, a store, or a till as STORE/TILL [default:
+    /// you]
+    #[arg(value_name = "WHO", conflicts_with = "subject")]
+    pub who: Option<String>,
+    #[arg(long, hide = true)]
     pub subject: Option<String>,
-    /// Evaluate access at this place: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
     /// List the visible navigation nodes, and whether each opens with content (full) or without
@@ -146,13 +170,13 @@ pub struct WhatCan {
 /// Arguments of `compare`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Compare {
-    /// First subject: till:STORE/TILL, store:STORE, user:ID or application:ID
-    #[arg(value_name = "TYPE:ID")]
+    /// A user's ID or email address, an application, a store, or a till as STORE/TILL
+    #[arg(value_name = "WHO")]
     pub first: String,
     /// Second subject, of any kind
-    #[arg(value_name = "TYPE:ID")]
+    #[arg(value_name = "OTHER")]
     pub second: String,
-    /// Evaluate access at this place: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
 }

@@ -11,6 +11,8 @@ use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHis
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 
+use super::answers;
+use super::words::{self, Resolved};
 use crate::api::CallError;
 use crate::args::{Asked, Question};
 use crate::context::Context;
@@ -48,6 +50,12 @@ pub(crate) struct DecisionView {
     /// The error message if the request named a place or a sub-module that does not exist.
     #[serde(skip)]
     unknown_target: Option<String>,
+    /// The place of a question in words, which may be its subject's only store.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    place: Option<String>,
+    /// The lines that answer a question in words.
+    #[serde(skip)]
+    answer: Vec<String>,
 }
 
 /// Asks for a decision.
@@ -58,30 +66,39 @@ pub(crate) async fn check(
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
-    let request = request(context, question).await?;
+    let Resolved { question, name } = match words::question(context, question).await {
+        Ok(resolved) => resolved,
+        Err(error) => return CheckResult::of_error(error),
+    };
+    let request = request(context, &question).await?;
+
     // A live check never grants a right outside its period, so a fixed time needs `explain`.
     let reply = match question.asked.time {
-        Some(_) => context.api.call(ExplainRequest::new(request)).await.map(|it| it.reply),
-        None => context.api.call(request).await,
+        Some(_) => context.api.call(ExplainRequest::new(request.clone())).await.map(|it| it.reply),
+        None => context.api.call(request.clone()).await,
     };
-    Ok(match reply {
-        Ok(reply) => {
-            let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
-            let stale = is_decided && context.api.is_stale(reply.staleness_ms);
-            CheckResult::Decided(Box::new(DecisionView {
-                stale,
-                ..DecisionView::new(&reply, question)
-            }))
+    let reply = match reply {
+        Ok(reply) => reply,
+        Err(error) => return CheckResult::of_error(error.into()),
+    };
+
+    let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
+    let stale = is_decided && context.api.is_stale(reply.staleness_ms);
+    let mut view = DecisionView { stale, ..DecisionView::new(&reply, &question) };
+    if let Some(name) = name.filter(|_| is_decided) {
+        view.start_answer(&name, &question.asked);
+        if !context.common.json {
+            view.answer.push(answers::cause(context, request, &view.decision).await);
         }
-        Err(error) => CheckResult::Unavailable(error.try_into()?),
-    })
+    }
+    Ok(CheckResult::Decided(Box::new(view)))
 }
 
 /// Asks for a decision and its explanation. `request` is that of `question`, plus the commands that
 /// it assumes.
 pub(crate) async fn explain(
     context: &Context<'_>,
-    question: &Question,
+    Resolved { question, name }: &Resolved,
     request: CheckRequest,
 ) -> Result<CheckResult, CliError> {
     let reply = match context.api.call(ExplainRequest::new(request.clone())).await {
@@ -93,6 +110,17 @@ pub(crate) async fn explain(
         is_explain: true,
         ..DecisionView::new(&reply.reply, question)
     };
+    if let (Some(name), Some(explanation)) = (name, view.explanation.clone()) {
+        view.start_answer(name, &question.asked);
+        // The subject's present rules say nothing about an assumed change.
+        if request.given.is_empty() && !context.common.json {
+            view.answer.extend(answers::held_rules(context, question, &view.decision).await);
+        }
+        view.answer.insert(1, answers::as_typed(&explanation.sentence));
+        // The first two lines say the same with codes.
+        view.answer.extend(explanation.lines.into_iter().skip(2));
+    }
+
     if view.explanation.is_some() && request.given.is_empty() {
         match current_decision(context, request).await {
             Ok(now) => view.now = now,
@@ -226,7 +254,22 @@ pub fn freshness(decision: &Decision) -> String {
     }
 }
 
+impl CheckResult {
+    /// The indeterminate result, if an error means that no node could answer.
+    pub fn of_error(error: CliError) -> Result<Self, CliError> {
+        match error {
+            CliError::Call(error) => Ok(Self::Unavailable(error.try_into()?)),
+            other => Err(other),
+        }
+    }
+}
+
 impl DecisionView {
+    fn start_answer(&mut self, name: &str, asked: &Asked) {
+        self.place = asked.place.clone();
+        self.answer = vec![answers::headline(&self.decision, name, asked)];
+    }
+
     fn new(reply: &CheckReply, question: &Question) -> Self {
         let Asked { place, module, resource, .. } = &question.asked;
         let module = module.as_deref().or(resource.as_deref());
@@ -237,6 +280,8 @@ impl DecisionView {
             now: None,
             now_error: None,
             is_explain: false,
+            place: None,
+            answer: Vec::new(),
             unknown_target: unknown_target(
                 &reply.reason,
                 &question.subject,
@@ -254,12 +299,17 @@ impl Render for CheckResult {
             Self::Unavailable(unavailable) => return unavailable.render(text),
         };
         let decision = &view.decision;
-        if let Some(explanation) = &view.explanation {
+        if !view.answer.is_empty() {
+            text.lines(&view.answer);
+        } else if let Some(explanation) = &view.explanation {
             text.lines(&explanation.lines);
         } else {
             let Decision { decision: word, reason, .. } = decision;
             text.line(format!("{word}: {reason} ({})", freshness(decision)));
             text.lines(&decision.detail);
+        }
+
+        if view.explanation.is_none() {
             if view.stale {
                 text.line("stale: the node cannot confirm that this policy is still current");
             }

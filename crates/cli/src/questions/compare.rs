@@ -5,11 +5,11 @@ use bailiwick_admin::rights;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{CheckContext, WhatCanRequest};
 
+use super::words;
 use crate::args::Compare;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
-use crate::questions::check::validate_subject;
 use crate::questions::who_can::read_actions;
 
 /// Compares two subjects.
@@ -17,18 +17,20 @@ pub(crate) async fn compare(
     context: &Context<'_>,
     args: &Compare,
 ) -> Result<SubjectComparison, CliError> {
-    validate_subject(&args.first)?;
-    validate_subject(&args.second)?;
+    let first = words::subject(context, &args.first).await?;
+    let second = words::subject(context, &args.second).await?;
+    let place = words::place(context, args.place.as_deref()).await?;
+
     let request = WhatCanRequest {
         org: Some(context.org().await?),
-        subject: args.first.clone(),
-        context: CheckContext { place: args.place.clone(), ..CheckContext::default() },
+        subject: first,
+        context: CheckContext { place, ..CheckContext::default() },
         at: context.at(),
         ..WhatCanRequest::default()
     };
     let page = |request: WhatCanRequest| async move { Ok(context.api.call(request).await?) };
     let actions = |request| read_actions(context.api, request);
-    rights::compare(&page, &actions, request, args.second.clone()).await
+    rights::compare(&page, &actions, request, second).await
 }
 
 impl Render for SubjectComparison {

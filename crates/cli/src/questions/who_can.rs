@@ -11,6 +11,7 @@ use bailiwick_rpc::call::{ActionsReply, ActionsRequest, WhoAmIRequest};
 use serde::Serialize;
 use serde_json::Value;
 
+use super::words;
 use crate::api::Api;
 use crate::args::WhatCan;
 use crate::context::{Context, group_sets};
@@ -44,12 +45,17 @@ pub(crate) async fn what_can(
     if let Some(subject) = &args.subject {
         validate_subject(subject)?;
     }
-    let subject = args.subject.clone().unwrap_or_default();
+    let subject = match &args.who {
+        Some(who) => words::subject(context, who).await?,
+        None => args.subject.clone().unwrap_or_default(),
+    };
+    let place = words::place(context, args.place.as_deref()).await?;
+
     let request = WhatCanRequest {
         org: Some(context.org().await?),
         subject: subject.clone(),
         nodes: args.navigation,
-        context: CheckContext { place: args.place.clone(), ..CheckContext::default() },
+        context: CheckContext { place: place.clone(), ..CheckContext::default() },
         at: context.at(),
         ..WhatCanRequest::default()
     };
@@ -59,7 +65,7 @@ pub(crate) async fn what_can(
         report.add_actions(&read_actions(context.api, actions).await?);
     }
     let reason = report.closed.unwrap_or_default();
-    let unknown_target = unknown_target(reason, &subject, args.place.as_deref(), None);
+    let unknown_target = unknown_target(reason, &subject, place.as_deref(), None);
     let inherited_sets = inherited_sets(context, subject, &report).await?;
     Ok(WhatCanView { report, inherited_sets, unknown_target })
 }

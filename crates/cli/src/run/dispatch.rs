@@ -21,7 +21,7 @@ use crate::exit::CliError;
 use crate::files::policy_tests::{Assumed, TestResult};
 use crate::files::{diff, jobs, lint, policy_tests};
 use crate::questions::check::CheckResult;
-use crate::questions::{check, compare, holders, matrix, tenures, who_can, whoami};
+use crate::questions::{check, compare, holders, matrix, tenures, who_can, whoami, words};
 use crate::reports::{audit, denies, usage};
 use crate::write::action::{Action, Change, Download, Follow, Plan};
 use crate::write::secret::NewSecret;
@@ -32,10 +32,12 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -
     match subcommand {
         Subcommand::Check(question) => Action::query(check::check(context, question)),
         Subcommand::Explain(question) => Action::query(explain(context, question)),
-        Subcommand::WhoCan(args) if args.during.is_some() => {
-            Action::query(tenures::who_could(context, args))
-        }
-        Subcommand::WhoCan(args) => Action::query(holders::who_can(context, args)),
+        Subcommand::WhoCan(args) if args.during.is_some() => Action::query(async {
+            tenures::who_could(context, &words::who_can(context, args).await?).await
+        }),
+        Subcommand::WhoCan(args) => Action::query(async {
+            holders::who_can(context, &words::who_can(context, args).await?).await
+        }),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
         Subcommand::Matrix(AnyMatrix::Actions) => Action::query(matrix::actions::read(context)),
@@ -187,11 +189,16 @@ fn cluster_action<'a>(context: &'a Context<'_>, verb: &'a ClusterVerb) -> Action
 
 /// Runs `explain`, whose `--if` flags contain other subcommands.
 async fn explain(context: &Context<'_>, question: &Question) -> Result<CheckResult, CliError> {
-    let mut request = check::request(context, question).await?;
+    let resolved = match words::question(context, question).await {
+        Ok(resolved) => resolved,
+        Err(error) => return CheckResult::of_error(error),
+    };
+
+    let mut request = check::request(context, &resolved.question).await?;
     for command in assume(context, &question.given).await?.commands {
         request.given.push(encode_command(&command).map_err(CallError::Api)?);
     }
-    check::explain(context, question, request).await
+    check::explain(context, &resolved, request).await
 }
 
 /// Runs `test`, whose `--if` flags contain other subcommands.

@@ -55,6 +55,7 @@ mod usage;
 mod user_files;
 mod users;
 mod versions;
+mod words;
 mod workbooks;
 
 use bailiwick_policy::ids::Revision;

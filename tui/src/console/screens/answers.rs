@@ -71,7 +71,9 @@ impl Output {
     ) {
         let title = match self.command.as_ref().map(|command| &*command.subcommand) {
             Some(Subcommand::Compare(it)) => format!("{} compared with {}", it.first, it.second),
-            Some(Subcommand::WhatCan(WhatCan { subject: Some(subject), .. })) => {
+            Some(Subcommand::WhatCan(
+                WhatCan { who: Some(subject), .. } | WhatCan { subject: Some(subject), .. },
+            )) => {
                 format!("What {subject} can do")
             }
             _ if self.words.is_empty() => model.view.title().to_owned(),

@@ -3,7 +3,7 @@
 use crate::path::RequestPath;
 use crate::place::Place;
 use crate::report::explain::{Explanation, Miss, Step, Way};
-use crate::request::{Ask, Reason};
+use crate::request::{Ask, Reason, Verdict};
 use crate::state::Via;
 
 /// Describes what was asked for. For a call, its method and path.
@@ -193,7 +193,7 @@ fn closed_store(explanation: &Explanation, store: &str) -> String {
     }
 }
 
-/// Describes a grant: what it is, how and where it is held, and its result.
+/// Says whether the subject holds a grant, and how and where. A held rule can still fail its tests.
 fn way(way: &Way) -> String {
     let mut text = way.what.to_string();
     if !way.through.is_empty() {
@@ -202,11 +202,23 @@ fn way(way: &Way) -> String {
     if !way.places.is_empty() {
         text += &format!(" at {}", listed(&way.places));
     }
+
+    let text = match way.reason {
+        Reason::ScopeMissing | Reason::PermissionMissing | Reason::PrivilegeMissing => {
+            format!("does not hold {text}")
+        }
+        Reason::OutOfScope => format!("holds {text}, but not at this place"),
+        Reason::NotOwner => format!("holds {text}, but only for its own records"),
+        Reason::StoreInactive => format!("holds {text}, but the store is suspended"),
+        reason if reason.verdict() == Verdict::Permit => format!("holds {text}"),
+        _other => format!("holds {text}, which does not grant this"),
+    };
+
     let obligations: Vec<&str> = way.obligations.names().collect();
     if obligations.is_empty() {
-        format!("{text}: {}", way.reason)
+        text
     } else {
-        format!("{text}: {}, with obligations {}", way.reason, obligations.join(", "))
+        format!("{text}, with obligations {}", obligations.join(", "))
     }
 }
 

@@ -1,0 +1,91 @@
+//! Answers a question that was asked in words, with names instead of codes.
+
+use bailiwick_admin::results::decision::Decision;
+use bailiwick_policy::report::actions::ActionRight;
+use bailiwick_rpc::api::{At, CheckRequest};
+use bailiwick_rpc::call::{ActionsRequest, ExplainRequest};
+
+use super::who_can::read_actions;
+use crate::args::{Asked, Question};
+use crate::context::Context;
+
+/// The first line, such as `deny: Kit Arden may not apply discount at north-7`.
+pub(super) fn headline(decision: &Decision, name: &str, asked: &Asked) -> String {
+    let may = match decision.decision.as_str() {
+        "permit" => "may",
+        "deny" => "may not",
+        _ => "may or may not",
+    };
+    let place = asked.place.as_deref().map(|it| format!(" at {}", it.trim_start_matches("store:")));
+
+    format!("{}: {name} {may} {}{}", decision.decision, deed(asked), place.unwrap_or_default())
+}
+
+/// Why a request was decided so. Only its code is known to a caller who may not explain it.
+pub(super) async fn cause(
+    context: &Context<'_>,
+    request: CheckRequest,
+    decision: &Decision,
+) -> String {
+    if let Some(detail) = &decision.detail {
+        return as_typed(detail);
+    }
+
+    let request = CheckRequest { at: At::AtExactly(decision.revision), ..request };
+    let reply = context.api.call(ExplainRequest::new(request)).await.ok();
+    let agreeing = reply.filter(|it| it.reply.reason_and_detail().0 == decision.reason);
+    match agreeing.and_then(|it| it.explanation) {
+        Some(explanation) => as_typed(&explanation.sentence),
+        None => format!("reason: {}", decision.reason),
+    }
+}
+
+/// One line for each rule or row of the action that the subject holds, at any place.
+pub(super) async fn held_rules(
+    context: &Context<'_>,
+    question: &Question,
+    decision: &Decision,
+) -> Vec<String> {
+    let Asked { table: Some(entity), act: Some(action), .. } = &question.asked else {
+        return Vec::new();
+    };
+
+    let at = At::AtExactly(decision.revision);
+    let request = ActionsRequest::new(context.org.clone(), question.subject.clone(), None, at);
+    let rights = read_actions(context.api, request.with_rules()).await.unwrap_or_default();
+
+    let is_asked = |it: &&ActionRight| it.entity.as_str() == entity && *it.action == **action;
+    rights.iter().filter(is_asked).map(describe_right).collect()
+}
+
+/// Spells the properties in a sentence as a question does.
+pub(super) fn as_typed(sentence: &str) -> String {
+    sentence.replace('`', "").replace(" resource.", " ")
+}
+
+fn deed(asked: &Asked) -> String {
+    let Asked { action, resource, module, scope, table, act, .. } = asked;
+    let verb = act.as_deref().or(action.as_deref()).unwrap_or_default();
+
+    match (scope, table.as_ref().or(module.as_ref()).or(resource.as_ref())) {
+        (Some(scope), _) => format!("use scope {scope}"),
+        (None, Some(path)) if path.starts_with('/') => format!("call {verb} {path}"),
+        (None, Some(object)) if verb == "approval" => format!("approve {object}"),
+        (None, object) => format!("{verb} {}", object.map_or("", String::as_str)),
+    }
+}
+
+fn describe_right(right: &ActionRight) -> String {
+    let mut text = match &right.rule {
+        Some(rule) => format!("rule {rule}"),
+        None => format!("row {} of {}", right.row, right.entity),
+    };
+    if !right.places.is_empty() {
+        let places = Vec::from_iter(right.places.iter().map(ToString::to_string));
+        text += &format!(" at {}", places.join(", "));
+    }
+    if !right.conditions.is_empty() {
+        text += &format!(", if {}", right.conditions);
+    }
+    format!("  {:<9} {}", "holds", as_typed(&text))
+}

@@ -1,0 +1,130 @@
+//! Questions in words: `VERB [WHO] WHAT [NAME=VALUE…]`.
+
+use bailiwick_policy::version::ClusterVersion;
+
+use super::in_acme::{done, run};
+use super::{assert_has, file};
+use crate::api::CallError;
+use crate::exit::Exit;
+use crate::testing::Fake;
+
+pub(super) fn shop() -> Fake {
+    let fake = Fake::acme_at(ClusterVersion::V4);
+    for line in [
+        "user create kit --name 'Kit Arden' --email kit@acme.example --place store:north-7",
+        "user-group create Cashiers",
+        "user-group create Supervisors",
+        "user-group members add Cashiers kit",
+        "rule set till-discount --group Cashiers --allow discount/apply \
+         --if 'resource.percent in 0..10'",
+        "rule set any-discount --group Supervisors --allow discount/apply",
+        "permission-set create Care --grant 'Member Care/Customer Profile=V'",
+        "user sets add kit Care --place store:north-7",
+    ] {
+        done(&fake, line);
+    }
+    fake
+}
+
+#[test]
+fn a_check_names_the_person_their_store_and_the_rule() {
+    let fake = shop();
+    let denied = run(&fake, "check kit discount/apply percent=15");
+    let expected = "deny: Kit Arden may not apply discount at north-7\n\
+                    rule till-discount requires percent in 0..10, but percent is 15\n";
+    assert_eq!((denied.exit, denied.stdout.as_str()), (Exit::Denied, expected));
+
+    let permitted = done(&fake, "check kit discount/apply percent=5").stdout;
+    assert!(permitted.starts_with("permit: Kit Arden may apply discount at north-7\n"));
+    assert!(permitted.contains("till-discount") && !permitted.contains("permit_"), "{permitted}");
+    assert_eq!(
+        done(&fake, "check kit discount/apply percent=5 --json").field("place"),
+        "store:north-7"
+    );
+}
+
+#[test]
+fn words_and_flags_get_the_same_decision() {
+    let fake = shop();
+    let kit = "--subject user:kit --place store:north-7";
+    let profile = format!("{kit} --module 'Member Care/Customer Profile' --do view");
+    for (words, flags) in [
+        ("kit@ACME.example 'Member Care/Customer Profile=V'", profile.as_str()),
+        ("'Kit Arden' view 'Member Care/Customer Profile'", &profile),
+        ("user:kit order.order_read", &format!("{kit} --scope order.order_read")),
+        (
+            "kit discount/apply percent=5 place=north-8",
+            "--subject user:kit --table discount --do apply --property resource.percent=5 \
+             --place store:north-8",
+        ),
+        (
+            "north-7/t1 POST /v2/customers",
+            "--subject till:north-7/t1 --action POST --resource /v2/customers",
+        ),
+        (
+            "north-8 delete /v2/customers/4",
+            "--subject store:north-8 --action DELETE --resource /v2/customers/4",
+        ),
+    ] {
+        let [one, other] = [words, flags].map(|it| run(&fake, &format!("check {it} --json")));
+        assert_eq!((one.exit, one.field("reason")), (other.exit, other.field("reason")), "{words}");
+        assert!([Exit::Done, Exit::Denied].contains(&one.exit), "{one:?}");
+    }
+
+    for (words, flags) in [
+        ("what-can kit --place north", "what-can --subject user:kit --place zone:north"),
+        ("policy compare kit ada", "compare user:kit user:ada"),
+        (
+            "who-can discount/apply percent=5 --place north-7",
+            "who-can --table discount --do apply --property resource.percent=5 --place store:north-7",
+        ),
+    ] {
+        assert_eq!(done(&fake, words).stdout, done(&fake, flags).stdout, "{words}");
+    }
+}
+
+#[test]
+fn an_explanation_starts_from_the_held_rules_and_has_no_permit_under_a_denial() {
+    let fake = shop();
+    for place in ["north-7", "east-1"] {
+        let text =
+            run(&fake, &format!("explain kit discount/apply percent=15 --place {place}")).stdout;
+        let third = text.lines().nth(2).unwrap_or_default();
+
+        assert_has(third, "holds     rule till-discount at store:north-7, if percent in 0..10");
+        assert!(text.starts_with("deny: Kit Arden may not") && !text.contains("permit"), "{text}");
+    }
+}
+
+#[test]
+fn an_unclear_question_is_refused_with_a_remedy() {
+    let fake = shop();
+    done(&fake, "user create north-8 --place store:north-8");
+
+    for (question, exit, remedy) in [
+        ("north-8 discount/apply", Exit::Usage, "write `user:north-8` or `store:north-8`"),
+        ("kti discount/apply", Exit::Usage, "no user, application or store `kti`"),
+        ("kit /v2/customers", Exit::Usage, "`POST /v2/customers`"),
+        ("discount/apply", Exit::Usage, "name someone"),
+        ("kit discount/apply place=org --place north-7", Exit::Usage, "given twice"),
+        ("kit discount/apply --place nowhere", Exit::Failed, "place `nowhere` not found"),
+    ] {
+        let seen = run(&fake, &format!("check {question}"));
+        assert!(seen.exit == exit && seen.stderr.contains(remedy), "{question}: {seen:?}");
+    }
+
+    fake.down.set(Some(CallError::new("unavailable", "no node answers")));
+    assert_eq!(run(&fake, "check kit discount/apply").exit, Exit::Indeterminate);
+}
+
+#[test]
+fn a_policy_test_takes_the_same_spelling() {
+    let fake = shop();
+    let tests = "tests:
+  - {subject: 'user:kit', action: discount/apply, properties: {resource.percent: 15}, place: 'store:north-7', expect: deny}
+  - {subject: 'user:kit', action: Member Care/Customer Profile=V, place: 'store:north-7', expect: permit}
+  - {subject: 'till:north-7/t1', action: POST /v2/customers, expect: permit}
+";
+    let report = done(&fake, &format!("policy test {} --json", file(&fake, "t.yaml", tests)));
+    assert_eq!(report.field("tests"), "3");
+}
