@@ -1,6 +1,6 @@
 //! Arguments for rules and opening hours.
 
-use bailiwick_policy::condition::{Date, RuleTest};
+use bailiwick_policy::condition::{Date, Decimal, RuleTest};
 use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::model::access_rule::RuleAction;
 use bailiwick_policy::place::Place;
@@ -184,4 +184,8 @@ Examples:
         #[arg(long, value_name = "DATE", value_parser = parse_calendar_day)]
         date: Option<Date>,
     },
+}
+
+pub fn parse_amount(text: &str) -> Result<Decimal, &'static str> {
+    text.parse().map_err(|()| "expected a number such as 50 or 49.99, without a currency")
 }

@@ -1,6 +1,5 @@
 //! Limits: what each user group may do through rules and action tables, by place.
 
-mod amount;
 mod draw;
 mod forms;
 mod staging;
@@ -11,10 +10,10 @@ use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, LimitPlace};
 use bailiwick_rpc::api::{RowsRequest, RuleFilter};
 use bailiwick_rpc::call::ActionMatrixRequest;
 
-use self::amount::Ceiling;
-pub use self::forms::{new_rule, parse_amount};
+pub use self::forms::new_rule;
 use super::prelude::*;
 use super::{matrices, who_can};
+use crate::cli::limits::Ceiling;
 use crate::console::effect::Effects;
 use crate::console::places;
 use crate::console::widgets::grid::{Extent, Point, Viewport};

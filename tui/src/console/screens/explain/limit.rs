@@ -15,9 +15,10 @@ use bailiwick_policy::report::limit::Limit;
 use bailiwick_rpc::api::{CheckRequest, Denial, HoldersReply, HoldersRequest};
 use bailiwick_rpc::call::ActionsRequest;
 
+use crate::cli::args::parse_amount;
 use crate::console::effect::Effects;
 use crate::console::screens::answers::sheet::Sheet;
-use crate::console::screens::limits::{self, parse_amount};
+use crate::console::screens::limits;
 use crate::console::screens::prelude::*;
 use crate::limit_table::clause;
 

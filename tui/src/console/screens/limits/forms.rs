@@ -1,16 +1,16 @@
 //! The dialogs that create a rule and change a limit.
 
 use bailiwick_policy::command::Reference;
-use bailiwick_policy::condition::{Decimal, RuleTest, split_tests};
+use bailiwick_policy::condition::{RuleTest, split_tests};
 use bailiwick_policy::model::access_rule::{RuleAction, RuleCommand, RuleEdit, RuleTerms};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::actions::{ActionRight, LimitPlace};
 use bailiwick_policy::report::limit::Limit;
 
-use super::amount::{self, Ceiling};
-use super::staging::{loaded, stage, unused_id};
+use super::staging::{loaded, pending_rules, stage, unused_id};
 use super::{Selection, selected};
-use crate::cli::args::{ActionsVerb, EntityVerb};
+use crate::cli::args::{ActionsVerb, EntityVerb, parse_amount};
+use crate::cli::limits::{self, Ceiling};
 use crate::console::effect::Effects;
 use crate::console::places;
 use crate::console::screens::prelude::*;
@@ -114,8 +114,8 @@ fn submit_amount(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), 
     let selection = edited(model)?;
 
     let Selection { group, right, place, .. } = selection;
-    let rule = unused_id(model, &format!("{} {group} {}", place.place.code(), right.entity))?;
-    let change = amount::plan(loaded(model)?, selection, amount, rule)?;
+    let cell = limits::Selection { group, right, place };
+    let change = limits::plan(loaded(model)?, &cell, amount, pending_rules(model))?;
 
     let before = change.before.map(|before| format!("{before} → ")).unwrap_or_default();
     let title = format!("{}: up to {before}{amount}", selection.describe());
@@ -205,8 +205,4 @@ fn in_words(tests: &[RuleTest]) -> Limit {
 fn parse_range(text: &str) -> Result<RuleTest, String> {
     let range = format!("resource.amount in 0..{}", parse_amount(text)?);
     range.parse().map_err(|_empty| "the amount must be at least 0".to_owned())
-}
-
-pub fn parse_amount(text: &str) -> Result<Decimal, &'static str> {
-    text.parse().map_err(|()| "expected a number such as 50 or 49.99, without a currency")
 }

@@ -9,10 +9,8 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::actions::ActionMatrix;
 
 use super::{MATRIX, RULES, matrix};
+use crate::cli::limits;
 use crate::console::screens::prelude::*;
-
-/// The length of a generated ID, which leaves room for a number.
-const STEM_CHARS_MAX: usize = 44;
 
 pub(super) fn loaded(model: &Model) -> Result<&ActionMatrix, &'static str> {
     matrix(model, MATRIX).ok_or("the rules are still loading: try again")
@@ -45,25 +43,11 @@ pub(super) fn stage(
     Ok(())
 }
 
-/// Makes an ID from some words. The cluster refuses the new rule if someone takes the ID meanwhile.
 pub(super) fn unused_id(model: &Model, words: &str) -> Result<RuleId, String> {
-    let matrix = loaded(model)?;
-    let rights = matrix.groups.iter().flat_map(|group| &group.rights);
-    let mut taken = pending_rules(model);
-    taken.extend(rights.filter_map(|right| right.rule.clone()));
-    taken.extend(matrix.dormant_rules.iter().cloned());
-
-    let parts = words.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
-    let mut stem = Vec::from_iter(parts).join("-").to_ascii_lowercase();
-    stem.truncate(STEM_CHARS_MAX);
-
-    let numbered = (2..=taken.len() + 1).map(|number| format!("{stem}-{number}"));
-    let mut ids = [stem.clone()].into_iter().chain(numbered).flat_map(|it| it.parse::<RuleId>());
-    ids.find(|id| !taken.contains(id))
-        .ok_or_else(|| "Action: the type of resource needs ASCII letters or digits".to_owned())
+    limits::unused_id(loaded(model)?, pending_rules(model), words)
 }
 
-fn pending_rules(model: &Model) -> BTreeSet<RuleId> {
+pub(super) fn pending_rules(model: &Model) -> BTreeSet<RuleId> {
     let mut mutations = Vec::from_iter(model.stage.commands().map(Mutation::from));
     let mut rules = BTreeSet::new();
     while let Some(mutation) = mutations.pop() {

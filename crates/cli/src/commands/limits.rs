@@ -9,13 +9,22 @@ use bailiwick_policy::condition::{Comparison, Decimal, Property, RuleTest, Test}
 use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::model::access_rule::{RuleCommand, RuleEdit, RuleTerms};
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
+use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, LimitPlace};
 
-use super::Selection;
-use crate::limit_table::{applies_at, find_place, granted_at, parse_tests};
+use crate::output::limit_table::{applies_at, find_place, granted_at, parse_tests};
+
+/// The length of a generated ID, which leaves room for a number.
+const STEM_CHARS_MAX: usize = 44;
+
+/// A user group's limit, and the place at which it is to differ.
+pub struct Selection<'a> {
+    pub group: &'a str,
+    pub right: &'a ActionRight,
+    pub place: &'a LimitPlace,
+}
 
 /// The tests of a limit, divided into its highest amount and the others.
-pub(super) struct Ceiling {
+pub struct Ceiling {
     pub amount: Decimal,
     property: Property,
     comparison: Comparison,
@@ -23,18 +32,18 @@ pub(super) struct Ceiling {
     written: Vec<RuleTest>,
 }
 
-pub(super) struct AmountChange {
+pub struct AmountChange {
     /// The highest amount that applies at the place now.
     pub before: Option<Decimal>,
     pub rules: Vec<(RuleId, RuleCommand)>,
 }
 
-/// Plans the change. A new rule gets `new_id`.
-pub(super) fn plan(
+/// Plans the change. A new rule gets an ID that is not in the matrix or in `reserved`.
+pub fn plan(
     matrix: &ActionMatrix,
-    selection: &Selection,
+    selection: &Selection<'_>,
     amount: Decimal,
-    new_id: RuleId,
+    reserved: BTreeSet<RuleId>,
 ) -> Result<AmountChange, String> {
     let Selection { group, right, place, .. } = selection;
     let ceiling = Ceiling::of(right).ok_or("this limit has no highest amount")?;
@@ -63,16 +72,37 @@ pub(super) fn plan(
 
     if !has_own_rule {
         let terms = RuleTerms {
-            group: group.as_str().into(),
+            group: (*group).into(),
             allow: right.rule_action(),
             tests,
             at: vec![place.place.clone()],
             except: inherited_exceptions(matrix, selection, &variants),
             bounds: Bounds { not_before: None, ..right.bounds },
         };
-        rules.push((new_id, RuleCommand::Create(terms)));
+        let words = format!("{} {group} {}", place.place.code(), right.entity);
+        rules.push((unused_id(matrix, reserved, &words)?, RuleCommand::Create(terms)));
     }
     Ok(AmountChange { before, rules })
+}
+
+/// Makes an ID from some words. The cluster refuses the new rule if someone takes the ID meanwhile.
+pub fn unused_id(
+    matrix: &ActionMatrix,
+    mut taken: BTreeSet<RuleId>,
+    words: &str,
+) -> Result<RuleId, String> {
+    let rights = matrix.groups.iter().flat_map(|group| &group.rights);
+    taken.extend(rights.filter_map(|right| right.rule.clone()));
+    taken.extend(matrix.dormant_rules.iter().cloned());
+
+    let parts = words.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
+    let mut stem = Vec::from_iter(parts).join("-").to_ascii_lowercase();
+    stem.truncate(STEM_CHARS_MAX);
+
+    let numbered = (2..=taken.len() + 1).map(|number| format!("{stem}-{number}"));
+    let mut ids = [stem.clone()].into_iter().chain(numbered).flat_map(|it| it.parse::<RuleId>());
+    ids.find(|id| !taken.contains(id))
+        .ok_or_else(|| "Action: the type of resource needs ASCII letters or digits".to_owned())
 }
 
 impl Ceiling {
@@ -82,7 +112,10 @@ impl Ceiling {
             return None;
         }
 
-        let written = parse_tests(&right.conditions).ok()?;
+        Self::of_tests(parse_tests(&right.conditions).ok()?)
+    }
+
+    pub(super) fn of_tests(written: Vec<RuleTest>) -> Option<Self> {
         let (bounds, others): (Vec<Test>, Vec<Test>) =
             written.iter().flat_map(RuleTest::lowered).cloned().partition(is_upper_bound);
         let [Test::Compare(property, comparison, amount)] = bounds.as_slice() else { return None };
@@ -96,7 +129,7 @@ impl Ceiling {
         })
     }
 
-    fn tests_up_to(&self, amount: Decimal) -> Result<Vec<RuleTest>, String> {
+    pub(super) fn tests_up_to(&self, amount: Decimal) -> Result<Vec<RuleTest>, String> {
         let property = &self.property;
         let mut tests = Vec::new();
         for test in &self.written {
@@ -125,7 +158,7 @@ fn is_upper_bound(test: &Test) -> bool {
 /// amounts. A limit for another currency is none of them.
 fn find_variants<'a>(
     matrix: &'a ActionMatrix,
-    Selection { group, right, .. }: &Selection,
+    Selection { group, right, .. }: &Selection<'_>,
     ceiling: &Ceiling,
 ) -> Vec<(&'a ActionRight, Decimal)> {
     let mut variants = Vec::new();
@@ -167,7 +200,7 @@ fn withdraw(right: &ActionRight, place: &Place) -> Result<(RuleId, RuleCommand),
 /// lower limit of one of its stores.
 fn inherited_exceptions(
     matrix: &ActionMatrix,
-    Selection { place, .. }: &Selection,
+    Selection { place, .. }: &Selection<'_>,
     variants: &[(&ActionRight, Decimal)],
 ) -> Vec<Place> {
     let wider = variants.iter().filter(|(it, _)| place.is_in(granted_at(it)));
