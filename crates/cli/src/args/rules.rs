@@ -12,7 +12,7 @@ use crate::time::{TimeSpec, parse_ahead, parse_calendar_day, parse_until};
 /// Subcommands of `rule`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum RuleVerb {
-    /// Create or replace a rule, which permits an action to a user group's members and to owners
+    /// Create a rule, which permits an action to a user group's members and to owners
     #[command(after_help = "\
 Tests:
   resource.amount in 0..50          A number within two inclusive bounds
@@ -22,30 +22,38 @@ Tests:
   context.cashier != subject        A property names someone other than the subject
   store is open                     The request's store is within its hours: see `hours set`
 
-Rules only permit. To lower a limit in one zone, give the zone its own rule, and except it from the
-wider one.
+Rules only permit. To give one place a lower or higher limit, use `rule limit`.
 
 Examples:
-  bailiwick --dev rule set desk-refund --group 'Service desk' --allow refund/issue --if 'resource.amount in 0..50' --if 'store is open'
-  bailiwick --dev check --subject user:bob --table refund --do issue --place store:north-7 --property resource.amount=20")]
-    Set {
-        /// Rule ID, such as till-refund
-        id: RuleId,
-        /// User group whose members hold the rule, by ID or name
-        #[arg(long)]
-        group: String,
-        /// Action to permit, under your own names, such as refund/issue
-        #[arg(long, value_name = "TYPE/ACTION")]
-        allow: RuleAction,
-        #[command(flatten)]
-        limits: RuleLimits,
-    },
-    /// Replace the given fields of a rule; a repeatable flag replaces the whole list
+  bailiwick --dev rule create desk-refund --group 'Service desk' --allow refund/issue --if 'resource.amount in 0..50' --if 'store is open'
+  bailiwick --dev check bob refund/issue amount=20 --place north-7")]
+    Create(NewRule),
+    /// Create or replace a rule
+    #[command(hide = true)]
+    Set(NewRule),
+    /// Change a rule; --if, --place and --except-place replace their whole list
     #[command(after_help = "\
 Examples:
-  bailiwick --dev rule edit desk-refund --except-place zone:north
-  bailiwick --dev preview rule edit desk-refund --place org --no-except-place --no-until")]
+  bailiwick --dev rule edit desk-refund --up-to 80
+  bailiwick --dev rule edit desk-refund --add-if 'creator != subject' --remove-if 'store is open'
+  bailiwick --dev rule edit desk-refund --place org --no-except-place --no-until --dry-run")]
     Edit(EditRule),
+    /// Give one place its own highest amount, and keep the rule's other tests
+    ///
+    /// The place gets its own rule. If the amount is lower, it is also excepted from the wider one.
+    #[command(
+        after_help = "Example:\n  bailiwick --dev rule limit desk-refund --place store:north-7 --up-to 20"
+    )]
+    Limit {
+        /// ID of the rule that has the general limit
+        id: RuleId,
+        /// Place: zone:CODE, concept:CODE or store:CODE
+        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+        place: Place,
+        /// Highest amount at that place
+        #[arg(long, value_name = "AMOUNT", value_parser = parse_amount)]
+        up_to: Decimal,
+    },
     /// List rules, including those that have expired or start later
     #[command(
         after_help = "Example:\n  bailiwick --dev rule list --allow refund --place store:north-7"
@@ -65,13 +73,28 @@ Examples:
     },
 }
 
+/// Arguments of `rule create`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct NewRule {
+    /// Rule ID, such as till-refund
+    pub id: RuleId,
+    /// User group whose members hold the rule, by ID or name
+    #[arg(long)]
+    pub group: String,
+    /// Action to permit, under your own names, such as refund/issue
+    #[arg(long, value_name = "TYPE/ACTION")]
+    pub allow: RuleAction,
+    #[command(flatten)]
+    pub limits: RuleLimits,
+}
+
 /// The tests, places and period that limit a rule.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct RuleLimits {
     /// Test that must hold, such as 'resource.amount in 0..50' (repeatable)
     #[arg(long = "if", value_name = "TEST")]
     pub tests: Vec<RuleTest>,
-    /// Place at which the rule applies, including its descendants: org (the default for `set`),
+    /// Place at which the rule applies, including its descendants: org (the default for `create`),
     /// zone:CODE, concept:CODE or store:CODE (repeatable)
     #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
     pub places: Vec<Place>,
@@ -100,6 +123,15 @@ pub struct EditRule {
     pub allow: Option<RuleAction>,
     #[command(flatten)]
     pub limits: RuleLimits,
+    /// Change only the highest amount; for one place, use `rule limit`
+    #[arg(long, value_name = "AMOUNT", value_parser = parse_amount, conflicts_with_all = ["tests", "no_if", "places"])]
+    pub up_to: Option<Decimal>,
+    /// Add a test, and keep the others (repeatable)
+    #[arg(long, value_name = "TEST", conflicts_with_all = ["tests", "no_if"])]
+    pub add_if: Vec<RuleTest>,
+    /// Remove a test, and keep the others (repeatable)
+    #[arg(long, value_name = "TEST", conflicts_with_all = ["tests", "no_if"])]
+    pub remove_if: Vec<RuleTest>,
     /// Remove all tests
     #[arg(long, conflicts_with = "tests")]
     pub no_if: bool,

@@ -1,47 +1,50 @@
 //! The `rule` commands.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_admin::results::attachments::AttachedFields;
 use bailiwick_admin::results::item::{ItemRecord, ItemView};
 use bailiwick_admin::results::rules::{RuleList, RuleRecord};
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{Revision, RuleId, Tick};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, Reference};
+use bailiwick_policy::condition::{Decimal, RuleTest};
+use bailiwick_policy::ids::{ObjectId, Revision, RuleId, Tick};
 use bailiwick_policy::model::access_rule::{
     AccessRule, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
 };
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Object;
+use bailiwick_policy::place::Place;
+use bailiwick_policy::report::actions::LimitPlace;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
+use bailiwick_rpc::call::ActionMatrixRequest;
 
+use super::limits::{self, Ceiling, Selection};
 use super::users::user_id;
 use super::{bundle, nothing_to_change};
 use crate::api::CallError;
-use crate::args::{EditRule, ListRules, RuleLimits, RuleVerb, When};
+use crate::args::{EditRule, ListRules, NewRule, RuleLimits, RuleVerb, When};
 use crate::context::instants::Concerned;
 use crate::context::rows::{self, RowsView};
 use crate::context::{Context, versions};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::time::TimeSpec;
-use crate::write::action::Action;
+use crate::write::action::{Action, Plan};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action<'a> {
     match verb {
-        RuleVerb::Set { id, group, allow, limits } => Action::command(async {
-            let RuleLimits { tests, places, except, from, until } = limits.clone();
-            let bounds = context.bounds(&When { from, until }, &Concerned::at(&places)).await?;
-            let terms = RuleTerms {
-                group: group.trim().into(),
-                allow: allow.clone(),
-                tests,
-                at: places,
-                except,
-                bounds,
-            };
-            command(context, id, RuleCommand::Set(terms)).await
+        RuleVerb::Create(args) => Action::command(async {
+            command(context, &args.id, RuleCommand::Create(terms(context, args).await?)).await
         }),
-        RuleVerb::Edit(args) => Action::command(edit(context, args)),
+        RuleVerb::Set(args) => Action::command(async {
+            command(context, &args.id, RuleCommand::Set(terms(context, args).await?)).await
+        }),
+        RuleVerb::Edit(args) => Action::plan(edit(context, args)),
+        RuleVerb::Limit { id, place, up_to } => Action::plan(limit(context, id, place, *up_to)),
         RuleVerb::Remove { id } => Action::command(command(context, id, RuleCommand::Remove)),
         RuleVerb::List(args) => Action::query(list(context, args)),
         RuleVerb::Show { id } => Action::query(show(context, id)),
@@ -67,16 +70,32 @@ async fn command(
     Ok(Mutation::Rule { org: context.org().await?, id: id.clone(), request }.into_command())
 }
 
-async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliError> {
+async fn terms(context: &Context<'_>, args: &NewRule) -> Result<RuleTerms<Reference>, CliError> {
+    let RuleLimits { tests, places, except, from, until } = args.limits.clone();
+    let bounds = context.bounds(&When { from, until }, &Concerned::at(&places)).await?;
+
+    let group = args.group.trim().into();
+    Ok(RuleTerms { group, allow: args.allow.clone(), tests, at: places, except, bounds })
+}
+
+async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> {
     let limits = &args.limits;
     let concerned = concerned_by_edit(context, args).await?;
     let from = context.instant("--from", limits.from.as_ref(), &concerned).await?;
     let until = context.instant("--until", limits.until.as_ref(), &concerned).await?;
 
+    let mut reads = Vec::new();
+    let mut tests = new_list(&limits.tests, args.no_if);
+    if args.up_to.is_some() || !args.add_if.is_empty() || !args.remove_if.is_empty() {
+        let (rule, _) = get(context, &args.id, context.at_for_change()).await?;
+        tests = Some(edited_tests(&rule.terms.tests, args).map_err(CliError::Local)?);
+        reads.push(guard(&rule));
+    }
+
     let edit = RuleEdit {
         group: args.group.as_deref().map(|group| group.trim().into()),
         allow: args.allow.clone(),
-        tests: new_list(&limits.tests, args.no_if),
+        tests,
         at: new_list(&limits.places, false),
         except: new_list(&limits.except, args.no_except_place),
         from: new_time_limit(from, args.no_from),
@@ -84,10 +103,103 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliErro
     };
     if edit == RuleEdit::default() {
         return Err(nothing_to_change(
-            "--group, --allow, --if, --place, --except-place, --from, --until or a --no-… flag",
+            "--up-to, --add-if, --remove-if, --group, --allow, --if, --place, --except-place, \
+             --from, --until or a --no-… flag",
         ));
     }
-    command(context, &args.id, RuleCommand::Edit(edit)).await
+    let command = command(context, &args.id, RuleCommand::Edit(edit)).await?;
+    Ok(Plan { reads, ..Plan::from(vec![command]) })
+}
+
+fn edited_tests(current: &[RuleTest], args: &EditRule) -> Result<Vec<RuleTest>, String> {
+    let id = &args.id;
+    if let Some(test) = args.remove_if.iter().find(|test| !current.contains(test)) {
+        return Err(format!("rule `{id}` has no test `{test}`: see `bailiwick rule show {id}`"));
+    }
+
+    let mut tests = current.to_vec();
+    tests.retain(|test| !args.remove_if.contains(test));
+    if let Some(amount) = args.up_to {
+        let ceiling = Ceiling::of_tests(tests).ok_or_else(|| {
+            format!("rule `{id}` has no single highest amount: use --remove-if and --add-if")
+        })?;
+        tests = ceiling.tests_up_to(amount)?;
+    }
+
+    for test in &args.add_if {
+        if !tests.contains(test) {
+            tests.push(test.clone());
+        }
+    }
+    Ok(tests)
+}
+
+/// Plans a place's own limit, as one change that fails if a rule of the action is edited meanwhile.
+async fn limit(
+    context: &Context<'_>,
+    id: &RuleId,
+    place: &Place,
+    amount: Decimal,
+) -> Result<Plan, CliError> {
+    let org = context.org().await?;
+    let (rule, revision) = get(context, id, context.at_for_change()).await?;
+    let at = At::AtExactly(revision);
+    let request = ActionMatrixRequest::new(Some(org.clone()), at.clone()).with_rules();
+    let matrix = context.api.call(request).await?.matrix;
+
+    let mut rights = matrix.groups.iter().flat_map(|group| &group.rights);
+    let right = rights.find(|right| right.rule.as_ref() == Some(id)).ok_or_else(|| {
+        CliError::Local(format!("rule `{id}` is not in force: name the one that applies now"))
+    })?;
+    let place = locate(context, place).await?;
+    let selection = Selection { group: rule.terms.group.as_str(), right, place: &place };
+    let change =
+        limits::plan(&matrix, &selection, amount, BTreeSet::new()).map_err(CliError::Local)?;
+
+    let mut commands = Vec::new();
+    for (id, request) in change.rules {
+        commands.push(Mutation::Rule { org: org.clone(), id, request }.into_command());
+    }
+    let filter = RuleFilter {
+        allow: Some(rule.terms.allow.to_string()),
+        group: Some(rule.terms.group.clone()),
+        ..RuleFilter::default()
+    };
+    let related = rows::read_all(context.api, &org, filter, at).await?.rows;
+    let reads = related.into_iter().filter_map(as_rule).map(|rule| guard(&rule)).collect();
+
+    let command = Compound { org, commands, attachments: Vec::new() }.into_command();
+    Ok(Plan { reads, ..Plan::from(vec![command]) })
+}
+
+/// Finds the zones and concepts in which a place lies.
+async fn locate(context: &Context<'_>, place: &Place) -> Result<LimitPlace, CliError> {
+    let org = context.org().await?;
+
+    let mut within = Vec::new();
+    let mut pending = vec![place.clone()];
+    while let Some(inner) = pending.pop() {
+        let (zone, concept) = match context.get_at(inner.id(&org), context.at_for_change()).await?.0
+        {
+            Item::Store { store, .. } => (store.zone.clone(), store.concept.clone()),
+            Item::Zone { zone, .. } => (zone.parent.clone(), None),
+            Item::Concept { concept, .. } => (None, concept.parent.clone()),
+            _org => (None, None),
+        };
+        let outer = zone.map(Place::Zone).into_iter().chain(concept.map(Place::Concept));
+        pending.extend(outer.clone());
+        within.extend(outer);
+    }
+    Ok(LimitPlace::new(place.clone(), place.code().to_owned(), within))
+}
+
+/// Makes a change conditional on the rule being as it was read.
+fn guard(rule: &Arc<AccessRule>) -> (ObjectId, Revision) {
+    (Stored::Rule(Arc::clone(rule)).id(), rule.meta.revision)
+}
+
+fn as_rule(object: Object) -> Option<Arc<AccessRule>> {
+    if let Stored::Rule(rule) = Stored::from(object) { Some(rule) } else { None }
 }
 
 /// The rule's places after the edit. They are read only if a time is `local`.
@@ -97,14 +209,8 @@ async fn concerned_by_edit(context: &Context<'_>, args: &EditRule) -> Result<Con
         return Ok(Concerned::at(places));
     }
 
-    let org = context.org().await?;
-    let newest = context.newest().await;
-    let rules = rows::read_at_revision(context.api, &org, RuleFilter::default(), newest).await?;
-    let rule = rules.rows.into_iter().find_map(|row| match Stored::from(row) {
-        Stored::Rule(rule) if rule.id == args.id => Some(rule),
-        _other => None,
-    });
-    Ok(rule.map(|rule| Concerned::at(&rule.terms.at)).unwrap_or_default())
+    let (rule, _) = get(context, &args.id, context.at_for_change()).await?;
+    Ok(Concerned::at(&rule.terms.at))
 }
 
 fn new_list<T: Clone>(given: &[T], clears: bool) -> Option<Vec<T>> {
@@ -131,10 +237,7 @@ async fn list(context: &Context<'_>, args: &ListRules) -> Result<RowsView<RuleLi
 }
 
 async fn show(context: &Context<'_>, id: &RuleId) -> Result<ItemView, CliError> {
-    let Some((rule, at_revision)) = find(context, id, context.at()).await? else {
-        let message = format!("`rule:{id}` not found: see `bailiwick rule list`");
-        return Err(CallError::new(ApiError::NOT_FOUND, message).into());
-    };
+    let (rule, at_revision) = get(context, id, context.at()).await?;
 
     let object = Some((&Stored::Rule(rule)).into());
     let item = ItemRecord { object, details: None, attached: AttachedFields::default() };
@@ -142,17 +245,19 @@ async fn show(context: &Context<'_>, id: &RuleId) -> Result<ItemView, CliError> 
 }
 
 /// Reads a rule, and returns it with the revision of the read.
-async fn find(
+async fn get(
     context: &Context<'_>,
     id: &RuleId,
     at: At,
-) -> Result<Option<(Arc<AccessRule>, Revision)>, CliError> {
+) -> Result<(Arc<AccessRule>, Revision), CliError> {
     let filter = RuleFilter { id: Some(id.clone()), ..RuleFilter::default() };
     let mut reply = rows::read_all(context.api, &context.org().await?, filter, at).await?;
-    Ok(match reply.rows.pop().map(Stored::from) {
-        Some(Stored::Rule(rule)) => Some((rule, reply.revision)),
-        _missing => None,
-    })
+
+    let Some(rule) = reply.rows.pop().and_then(as_rule) else {
+        let message = format!("`rule:{id}` not found: see `bailiwick rule list`");
+        return Err(CallError::new(ApiError::NOT_FOUND, message).into());
+    };
+    Ok((rule, reply.revision))
 }
 
 impl Render for RuleList {

@@ -252,15 +252,33 @@ fn user_group(verb: &UserGroupVerb) -> Option<String> {
 /// The period of a rule can count from the time of the attempt.
 fn rule(verb: &RuleVerb) -> Option<String> {
     Some(match verb {
-        RuleVerb::Set { id, group, allow, limits } => {
+        RuleVerb::Set(NewRule { id, group, allow, limits }) => {
             record!("Set", "id": id, "group": group, "allow": allow, "limits": limits)
         }
-        RuleVerb::Edit(args) => {
-            let EditRule { id, group, allow, limits, no_if, no_except_place, no_from, no_until } =
-                args;
-            record!("Edit",
+        RuleVerb::Create(NewRule { id, group, allow, limits }) => {
+            record!("Create", "id": id, "group": group, "allow": allow, "limits": limits)
+        }
+        RuleVerb::Edit(EditRule {
+            id,
+            group,
+            allow,
+            limits,
+            up_to,
+            add_if,
+            remove_if,
+            no_if,
+            no_except_place,
+            no_from,
+            no_until,
+        }) => {
+            let record = record!("Edit",
                 "id": id, "group": group, "allow": allow, "limits": limits, "no_if": no_if,
-                "no_except_place": no_except_place, "no_from": no_from, "no_until": no_until)
+                "no_except_place": no_except_place, "no_from": no_from, "no_until": no_until);
+            let record = with_flag(record, "up_to", &up_to.map(|amount| amount.to_string()));
+            with_list(with_list(record, "add_if", add_if), "remove_if", remove_if)
+        }
+        RuleVerb::Limit { id, place, up_to } => {
+            record!("Limit", "id": id, "place": place, "up_to": up_to.to_string())
         }
         // The command does not depend on the time or on the current state.
         RuleVerb::Remove { .. } => return None,

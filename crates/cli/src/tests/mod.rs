@@ -41,6 +41,7 @@ mod reassignment;
 mod reports;
 mod request_ids;
 mod reviews;
+mod rule_edits;
 mod rule_files;
 mod rule_reports;
 mod rules;

@@ -1,0 +1,76 @@
+//! Changes of one limit or one test of a rule.
+
+use super::assert_has;
+use super::in_acme::{done, run};
+use super::words::shop;
+use crate::exit::Exit;
+use crate::testing::Fake;
+
+fn tests_of(fake: &Fake, rule: &str) -> Vec<String> {
+    fake.org("acme").rules.get(rule).unwrap().terms.tests.iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn create_never_replaces_a_rule() {
+    let fake = shop();
+    done(&fake, "rule create till-void --group Cashiers --allow sale/void");
+
+    let seen = run(&fake, "rule create till-discount --group Cashiers --allow discount/apply");
+    assert_eq!(seen.exit, Exit::Failed);
+    assert_eq!(tests_of(&fake, "till-discount"), ["resource.percent in 0..10"]);
+}
+
+#[test]
+fn one_test_changes_and_the_others_stay() {
+    let fake = shop();
+    done(&fake, "rule edit till-discount --add-if 'creator != subject' --add-if 'store is open'");
+    done(&fake, "rule edit till-discount --up-to 20 --remove-if 'store is open'");
+    assert_eq!(
+        tests_of(&fake, "till-discount"),
+        ["resource.percent in 0..20", "creator != subject"]
+    );
+
+    assert_has(
+        &run(&fake, "rule edit till-discount --remove-if 'store is open'").stderr,
+        "has no test",
+    );
+    assert_has(&run(&fake, "rule edit any-discount --up-to 5").stderr, "no single highest amount");
+    assert_eq!(
+        run(&fake, "rule edit till-discount --up-to 5 --place zone:north").exit,
+        Exit::Usage
+    );
+}
+
+#[test]
+fn an_edit_does_not_undo_one_that_it_has_not_seen() {
+    for edit in
+        ["edit till-discount --up-to 20", "limit till-discount --place zone:north --up-to 20"]
+    {
+        let fake = shop();
+        let earlier = fake.state.borrow().clone();
+        done(&fake, "rule edit till-discount --add-if 'creator != subject'");
+        fake.behind.set(Some(earlier));
+
+        assert_has(&run(&fake, &format!("rule {edit} --at local")).stderr, "conflict");
+        assert_eq!(tests_of(&fake, "till-discount").len(), 2);
+    }
+}
+
+#[test]
+fn a_place_gets_its_own_limit_in_one_change() {
+    let fake = shop();
+    done(&fake, "user edit kit --place org");
+    let may = |store: &str, percent: u32| {
+        let check = format!("check kit discount/apply percent={percent} --place {store}");
+        run(&fake, &check).exit == Exit::Done
+    };
+
+    let before = fake.revision();
+    done(&fake, "rule limit till-discount --place store:north-7 --up-to 5");
+    assert_eq!(fake.revision().0, before.0 + 1);
+    done(&fake, "rule limit till-discount --place zone:north --up-to 30");
+
+    assert!(may("north-7", 5) && !may("north-7", 6));
+    assert!(may("north-8", 30) && !may("north-8", 31));
+    assert!(may("east-1", 10) && !may("east-1", 11));
+}
