@@ -293,6 +293,12 @@ pub struct Override {
     pub meta: Meta,
 }
 
+impl Override {
+    /// The duration that ends break-glass access. Like a start, that needs no approval.
+    #[doc(hidden)]
+    pub const ENDING_MS: u64 = 1;
+}
+
 /// The settings of an org, and the issuers whose tokens it trusts. An org whose settings all have
 /// their defaults has no such record: planning removes a blank one.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]

@@ -119,10 +119,12 @@ pub(super) fn break_glass(
         allocate_until(draft, store, existing, &group, until)?;
     }
 
-    draft.warn(format!(
-        "access group `{group}` expires automatically after {} minutes",
-        (until.0 - draft.now().0).div_ceil(60_000)
-    ));
+    if lasts_ms != Override::ENDING_MS {
+        draft.warn(format!(
+            "access group `{group}` expires automatically after {} minutes",
+            (until.0 - draft.now().0).div_ceil(60_000)
+        ));
+    }
     Ok(())
 }
 

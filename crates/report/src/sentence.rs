@@ -16,6 +16,7 @@ use bailiwick_model::moment::{describe_day, describe_end, moment};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::Name;
 use bailiwick_model::object::CredentialKind;
+use bailiwick_model::people::Override;
 use bailiwick_model::permission::ModuleGrant;
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::reassignment::{Reassignment, Transferable};
@@ -271,6 +272,9 @@ impl Writer<'_> {
             }
             Command::PutAllocations { rows, .. } => {
                 format!("allocate access groups to {}", counted(rows.len() as u64, "store"))
+            }
+            Command::BreakGlass { stores, lasts_ms: Override::ENDING_MS, .. } => {
+                format!("end the break-glass access of {}", self.stores(stores))
             }
             Command::BreakGlass { stores, group, lasts_ms, .. } => format!(
                 "give {} break-glass access as {} for {}",

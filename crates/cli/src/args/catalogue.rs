@@ -238,6 +238,14 @@ pub enum GroupVerb {
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },
+    /// End a store's break-glass access, which restores its previous allocation (requires --reason)
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-group end-break-glass north-7 --reason 'repaired'"
+    )]
+    EndBreakGlass {
+        /// Store code
+        store: String,
+    },
 }
 
 /// The filter and the row limit of a list that has built-in objects.

@@ -37,6 +37,9 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Actio
                 Ok(Plan { reads, ..Plan::from(vec![command]) })
             })
         }
+        GroupVerb::EndBreakGlass { store } => {
+            Action::plan(super::platform::end_break_glass(context, store))
+        }
         GroupVerb::Deactivate { group } => Action::command(async {
             Ok(Command::DeactivateGroup { org: context.org().await?, group: group.as_str().into() })
         }),

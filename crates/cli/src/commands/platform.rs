@@ -5,8 +5,8 @@ use std::path::Path;
 use bailiwick_admin::catalogue::{self, CatalogueError};
 use bailiwick_admin::results::item::ItemView;
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::object::Platform;
+use bailiwick_policy::ids::{ObjectId, Revision, StoreCode};
+use bailiwick_policy::object::{Override, Platform};
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{ApiError, At};
 use serde::Serialize;
@@ -19,20 +19,17 @@ use crate::context::{Context, read, selection};
 use crate::escape::safe_json_lines;
 use crate::exit::CliError;
 use crate::input::document::read_document;
-use crate::input::{file_error, read_sets};
+use crate::input::{build, file_error, read_sets};
 use crate::output::render::{Render, Text};
-use crate::write::action::Action;
+use crate::write::action::{Action, Plan};
 
 /// The command for an allocation that ends by itself. It needs a reason.
 pub(crate) async fn break_glass(
     context: &Context<'_>,
     args: &BreakGlass,
 ) -> Result<Vec<Command>, CliError> {
-    if context.common.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
-        return Err(CliError::Usage(
-            "break-glass requires a reason: pass --reason TEXT".to_owned(),
-        ));
-    }
+    require_reason(context)?;
+
     let stores: Vec<String> =
         args.stores.iter().map(|text| text.trim_start_matches("store:").to_owned()).collect();
     let stores = values("store", &stores)?;
@@ -46,6 +43,35 @@ pub(crate) async fn break_glass(
         Some(selector) => selection::commands(context, selector, command).await,
         None => Ok(vec![command(context.org().await?, stores)]),
     }
+}
+
+/// Shortens a store's break-glass access so that it expires at once.
+pub(super) async fn end_break_glass(context: &Context<'_>, store: &str) -> Result<Plan, CliError> {
+    require_reason(context)?;
+    let org = context.org().await?;
+    let store: StoreCode = build::value("store", store.trim_start_matches("store:"))?;
+
+    let id = ObjectId::Store(org.clone(), store.clone());
+    let (Item::Store { over: Some(running), .. }, _) =
+        context.get_at(id, context.at_for_change()).await?
+    else {
+        return Err(CliError::Local(format!("store `{store}` has no break-glass access")));
+    };
+
+    let reads = vec![(ObjectId::Override(org.clone(), store.clone()), running.meta.revision)];
+    let group = GroupRef::from(running.group.as_str());
+    let command =
+        Command::BreakGlass { org, stores: vec![store], group, lasts_ms: Override::ENDING_MS };
+    Ok(Plan { reads, ..Plan::from(vec![command]) })
+}
+
+fn require_reason(context: &Context<'_>) -> Result<(), CliError> {
+    if context.common.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
+        return Err(CliError::Usage(
+            "break-glass requires a reason: pass --reason TEXT".to_owned(),
+        ));
+    }
+    Ok(())
 }
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a CatalogueVerb) -> Action<'a> {

@@ -64,9 +64,9 @@ const IMMEDIATE: &str = "audit/retention catalogue cluster credential/create/aud
     credential/revoke follower/revoke org/create proposal";
 
 /// The other changes that cannot be scheduled.
-const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \
-    directory/create directory/rotate-key follower/create follower/enrol follower/rotate-key \
-    review schedule/cancel undo user/erase user/invite";
+const UNSCHEDULABLE: &str = "access-group/end-break-glass application/rotate-key break-glass \
+    credential/create directory/create directory/rotate-key follower/create follower/enrol \
+    follower/rotate-key review schedule/cancel undo user/erase user/invite";
 
 const ALL_FLAGS: &[&str] = &["dry_run", "propose", "propose_for", "when"];
 const DEFERRING_FLAGS: &[&str] = &["propose", "propose_for", "when"];

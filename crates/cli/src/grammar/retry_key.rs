@@ -199,6 +199,7 @@ fn access_group(verb: &GroupVerb) -> Option<String> {
             "narrowings": narrowings, "widen": widen),
         GroupVerb::Deactivate { group } => record!("Deactivate", "group": group),
         GroupVerb::Reactivate { group } => record!("Reactivate", "group": group),
+        GroupVerb::EndBreakGlass { store } => record!("EndBreakGlass", "store": store),
         GroupVerb::List { .. }
         | GroupVerb::Show { .. }
         | GroupVerb::Stores { .. }

@@ -586,3 +586,28 @@ fn tests_see_a_change_that_the_answering_node_still_lacks() {
     super::done(&fake, &format!("test {tests}"));
     assert_ne!(bailiwick(&fake, &format!("test {tests} --at local")).exit, Exit::Done);
 }
+
+#[test]
+fn ending_break_glass_access_restores_the_allocation_also_after_an_extension() {
+    let fake = Fake::acme();
+    for hours in [1, 2] {
+        done(
+            &fake,
+            &format!(
+                "--org acme access-group break-glass north-7 --group Admin --for {hours}h --reason x"
+            ),
+        );
+    }
+    let ended = done(&fake, "--org acme access-group end-break-glass north-7 --reason repaired");
+    assert!(
+        ended.stdout.contains("end the break-glass access") && ended.stderr.is_empty(),
+        "{ended:?}"
+    );
+
+    let fake = fake.later(1);
+    fake.apply_time_limits();
+    assert_eq!(fake.org("acme").stores["north-7"].group, None);
+    let again =
+        bailiwick(&fake, "--org acme access-group end-break-glass north-7 --reason repaired");
+    assert!(again.stderr.contains("has no break-glass access"), "{again:?}");
+}
