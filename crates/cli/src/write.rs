@@ -29,7 +29,8 @@ use bailiwick_rpc::call::OutcomeRequest;
 
 use self::backend::preview_at_least;
 pub use self::outcome::{
-    BatchProgress, ChangeResult, Refusal, Scheduled, WriteResult, exit_code, serialize_outcome,
+    BatchProgress, ChangeResult, Refusal, Scheduled, Summary, WriteResult, exit_code,
+    serialize_outcome,
 };
 pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
@@ -94,7 +95,16 @@ pub(crate) async fn execute(
         }
         _ => Precondition::None,
     };
+
     let base_id = context.request_id().await?;
+    // A policy file is described by its impact, and a retry reports what its first attempt did.
+    let may_be_retry = context.common.request_id.is_some() && context.scheduling.is_none();
+    let summary = if show_impact || may_be_retry {
+        Summary::default()
+    } else {
+        Summary::new(context, commands, base_id.made_at(), out).await
+    };
+
     let commands = wrap_all(context, commands)?;
     context.writable()?;
     let submission = Submission {
@@ -124,6 +134,7 @@ pub(crate) async fn execute(
         proposals: context.proposing.map(|_| submitted.proposals),
         scheduled: Scheduled::new(context, submitted.schedules),
         impact: show_impact.then(|| preview.map(|preview| ImpactReport::from(&preview.impact))),
+        summary,
     })))
 }
 

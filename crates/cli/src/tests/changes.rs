@@ -38,9 +38,10 @@ fn a_write_prints_revision_and_receipt() {
     let fake = Fake::acme();
     let next = fake.state.borrow().revision.0 + 1;
     let seen = bailiwick(&fake, "allocate --group Instore north-7 east-1");
+    let summary = "done: allocate Instore to east-1 and north-7";
     assert_eq!(
         (seen.exit, seen.stdout),
-        (Exit::Done, format!("revision {next} · receipt test.1.{next}\n"))
+        (Exit::Done, format!("revision {next} · receipt test.1.{next}\n{summary}\n"))
     );
     let again = bailiwick(&fake, "allocate --group Instore north-7 --json");
     assert_eq!(

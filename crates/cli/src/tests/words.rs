@@ -128,3 +128,15 @@ fn a_policy_test_takes_the_same_spelling() {
     let report = done(&fake, &format!("policy test {} --json", file(&fake, "t.yaml", tests)));
     assert_eq!(report.field("tests"), "3");
 }
+
+#[test]
+fn a_change_says_what_it_did_after_the_receipt_that_scripts_read() {
+    let fake = shop();
+    let printed = done(&fake, "user-group members add Supervisors kit").stdout;
+    let lines = Vec::from_iter(printed.lines());
+
+    assert!(lines[0].starts_with(&format!("revision {} · receipt ", fake.revision())), "{printed}");
+    assert_eq!(lines[1..], ["done: add kit to Supervisors"]);
+    assert_eq!(done(&fake, "user-group members add Supervisors kit").stdout.lines().count(), 1);
+    assert_has(&done(&fake, "user suspend kit --when 2h").stdout, "\nscheduled: suspend ");
+}

@@ -3,7 +3,8 @@
 use bailiwick_admin::backend::SubmitOutcome;
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::results::time::Timestamp;
-use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{RequestId, Revision, Tick};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_rpc::api::{Receipt, RejectionBody};
 use serde::{Serialize, Serializer};
@@ -11,8 +12,13 @@ use serde::{Serialize, Serializer};
 use super::rejection::{RejectionJson, rejection};
 use crate::context::Context;
 use crate::exit::Exit;
+use crate::output::out::Out;
 use crate::output::render::{Render, Text};
+use crate::output::sentence::{self, Names};
 use crate::write::widening::note_warnings;
+
+/// How many batches of a change are described.
+const COMMANDS_DESCRIBED_MAX: usize = 3;
 
 /// An outcome in `--json` output.
 #[derive(Serialize)]
@@ -106,6 +112,48 @@ pub struct WriteResult {
     /// Absent unless the subcommand reports an impact; `null` if that isn't known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub impact: Option<Option<ImpactReport>>,
+    #[serde(skip)]
+    pub summary: Summary,
+}
+
+/// What a change does, in words.
+#[derive(Debug, Default)]
+pub struct Summary {
+    lines: Vec<String>,
+    /// Programs read the receipt from the first line, so only a terminal gets the summary first.
+    is_first: bool,
+}
+
+impl Summary {
+    /// Describes commands before they are sent, while the objects that they remove have names.
+    pub(crate) async fn new(
+        context: &Context<'_>,
+        commands: &[Command],
+        now: Tick,
+        out: &Out<'_>,
+    ) -> Self {
+        let described = commands.get(..COMMANDS_DESCRIBED_MAX).unwrap_or(commands);
+        let is_first = out.columns.is_some();
+
+        let mut names = Names::new();
+        if is_first && !out.json {
+            let mentioned = described.iter().flat_map(sentence::mentioned).collect();
+            names = sentence::look_up(context.api, mentioned, &context.at()).await;
+        }
+
+        let status = match (context.proposing, context.scheduling) {
+            (Some(_), _) => "proposed",
+            (None, Some(_)) => "scheduled",
+            (None, None) => "done",
+        };
+        let describe =
+            |command| format!("{status}: {}", sentence::instruction(command, &names, now));
+        let mut lines = Vec::from_iter(described.iter().map(describe));
+        if commands.len() > described.len() {
+            lines.push(format!("and {} more", commands.len() - described.len()));
+        }
+        Self { lines, is_first }
+    }
 }
 
 /// The due time of a scheduled change, and its schedules. A proposal has none until it is approved.
@@ -134,7 +182,15 @@ pub struct BatchProgress {
 
 impl WriteResult {
     pub fn new(outcome: SubmitOutcome, request_id: RequestId) -> Self {
-        Self { outcome, request_id, proposals: None, scheduled: None, progress: None, impact: None }
+        Self {
+            outcome,
+            request_id,
+            proposals: None,
+            scheduled: None,
+            progress: None,
+            impact: None,
+            summary: Summary::default(),
+        }
     }
 }
 
@@ -143,7 +199,14 @@ impl Render for WriteResult {
         match &self.outcome {
             SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
                 let unchanged = if *changed { "" } else { "nothing to change · " };
-                text.line(format!("{unchanged}revision {revision} · receipt {receipt}"));
+                let mut lines = if *changed { self.summary.lines.clone() } else { Vec::new() };
+                let position = if self.summary.is_first { lines.len() } else { 0 };
+                lines.insert(
+                    position,
+                    format!("{unchanged}revision {revision} · receipt {receipt}"),
+                );
+
+                text.lines(lines);
                 note_warnings(text, warnings);
             }
             SubmitOutcome::Rejected(body) => text.note(rejection(body)),
