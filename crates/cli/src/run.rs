@@ -15,6 +15,7 @@ use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
 use crate::files::{self, export, import};
 use crate::grammar::retry_key::retry_key;
+use crate::output::irreversible::{IRREVERSIBLE, is_irreversible};
 use crate::output::out::Out;
 use crate::reports::{audit, denies, watch};
 use crate::write::action::{Action, Change, Download, Follow, Plan};
@@ -87,7 +88,13 @@ pub(crate) async fn preview(
 
             let mut preview = write::dry_run(context, &plan.commands).await?;
             preview.0.warnings.extend(plan.warnings);
-            out.report(&preview)
+
+            let exit = out.report(&preview)?;
+            let is_final = |command| is_irreversible(command, &preview.0);
+            if exit == Exit::Done && !out.json && plan.commands.iter().any(is_final) {
+                out.note(IRREVERSIBLE)?;
+            }
+            Ok(exit)
         }
         Action::Import(args) => {
             let (result, _) = import::import(context, args, true, out).await?;

@@ -117,7 +117,7 @@ pub enum ApplicationVerb {
         #[arg(long, value_name = "ID")]
         external_id: Option<String>,
     },
-    /// Remove an application and its keys; the ID cannot be reused
+    /// Remove an application and its keys; this cannot be undone, and the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview application remove erp")]
     Remove {
         /// Application ID
@@ -129,7 +129,8 @@ pub enum ApplicationVerb {
     /// Manage an application's roles
     #[command(subcommand, arg_required_else_help = true)]
     Roles(ApplicationRoles),
-    /// Create a new key, printed once, and revoke the older keys immediately or after --overlap
+    /// Create a new key, printed once, and revoke the older keys immediately or after --overlap;
+    /// this cannot be undone
     #[command(
         after_help = "Example:\n  bailiwick --dev application rotate-key erp --overlap 2h --key-ttl 90d"
     )]

@@ -260,7 +260,7 @@ Examples:
         #[command(flatten)]
         sure: Sure,
     },
-    /// Remove a node permanently; its ID cannot be reused
+    /// Remove a node; this cannot be undone, and its ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev cluster remove 3 --reason 'disk failed'")]
     Remove {
         /// Member name or node ID
@@ -348,7 +348,7 @@ pub enum CredentialVerb {
         #[arg(long, required = true, action = clap::ArgAction::Set, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
         allow_search: bool,
     },
-    /// Permanently revoke a credential and the invitations created with it
+    /// Revoke a credential and the invitations created with it; this cannot be undone
     #[command(
         after_help = "Example:\n  bailiwick --dev credential revoke gateway-1 --reason 'laptop lost'"
     )]

@@ -67,7 +67,8 @@ pub enum DirectoryVerb {
         #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
         places: Vec<Place>,
     },
-    /// Create a new key, and revoke the older keys immediately or after --overlap
+    /// Create a new key, and revoke the older keys immediately or after --overlap; this cannot be
+    /// undone
     #[command(
         after_help = "Example:\n  bailiwick --dev directory rotate-key okta --overlap 1d --token-out okta-2.token"
     )]
@@ -96,7 +97,7 @@ pub enum DirectoryVerb {
         /// Directory ID
         id: String,
     },
-    /// Remove a directory and revoke its keys; the ID cannot be reused
+    /// Remove a directory and revoke its keys; this cannot be undone, and the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview directory remove okta --unlink")]
     Remove {
         /// Directory ID

@@ -77,7 +77,8 @@ pub enum FollowerVerb {
         #[arg(long, value_name = "FILE")]
         token_out: Option<PathBuf>,
     },
-    /// Permanently end the old keys of the followers that have connected with their newest key
+    /// End the old keys of the followers that have connected with their newest key; this cannot be
+    /// undone
     #[command(after_help = "Example:\n  bailiwick --dev follower retire-keys --all")]
     RetireKeys {
         /// Follower IDs
@@ -90,7 +91,7 @@ pub enum FollowerVerb {
         #[arg(long)]
         force: bool,
     },
-    /// Revoke a follower permanently; it deletes its copy at its next contact
+    /// Revoke a follower, which deletes its copy at its next contact; this cannot be undone
     #[command(alias = "remove", after_help = "Example:\n  bailiwick --dev follower revoke north-7")]
     Revoke {
         /// Follower ID

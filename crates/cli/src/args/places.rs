@@ -21,7 +21,8 @@ pub struct Listing {
 /// Subcommands of `org`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum OrgVerb {
-    /// Create an organisation with its first owner and the built-in access groups
+    /// Create an organisation with its first owner and the built-in access groups; this cannot be
+    /// undone
     #[command(
         after_help = "Example:\n  bailiwick --dev org create harbour --name 'Harbour & Field' --owner ada --owner-name 'Ada Voss'"
     )]

@@ -97,7 +97,8 @@ pub enum AuditVerb {
     /// can run this, because the chain covers every organisation
     #[command(after_help = "Example:\n  bailiwick --dev audit verify")]
     Verify,
-    /// Show how long audit log entries are kept, or set it; older entries are deleted permanently
+    /// Show how long audit log entries are kept, or set it; older entries are deleted, which
+    /// cannot be undone
     #[command(
         after_help = "Examples:\n  bailiwick --dev audit retention\n  bailiwick --dev preview audit retention 7y\n  bailiwick --dev audit retention forever"
     )]

@@ -63,7 +63,7 @@ pub enum ReviewVerb {
         #[command(flatten)]
         to: Destination,
     },
-    /// Delete a closed review and its report
+    /// Remove a closed review and its report; this cannot be undone
     #[command(after_help = "Example:\n  bailiwick --dev review delete q4-north")]
     Delete {
         /// Review ID

@@ -142,7 +142,7 @@ pub enum UserVerb {
         #[arg(long = "to", alias = "to-place", value_name = "PLACE", value_parser = parse_place)]
         to_place: Place,
     },
-    /// Remove a user; the ID cannot be reused
+    /// Remove a user; this cannot be undone, and the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview user remove bob")]
     Remove {
         /// User ID

@@ -8,6 +8,8 @@ use bailiwick_policy::outcome::Change;
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_rpc::api::PreviewReply;
 
+pub(crate) const IRREVERSIBLE: &str = "warning: an undo cannot restore all of this access";
+
 /// Whether a change takes away access that an undo can't restore.
 pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
     match command {

@@ -140,3 +140,16 @@ fn a_harmless_guess_never_leads_to_a_destructive_command() {
         assert!(!["remove", "revoke", "undo"].iter().any(|it| suggested.contains(it)), "{message}");
     }
 }
+
+#[test]
+fn the_help_of_an_irreversible_change_says_so() {
+    let irreversible = ["erase", "revoke", "retire-keys", "retention"];
+    let removals =
+        ["user", "application", "directory", "review", "cluster"].map(|it| format!("{it} remove"));
+
+    for (path, command) in leaves().into_iter().filter(|(path, _)| path != "review revoke") {
+        if irreversible.contains(&command.get_name()) || removals.contains(&path) {
+            assert_has(&command.get_about().unwrap().to_string(), "cannot be undone");
+        }
+    }
+}

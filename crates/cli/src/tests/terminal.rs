@@ -366,18 +366,17 @@ fn the_lint_gathers_findings_of_one_kind() {
 }
 
 #[test]
-fn a_warning_comes_before_the_prompt_and_again_in_the_result() {
+fn the_revocation_of_a_follower_warns_beforehand_without_a_prompt() {
     let fake = Fake::acme_at(ClusterVersion::V4);
     done(&fake, "follower create pc --place org");
     let warning = "this revokes follower `pc`";
 
-    let declined = bailiwick_typing(&fake, "credential revoke pc", || Ok("no\n".to_owned()));
-    let (shown, _) = declined.stderr.split_once("Type `yes`").expect("a prompt");
-    assert!(declined.exit == Exit::Failed && shown.contains(warning), "{}", declined.stderr);
+    let tried = done(&fake, "credential revoke pc --dry-run").stderr;
+    assert!(tried.contains(warning) && tried.contains("an undo cannot restore"), "{tried}");
 
-    let accepted =
-        bailiwick_typing(&fake, "credential revoke pc --json", || Ok("yes\n".to_owned()));
-    assert!(accepted.json()["warnings"].to_string().contains(warning), "{}", accepted.stdout);
+    let revoked = bailiwick_typing(&fake, "credential revoke pc --json", || panic!("a prompt"));
+    assert!(revoked.stderr.contains(warning), "{}", revoked.stderr);
+    assert!(revoked.json()["warnings"].to_string().contains(warning), "{}", revoked.stdout);
 }
 
 #[test]

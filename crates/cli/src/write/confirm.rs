@@ -10,7 +10,7 @@ use bailiwick_rpc::call::WhoAmIRequest;
 
 use crate::context::{Context, ReadLine};
 use crate::exit::CliError;
-use crate::output::irreversible::is_irreversible;
+use crate::output::irreversible::{IRREVERSIBLE, is_irreversible};
 use crate::output::out::Out;
 use crate::output::show;
 use crate::write::{self, WriteOptions};
@@ -109,9 +109,7 @@ async fn show_and_ask(
         return Ok(false);
     }
 
-    let ends_follower = reply.warnings.iter().any(|it| it.starts_with(REVOKES_FOLLOWER));
-    let must_confirm =
-        is_interactive(context) && (affects_many(&reply.impact) || (ends_follower && out.bars));
+    let must_confirm = is_interactive(context) && affects_many(&reply.impact);
     if must_confirm || (show_impact && !out.json) {
         let lines = write::impact_lines(reply);
         lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
@@ -124,12 +122,15 @@ async fn show_and_ask(
         }
     }
     if !must_confirm {
+        // Scripts inherit terminals, so this must not become a prompt.
+        let ends_follower = reply.warnings.iter().find(|it| it.starts_with(REVOKES_FOLLOWER));
+        ends_follower.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))?;
         return Ok(false);
     }
 
     note_warnings(&reply.warnings, out)?;
     if commands.iter().any(|command| is_irreversible(command, reply)) {
-        out.note("warning: an undo cannot restore all of this access")?;
+        out.note(IRREVERSIBLE)?;
     }
     ask(context, commands, &show::total(&reply.impact), out).await?;
     Ok(true)
