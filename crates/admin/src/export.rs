@@ -255,6 +255,15 @@ impl ExportTable {
     }
 }
 
+/// Writes rows as CSV in which a spreadsheet reads no cell as a formula.
+pub fn rows_to_csv(rows: &[Vec<String>]) -> Result<Vec<u8>, CsvError> {
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    for row in rows {
+        writer.write_record(row.iter().map(|text| cell::encode(text).into_owned()))?;
+    }
+    writer.into_inner().map_err(|error| CsvError(error.into_error().into()))
+}
+
 type TemporaryPlaces<'a> = HashMap<&'a UserId, &'a [TemporaryPlace]>;
 
 /// A user with only the permanent places, if they have others. An import would make those

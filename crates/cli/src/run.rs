@@ -27,6 +27,12 @@ pub(crate) async fn subcommand(
     subcommand: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
+    if context.common.csv && context.common.json {
+        return Err(CliError::Usage(
+            "--csv cannot be used with --json: choose one format".to_owned(),
+        ));
+    }
+
     let pinned = as_of::pin(context, subcommand).await?;
     for note in pinned.iter().flat_map(|pinned| &pinned.notes) {
         out.note(note)?;
@@ -63,6 +69,9 @@ pub(crate) async fn subcommand(
             out.report(&outcome)
         }
         Action::Download(what) => download(context, what, out).await,
+        Action::Follow(_) if context.common.csv => {
+            Err(CliError::Usage("--csv cannot be used with a stream: use --json".to_owned()))
+        }
         Action::Follow(Follow::Changes(args)) => watch::watch(context, args, out).await,
         Action::Follow(Follow::Denies(args)) => denies::follow(context, args, out).await,
         Action::Follow(Follow::Notices(args)) => {

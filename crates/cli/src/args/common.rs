@@ -45,6 +45,9 @@ pub struct Common {
     /// Print output as JSON
     #[arg(long, global = true)]
     pub json: bool,
+    /// Print a table as CSV
+    #[arg(long, global = true)]
+    pub csv: bool,
     /// Reject any command that would make a change
     #[arg(long, global = true)]
     pub read_only: bool,

@@ -20,6 +20,8 @@ pub struct Out<'a> {
     pub stderr: &'a mut dyn Write,
     /// Whether results are printed as JSON.
     pub json: bool,
+    /// Whether tables are printed as CSV.
+    pub csv: bool,
     /// Whether standard error is a terminal, so that a progress bar can be drawn.
     pub bars: bool,
     /// The width of the terminal that results go to. None if they go to a file or another program,
@@ -43,7 +45,7 @@ impl Out<'_> {
         } else {
             let mut text = Text::default();
             result.render(&mut text);
-            self.text(&text)?;
+            self.text(&if self.csv { text.into_csv()? } else { text })?;
         }
         for remark in result.remarks() {
             self.note(&remark)?;
@@ -322,6 +324,7 @@ mod tests {
                 stdout: &mut stdout,
                 stderr: &mut stderr,
                 json: false,
+                csv: false,
                 bars: false,
                 columns,
                 again: String::new(),
@@ -344,6 +347,7 @@ mod tests {
             stdout: &mut stdout,
             stderr: &mut stderr,
             json: false,
+            csv: false,
             bars: false,
             columns: None,
             again,

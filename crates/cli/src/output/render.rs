@@ -5,6 +5,7 @@
 //! [`Out::report`](crate::output::out::Out::report); the console uses [`to_lines`](crate::output::out::to_lines).
 //! Handlers receive an `Out` only for progress messages, prompts and streams.
 
+use bailiwick_admin::export::rows_to_csv;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -76,8 +77,50 @@ impl Text {
         self.blocks.push(Block::Table { header, rows: rows.into_iter().collect() });
     }
 
+    /// Combines the tables into one CSV, and turns the lines around them into notes. A text without
+    /// a table stays as it is.
+    pub fn into_csv(self) -> Result<Self, CliError> {
+        let mut columns: Vec<String> = Vec::new();
+        for block in &self.blocks {
+            let Block::Table { header, .. } = block else { continue };
+            let new = Vec::from_iter(header.iter().filter(|it| !columns.contains(it)).cloned());
+            columns.extend(new);
+        }
+        if columns.is_empty() {
+            return Ok(self);
+        }
+
+        let mut all = vec![columns.clone()];
+        let mut notes = Vec::new();
+        for block in self.blocks {
+            match block {
+                Block::Table { header, rows } => {
+                    all.extend(rows.iter().map(|row| spread(row, &header, &columns)));
+                }
+                Block::Line(line) if line.is_empty() => {}
+                Block::Line(line) => notes.push(Block::Note(line)),
+                other => notes.push(other),
+            }
+        }
+
+        let csv = rows_to_csv(&all).map_err(|error| CliError::Local(error.to_string()))?;
+        let csv = Block::Raw(String::from_utf8_lossy(&csv).into_owned());
+        Ok(Self { blocks: std::iter::once(csv).chain(notes).collect() })
+    }
+
     /// Adds a message that is not part of the result, so that scripts don't see it.
     pub fn note(&mut self, note: impl Into<String>) {
         self.blocks.push(Block::Note(note.into()));
     }
+}
+
+/// Puts a row's cells under `columns`, which include those of its header.
+fn spread(row: &[String], header: &[String], columns: &[String]) -> Vec<String> {
+    // Two columns of a table can have one title.
+    if header == columns && row.len() == columns.len() {
+        return row.to_vec();
+    }
+
+    let cell = |column: &String| row.get(header.iter().position(|it| it == column)?).cloned();
+    columns.iter().map(|column| cell(column).unwrap_or_default()).collect()
 }

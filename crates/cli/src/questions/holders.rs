@@ -60,9 +60,6 @@ pub(crate) async fn request(
     context: &Context<'_>,
     args: &WhoCan,
 ) -> Result<HoldersRequest, CliError> {
-    if args.csv && context.common.json {
-        return Err(CliError::Usage("--csv cannot be used with --json".to_owned()));
-    }
     let (action, resource) = action_and_resource(context, &args.asked).await?;
     Ok(HoldersRequest {
         org: Some(context.org().await?),

@@ -319,6 +319,7 @@ fn progress<'a>(
         stdout: content,
         stderr: notes,
         json,
+        csv: false,
         bars: false,
         columns: Some(request.columns),
         again: String::new(),

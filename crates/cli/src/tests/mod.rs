@@ -201,6 +201,7 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
         stdout: &mut stdout,
         stderr: &mut stderr,
         json: cli.common.json,
+        csv: cli.common.csv,
         bars: terminal.is_some(),
         columns: None,
         again: String::new(),

@@ -223,6 +223,7 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
             stdout: &mut stdout,
             stderr: &mut stderr,
             json: true,
+            csv: false,
             bars: false,
             columns: None,
             again: String::new(),

@@ -140,3 +140,24 @@ fn a_change_says_what_it_did_after_the_receipt_that_scripts_read() {
     assert_eq!(done(&fake, "user-group members add Supervisors kit").stdout.lines().count(), 1);
     assert_has(&done(&fake, "user suspend kit --when 2h").stdout, "\nscheduled: suspend ");
 }
+
+#[test]
+fn every_table_can_be_csv() {
+    let fake = shop();
+    done(&fake, "store edit east-1 --name '=1+1, Cromer'");
+    let stores = done(&fake, "store list --csv").stdout;
+    assert!(stores.starts_with("code,name,") && stores.lines().count() == 4, "{stores}");
+    assert_has(&stores, "east-1,\"'=1+1, Cromer\",");
+
+    // These have several tables, or lines around one.
+    for command in
+        ["what-can kit", "rule list", "audit list", "policy lint", "policy matrix actions"]
+    {
+        let csv = done(&fake, &format!("{command} --csv")).stdout;
+        let commas =
+            |line: &str| line.split('"').step_by(2).collect::<String>().matches(',').count();
+        let widths = std::collections::BTreeSet::from_iter(csv.lines().map(commas));
+        assert!(widths.len() == 1 && !widths.contains(&0), "{command}: {csv}");
+    }
+    assert_eq!(run(&fake, "store list --csv --json").exit, Exit::Usage);
+}
