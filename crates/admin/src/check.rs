@@ -147,8 +147,8 @@ pub fn unknown_target(
     let subject_is_place = subject.starts_with("till:") || subject.starts_with("store:");
     match (reason, place) {
         ("action_unknown", _) => Some(
-            "the entity has no such action, or no row matches: see `entity actions show` and \
-             `rule list`"
+            "the entity has no such action, or no row matches: see `rule list` and \
+             `access-control entity actions show`"
                 .to_owned(),
         ),
         ("module_unknown", _) => {

@@ -101,7 +101,7 @@ impl Content {
             Self::Html => "if it was downloaded, check the address and whether it needs a sign-in",
             Self::LfsPointer => "fetch its content with `git lfs pull`",
             Self::Archive(_) => "extract it first",
-            Self::PolicyExport(_) => "apply it with `bailiwick apply`",
+            Self::PolicyExport(_) => "apply it with `bailiwick policy apply`",
             Self::Workbook => "import it with `bailiwick import`",
             Self::Xml | Self::Json | Self::Document(_) | Self::Binary => {
                 "check that it is the right file"

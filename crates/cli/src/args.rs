@@ -82,7 +82,7 @@ Exit codes:
   3  denied
   4  indeterminate
   5  outcome unknown
-  6  differences found (`diff --exit-code`)
+  6  differences found (`policy diff --exit-code`)
   7  applied, but not yet at every follower (`--wait-for-followers`)
 
 Example:
@@ -127,7 +127,7 @@ pub enum Verb {
     /// List, show and cancel the changes that were scheduled with --when
     #[command(after_help = "\
 Examples:
-  bailiwick --dev suspend zone north --when '31 December 24:00 America/Chicago'
+  bailiwick --dev zone suspend north --when '31 December 24:00 America/Chicago'
   bailiwick --dev schedule list")]
     Schedule(Schedule),
     /// Open the console with a five-minute guided tour of the demo organisation
@@ -135,14 +135,14 @@ Examples:
     Tour,
     /// Generate a shell completion script
     #[command(
-        after_help = "Example:\n  bailiwick completions bash > /etc/bash_completion.d/bailiwick"
+        after_help = "Example:\n  bailiwick setup completions bash > /etc/bash_completion.d/bailiwick"
     )]
     Completions {
         /// Shell to generate the script for
         shell: Shell,
     },
     /// Generate the man pages
-    #[command(after_help = "Example:\n  bailiwick man /usr/local/share/man/man1")]
+    #[command(after_help = "Example:\n  bailiwick setup man /usr/local/share/man/man1")]
     Man {
         /// Directory to write the pages to
         dir: PathBuf,
@@ -173,7 +173,7 @@ Examples:
     Explain(Question),
     /// Allocate an access group to stores, or return them to the default group
     #[command(
-        after_help = "Examples:\n  bailiwick --dev allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev allocate --clear north-7"
+        after_help = "Examples:\n  bailiwick --dev store allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev store allocate --clear north-7"
     )]
     Allocate(Allocate),
     /// Manage the default access group, which stores without an allocation inherit
@@ -260,7 +260,7 @@ Examples:
     /// Allocate an access group to stores temporarily, then revert automatically (requires
     /// --reason)
     #[command(
-        after_help = "Example:\n  bailiwick --dev break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
+        after_help = "Example:\n  bailiwick --dev access-group break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
     )]
     BreakGlass(BreakGlass),
     /// Manage the platform catalogue shared by all organisations: standard permission sets,
@@ -287,7 +287,7 @@ Examples:
     WhatCan(WhatCan),
     /// Compare two subjects' access, including its conditions, at one revision
     #[command(
-        after_help = "Examples:\n  bailiwick --dev compare bob ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
+        after_help = "Examples:\n  bailiwick --dev policy compare bob ann\n  bailiwick --dev policy compare till:north-7/t1 till:north-1/t1 --json"
     )]
     Compare(Compare),
     /// Show a permission matrix as a table, CSV or JSON
@@ -333,15 +333,15 @@ Examples:
   bailiwick --dev import endpoints --resume 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Import(Import),
     /// List the import jobs started on this machine and their progress
-    #[command(after_help = "Example:\n  bailiwick --dev jobs")]
+    #[command(after_help = "Example:\n  bailiwick --dev import jobs")]
     Jobs {
         /// List only the imports into the selected cluster
         #[arg(long)]
         this_cluster: bool,
     },
-    /// Apply a YAML policy file to the organisation (`preview apply FILE` shows the changes first)
+    /// Apply a YAML policy file to the organisation (`policy apply FILE --dry-run` shows the changes first)
     #[command(
-        after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev preview apply acme.yaml --prune\n  bailiwick --dev apply acme.yaml\n  bailiwick --dev apply acme.yaml --expect 3f2a9c"
+        after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev policy apply acme.yaml --prune --dry-run\n  bailiwick --dev policy apply acme.yaml\n  bailiwick --dev policy apply acme.yaml --expect 3f2a9c"
     )]
     Apply(Apply),
     /// Run the access checks in test files, and fail if any decision is unexpected
@@ -360,19 +360,19 @@ Test file format:
       reason: out_of_scope
 
 Examples:
-  bailiwick --dev test access.yaml
-  bailiwick --dev test access.yaml tills.yaml --if 'apply acme.yaml --prune'")]
+  bailiwick --dev policy test access.yaml
+  bailiwick --dev policy test access.yaml tills.yaml --if 'policy apply acme.yaml --prune'")]
     Test(TestFiles),
     /// Export the policy as YAML, or lists of objects as CSV
     #[command(subcommand, arg_required_else_help = true)]
     Export(Export),
     /// Stream changes as they take effect, until interrupted
-    #[command(after_help = "Example:\n  bailiwick --dev watch --json --from 100")]
+    #[command(after_help = "Example:\n  bailiwick --dev audit watch --json --from 100")]
     Watch(Watch),
     /// Tell people about proposals, reviews, expiring access and failed schedules, by email or
     /// webhook, until interrupted
     #[command(
-        after_help = "Example:\n  bailiwick notify --smtp smtp://mail.example.com --mail-from access@example.com --state sent"
+        after_help = "Example:\n  bailiwick audit notify --smtp smtp://mail.example.com --mail-from access@example.com --state sent"
     )]
     Notify(Notify),
     /// Search and export the audit log
@@ -380,7 +380,7 @@ Examples:
     Audit(AuditVerb),
     /// Undo an audit log entry, provided that its objects have not changed since
     #[command(
-        after_help = "Examples:\n  bailiwick --dev preview undo 41\n  bailiwick --dev undo 41 --reason 'wrong zone'"
+        after_help = "Examples:\n  bailiwick --dev undo 41 --dry-run\n  bailiwick --dev undo 41 --reason 'wrong zone'"
     )]
     Undo {
         /// Revision of the audit log entry
@@ -415,20 +415,20 @@ Examples:
     Schedules(ScheduleVerb),
     /// Show how the policy differs between two revisions, or from a policy file
     #[command(
-        after_help = "Examples:\n  bailiwick --dev diff 40 42\n  bailiwick --dev diff --file acme.yaml --prune --exit-code"
+        after_help = "Examples:\n  bailiwick --dev policy diff 40 42\n  bailiwick --dev policy diff --file acme.yaml --prune --exit-code"
     )]
     Diff(Diff),
     /// List recent denials, aggregated across all nodes
-    #[command(after_help = "Example:\n  bailiwick --dev denies --text needs_write --follow")]
+    #[command(after_help = "Example:\n  bailiwick --dev audit denies --text needs_write --follow")]
     Denies(Denies),
     /// Show when grants were last used on any node, to find unused ones
     #[command(
-        after_help = "Examples:\n  bailiwick --dev usage --of user:bob\n  bailiwick --dev usage --unused 90 --json"
+        after_help = "Examples:\n  bailiwick --dev audit usage --of user:bob\n  bailiwick --dev audit usage --unused 90 --json"
     )]
     Usage(Usage),
     /// Find valid but probably mistaken policy in the organisation or in a file
     #[command(
-        after_help = "Examples:\n  bailiwick --dev lint\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
+        after_help = "Examples:\n  bailiwick --dev policy lint\n  bailiwick policy lint endpoints endpoints.tsv --map resource=access_group_resource"
     )]
     Lint(Lint),
     /// Suggest policy from a request log

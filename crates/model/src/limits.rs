@@ -308,7 +308,7 @@ pub const LEEWAY_S_MAX: u32 = 300;
 // limits.md: policy
 pub const HELD_MAX: usize = 1_000;
 
-/// Maximum number of cells in one window of a permission matrix. `bailiwick matrix` reads larger
+/// Maximum number of cells in one window of a permission matrix. `bailiwick policy matrix` reads larger
 /// matrices in several windows.
 // limits.md: policy
 pub const MATRIX_WINDOW_CELLS_MAX: usize = 20_000;
@@ -320,7 +320,7 @@ pub const MATRIX_WINDOW_CELLS_MAX: usize = 20_000;
 pub const MATRIX_WINDOW_BYTES_MAX: usize = 3 * 1024 * 1024;
 
 /// Maximum number of sources per matrix cell, and of places per source, that the console receives.
-/// The rest are only counted. `bailiwick matrix` receives all of them.
+/// The rest are only counted. `bailiwick policy matrix` receives all of them.
 // limits.md: policy
 pub const MATRIX_CELL_ITEMS_MAX: usize = 5;
 

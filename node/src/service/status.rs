@@ -80,7 +80,7 @@ pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
     if view.state.has_misleading_tests() {
         alarms.push(AlarmKind::TestMisleading.alarm(
             "an action table compares a property with a text such as \"subject\", and may permit \
-             more than it appears to: run `bailiwick lint` in each organisation",
+             more than it appears to: run `bailiwick policy lint` in each organisation",
         ));
     }
     alarms

@@ -13,7 +13,7 @@ const UNSET_VALUES: [&str; 2] = ["<no value>", "%!s(<nil>)"];
 
 /// Other kinds of YAML file, by a top-level key, with what to do about them.
 const OTHER_KINDS: [(&str, &str, &str); 4] = [
-    ("tests", "a test file", "run it with `bailiwick test`"),
+    ("tests", "a test file", "run it with `bailiwick policy test`"),
     ("openapi", "an OpenAPI document", "import it with `bailiwick import openapi`"),
     ("swagger", "an OpenAPI document", "import it with `bailiwick import openapi`"),
     ("apiVersion", "a Kubernetes manifest", "render only the template of the file itself"),

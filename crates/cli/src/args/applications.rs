@@ -30,7 +30,7 @@ pub struct KeyFlags {
 pub enum ApplicationVerb {
     /// Register an application; its key is printed once and is not stored
     #[command(
-        after_help = "Example:\n  bailiwick --dev application register erp --name ERP --role exporter --key-ttl 90d"
+        after_help = "Example:\n  bailiwick --dev application create erp --name ERP --role exporter --key-ttl 90d"
     )]
     Register {
         /// Internal ID of the application
@@ -118,7 +118,7 @@ pub enum ApplicationVerb {
         external_id: Option<String>,
     },
     /// Remove an application and its keys; this cannot be undone, and the ID cannot be reused
-    #[command(after_help = "Example:\n  bailiwick --dev preview application remove erp")]
+    #[command(after_help = "Example:\n  bailiwick --dev application remove erp --dry-run")]
     Remove {
         /// Application ID
         id: String,
@@ -154,7 +154,7 @@ pub enum ApplicationVerb {
 pub enum ApplicationRoles {
     /// Replace an application's roles; an application without roles is denied all access
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview application roles set erp exporter"
+        after_help = "Example:\n  bailiwick --dev application roles set erp exporter --dry-run"
     )]
     Set(Bundles),
     /// Assign roles to an application
@@ -171,11 +171,11 @@ pub enum ApplicationRoles {
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EndpointPrivilegeVerb {
     /// List all endpoint privileges
-    #[command(after_help = "Example:\n  bailiwick --dev endpoint-privilege list")]
+    #[command(after_help = "Example:\n  bailiwick --dev role endpoint-privilege list")]
     List,
     /// Always fails, because endpoint privileges are predefined
     #[command(
-        after_help = "Example:\n  bailiwick --dev endpoint-privilege create endpoint.ccadmin.getSites"
+        after_help = "Example:\n  bailiwick --dev role endpoint-privilege create endpoint.ccadmin.getSites"
     )]
     Create {
         /// Endpoint privilege ID

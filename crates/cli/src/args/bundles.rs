@@ -56,12 +56,12 @@ pub enum SetVerb {
     },
     /// Give the holders of a permission set another one instead, in one change
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview permission-set transfer 'Membercare Explore' 'Returns desk'"
+        after_help = "Example:\n  bailiwick --dev permission-set transfer 'Membercare Explore' 'Returns desk' --dry-run"
     )]
     Transfer(Transfer),
     /// Remove a custom permission set
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview permission-set remove 'Returns desk' --force"
+        after_help = "Example:\n  bailiwick --dev permission-set remove 'Returns desk' --force --dry-run"
     )]
     Remove {
         /// Permission set ID or name
@@ -141,10 +141,10 @@ pub enum RoleVerb {
         rights: RightsEdit,
     },
     /// Give the holders of a role another one instead, in one change
-    #[command(after_help = "Example:\n  bailiwick --dev preview role transfer exporter auditor")]
+    #[command(after_help = "Example:\n  bailiwick --dev role transfer exporter auditor --dry-run")]
     Transfer(Transfer),
     /// Remove a custom role
-    #[command(after_help = "Example:\n  bailiwick --dev preview role remove exporter --force")]
+    #[command(after_help = "Example:\n  bailiwick --dev role remove exporter --force --dry-run")]
     Remove {
         /// Role ID or name
         role: String,
@@ -162,7 +162,7 @@ pub enum RoleVerb {
 pub enum ExclusionVerb {
     /// Create or replace an exclusion; those who already violate it keep their access
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview exclusion set vendors --user-group Finance --user-group Marketing"
+        after_help = "Example:\n  bailiwick --dev policy exclusion set vendors --user-group Finance --user-group Marketing --dry-run"
     )]
     Set {
         /// Exclusion ID
@@ -180,12 +180,12 @@ pub enum ExclusionVerb {
         #[arg(long, value_name = "on|off", value_parser = crate::parse::parse_switch, action = clap::ArgAction::Set, num_args = 0..=1, require_equals = true, default_value = "off", default_missing_value = "on")]
         overlapping_places_only: bool,
     },
-    /// List the exclusions; `lint` lists those who violate them
-    #[command(after_help = "Example:\n  bailiwick --dev exclusion list")]
+    /// List the exclusions; `policy lint` lists those who violate them
+    #[command(after_help = "Example:\n  bailiwick --dev policy exclusion list")]
     List,
     /// Remove an exclusion
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview exclusion remove prices-and-payments"
+        after_help = "Example:\n  bailiwick --dev policy exclusion remove prices-and-payments --dry-run"
     )]
     Remove {
         /// Exclusion ID
@@ -198,7 +198,7 @@ pub enum ExclusionVerb {
 pub enum ModuleVerb {
     /// Create a sub-module, or replace its actions
     #[command(
-        after_help = "Example:\n  bailiwick --dev module set Till/Refunds --actions view,create,approve"
+        after_help = "Example:\n  bailiwick --dev org module set Till/Refunds --actions view,create,approve"
     )]
     Set {
         /// MODULE/SUB-MODULE
@@ -208,10 +208,10 @@ pub enum ModuleVerb {
         actions: Actions,
     },
     /// List the sub-modules of the platform and of the organisation
-    #[command(after_help = "Example:\n  bailiwick --dev module list Till")]
+    #[command(after_help = "Example:\n  bailiwick --dev org module list Till")]
     List(CatalogueListing),
     /// Remove a sub-module that no permission set or endpoint names
-    #[command(after_help = "Example:\n  bailiwick --dev module remove Till/Refunds")]
+    #[command(after_help = "Example:\n  bailiwick --dev org module remove Till/Refunds")]
     Remove {
         /// MODULE/SUB-MODULE
         id: String,

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 pub enum ResourceVerb {
     /// Create a resource
     #[command(
-        after_help = "Example:\n  bailiwick --dev resource create 'Gift cards' --description 'issue, redeem, balance'"
+        after_help = "Example:\n  bailiwick --dev endpoint resource create 'Gift cards' --description 'issue, redeem, balance'"
     )]
     Create {
         /// Resource name, which is also its ID
@@ -22,16 +22,16 @@ pub enum ResourceVerb {
         description: String,
     },
     /// List resources; TEXT also matches their endpoints
-    #[command(after_help = "Example:\n  bailiwick --dev resource list points")]
+    #[command(after_help = "Example:\n  bailiwick --dev endpoint resource list points")]
     List(Listing),
     /// Show a resource and its endpoints
-    #[command(after_help = "Example:\n  bailiwick --dev resource show Points")]
+    #[command(after_help = "Example:\n  bailiwick --dev endpoint resource show Points")]
     Show {
         /// Resource name
         name: String,
     },
     /// Remove a resource that has no endpoints
-    #[command(after_help = "Example:\n  bailiwick --dev resource remove 'Gift cards'")]
+    #[command(after_help = "Example:\n  bailiwick --dev endpoint resource remove 'Gift cards'")]
     Remove {
         /// Resource name
         name: String,
@@ -188,7 +188,7 @@ pub enum GroupVerb {
     },
     /// Edit a custom access group; the change applies to every store that uses it
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview access-group edit Kiosk --grant Points=R --grant Customer=none\n  bailiwick --dev access-group edit Kiosk --except 'Points=DELETE /v2/points/{id}' --widen Customer"
+        after_help = "Example:\n  bailiwick --dev access-group edit Kiosk --grant Points=R --grant Customer=none --dry-run\n  bailiwick --dev access-group edit Kiosk --except 'Points=DELETE /v2/points/{id}' --widen Customer"
     )]
     Edit {
         /// Access group ID or name
@@ -211,14 +211,14 @@ pub enum GroupVerb {
     },
     /// Deactivate a custom access group that no store or application uses
     #[command(
-        after_help = "Example:\n  bailiwick --dev access-group deactivate Kiosk --reason 'season is over'"
+        after_help = "Example:\n  bailiwick --dev access-group suspend Kiosk --reason 'season is over'"
     )]
     Deactivate {
         /// Access group ID or name
         group: String,
     },
     /// Reactivate an access group
-    #[command(after_help = "Example:\n  bailiwick --dev access-group reactivate Kiosk")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-group resume Kiosk")]
     Reactivate {
         /// Access group ID or name
         group: String,

@@ -30,7 +30,7 @@ pub struct Allocate {
     #[arg(long = "store", value_name = "STORE")]
     pub stores: Vec<String>,
     /// Use observe mode: requests that the group would deny are permitted, marked `would_deny` and
-    /// listed by `denies`
+    /// listed by `audit denies`
     #[arg(long, requires = "group")]
     pub observe: bool,
     /// Select the stores in this zone and its descendants; a store must match all selectors
@@ -51,20 +51,20 @@ pub struct Allocate {
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum DefaultVerb {
     /// Set the default access group
-    #[command(after_help = "Example:\n  bailiwick --dev default set POS")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-group default set POS")]
     Set {
         /// Access group ID or name
         group: String,
         /// Use observe mode: requests that the group would deny are permitted, marked `would_deny`
-        /// and listed by `denies`
+        /// and listed by `audit denies`
         #[arg(long)]
         observe: bool,
     },
     /// Clear the default access group; stores without an allocation are then denied all access
-    #[command(after_help = "Example:\n  bailiwick --dev preview default clear")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-group default clear --dry-run")]
     Clear,
     /// Show the default access group
-    #[command(after_help = "Example:\n  bailiwick --dev default show")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-group default show")]
     Show,
 }
 
@@ -73,7 +73,7 @@ pub enum DefaultVerb {
 pub enum Target {
     /// Suspend or resume an organisation
     #[command(
-        after_help = "Examples:\n  bailiwick --dev preview suspend org harbour\n  bailiwick --dev resume org harbour"
+        after_help = "Examples:\n  bailiwick --dev org suspend harbour --dry-run\n  bailiwick --dev org resume harbour"
     )]
     Org {
         /// Organisation code
@@ -81,7 +81,7 @@ pub enum Target {
     },
     /// Suspend or resume a store, or all stores that match a selector
     #[command(
-        after_help = "Examples:\n  bailiwick --dev suspend store north-7 --reason 'flooded'\n  bailiwick --dev resume store north-7\n  bailiwick --dev preview suspend store --where 'zone:north concept:outlet'"
+        after_help = "Examples:\n  bailiwick --dev store suspend north-7 --reason 'flooded'\n  bailiwick --dev store resume north-7\n  bailiwick --dev store suspend --where 'zone:north concept:outlet' --dry-run"
     )]
     Store {
         /// Store code
@@ -93,7 +93,7 @@ pub enum Target {
     },
     /// Suspend or resume a zone; suspension closes all stores in it and its descendants
     #[command(
-        after_help = "Examples:\n  bailiwick --dev preview suspend zone north\n  bailiwick --dev resume zone north"
+        after_help = "Examples:\n  bailiwick --dev zone suspend north --dry-run\n  bailiwick --dev zone resume north"
     )]
     Zone {
         /// Zone code
@@ -101,7 +101,7 @@ pub enum Target {
     },
     /// Suspend or resume a concept; suspension closes all stores in it and its descendants
     #[command(
-        after_help = "Examples:\n  bailiwick --dev suspend concept outlet --reason 'recall'\n  bailiwick --dev resume concept outlet"
+        after_help = "Examples:\n  bailiwick --dev concept suspend outlet --reason 'recall'\n  bailiwick --dev concept resume outlet"
     )]
     Concept {
         /// Concept code
@@ -111,7 +111,7 @@ pub enum Target {
     ///
     /// An admin can suspend the users whom they manage. Only an owner can resume a user.
     #[command(
-        after_help = "Examples:\n  bailiwick --dev suspend user bob --reason 'left'\n  bailiwick --dev resume user bob"
+        after_help = "Examples:\n  bailiwick --dev user suspend bob --reason 'left'\n  bailiwick --dev user resume bob"
     )]
     User {
         /// User ID
@@ -119,7 +119,7 @@ pub enum Target {
     },
     /// Suspend or resume an application
     #[command(
-        after_help = "Examples:\n  bailiwick --dev suspend application erp --reason 'key leaked'\n  bailiwick --dev resume application erp"
+        after_help = "Examples:\n  bailiwick --dev application suspend erp --reason 'key leaked'\n  bailiwick --dev application resume erp"
     )]
     Application {
         /// Application ID
@@ -127,7 +127,7 @@ pub enum Target {
     },
     /// Suspend or resume a till
     #[command(
-        after_help = "Examples:\n  bailiwick --dev suspend till north-7/t1 --reason 'stolen'\n  bailiwick --dev resume till north-7/t1"
+        after_help = "Examples:\n  bailiwick --dev till suspend north-7/t1 --reason 'stolen'\n  bailiwick --dev till resume north-7/t1"
     )]
     Till {
         /// Till, as STORE/TILL
@@ -148,7 +148,7 @@ pub struct Apply {
     #[arg(long)]
     pub from_other_org: bool,
     /// Apply only if the change and its impact still match this `digest` from
-    /// `preview apply --json`
+    /// `policy apply --json --dry-run`
     #[arg(long, value_name = "DIGEST")]
     pub expect: Option<String>,
 }

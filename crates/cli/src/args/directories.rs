@@ -98,7 +98,7 @@ pub enum DirectoryVerb {
         id: String,
     },
     /// Remove a directory and revoke its keys; this cannot be undone, and the ID cannot be reused
-    #[command(after_help = "Example:\n  bailiwick --dev preview directory remove okta --unlink")]
+    #[command(after_help = "Example:\n  bailiwick --dev directory remove okta --unlink --dry-run")]
     Remove {
         /// Directory ID
         id: String,
@@ -117,12 +117,12 @@ Columns of --file:
 Examples:
   bailiwick --dev directory link okta --user bob --user-name bob@example.com
   bailiwick --dev directory link okta --user-group 'North store managers'
-  bailiwick --dev preview directory link okta --all-users
+  bailiwick --dev directory link okta --all-users --dry-run
   bailiwick --dev directory link entra --file users.csv --map email=mail --map user_name=userPrincipalName")]
     Link(LinkArgs),
     /// Return users and user groups to local administration; they keep their access
     #[command(
-        after_help = "Examples:\n  bailiwick --dev directory unlink okta --user bob\n  bailiwick --dev preview directory unlink okta --all"
+        after_help = "Examples:\n  bailiwick --dev directory unlink okta --user bob\n  bailiwick --dev directory unlink okta --all --dry-run"
     )]
     Unlink(UnlinkArgs),
 }

@@ -16,22 +16,22 @@ pub enum IssuerVerb {
     /// you specify them.
     #[command(after_help = "\
 Examples:
-  bailiwick --dev preview issuer set login --issuer https://login.example.com/ --audience api --keys https://login.example.com/jwks.json --user email
-  bailiwick --dev issuer set tills --issuer https://pos.example.com --audience api --keys jwks.json --till store,till --algorithm ES256
-  bailiwick --dev preview issuer set staff --issuer https://login.example.com/ --user sub --sign-in-client bailiwick-cli")]
+  bailiwick --dev org issuer set login --issuer https://login.example.com/ --audience api --keys https://login.example.com/jwks.json --user email --dry-run
+  bailiwick --dev org issuer set tills --issuer https://pos.example.com --audience api --keys jwks.json --till store,till --algorithm ES256
+  bailiwick --dev org issuer set staff --issuer https://login.example.com/ --user sub --sign-in-client bailiwick-cli --dry-run")]
     Set(Box<IssuerFlags>),
     /// List the trusted issuers
-    #[command(after_help = "Example:\n  bailiwick --dev issuer list")]
+    #[command(after_help = "Example:\n  bailiwick --dev org issuer list")]
     List,
     /// Show an issuer with all its options
-    #[command(after_help = "Example:\n  bailiwick --dev issuer show login")]
+    #[command(after_help = "Example:\n  bailiwick --dev org issuer show login")]
     Show {
         /// Issuer ID
         id: String,
     },
     /// Stop trusting an issuer's tokens
     #[command(
-        after_help = "Example:\n  bailiwick --dev issuer remove login --reason 'its key was stolen'"
+        after_help = "Example:\n  bailiwick --dev org issuer remove login --reason 'its key was stolen'"
     )]
     Remove {
         /// Issuer ID

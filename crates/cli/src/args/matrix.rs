@@ -16,7 +16,7 @@ pub enum AnyMatrix {
     #[command(flatten)]
     Grants(Box<MatrixVerb>),
     /// Show the limits that each user group has through rules and action tables
-    #[command(after_help = "Example:\n  bailiwick --dev matrix actions")]
+    #[command(after_help = "Example:\n  bailiwick --dev policy matrix actions")]
     Actions,
 }
 
@@ -26,9 +26,9 @@ pub enum MatrixVerb {
     /// Show the Read and Write access of each access group to each resource
     #[command(after_help = "\
 Examples:
-  bailiwick --dev matrix access-groups --rows Coupon --granted-only
-  bailiwick --dev matrix access-groups --columns POS,Kiosk --differences-only
-  bailiwick --dev matrix access-groups --config --unfold --csv")]
+  bailiwick --dev policy matrix access-groups --rows Coupon --granted-only
+  bailiwick --dev policy matrix access-groups --columns POS,Kiosk --differences-only
+  bailiwick --dev policy matrix access-groups --config --unfold --csv")]
     AccessGroups {
         /// Show the Config API instead of the Data API
         #[arg(long)]
@@ -40,7 +40,7 @@ Examples:
     /// Show the actions that each permission set grants on each module
     #[command(after_help = "\
 Example:
-  bailiwick --dev matrix permission-sets --rows 'Member Care' --granted-only")]
+  bailiwick --dev policy matrix permission-sets --rows 'Member Care' --granted-only")]
     PermissionSets {
         /// The filters and the output.
         #[command(flatten)]
@@ -49,8 +49,8 @@ Example:
     /// Show the permission sets or the effective rights of each user, with places and end dates
     #[command(after_help = "\
 Examples:
-  bailiwick --dev matrix users --place zone:north --granted-only
-  bailiwick --dev matrix users --modules --out rights.csv")]
+  bailiwick --dev policy matrix users --place zone:north --granted-only
+  bailiwick --dev policy matrix users --modules --out rights.csv")]
     Users {
         /// Show effective rights on modules instead of permission sets
         #[arg(long)]
@@ -62,8 +62,8 @@ Examples:
     /// Show the scopes of each access control, or the access controls of each user group
     #[command(after_help = "\
 Examples:
-  bailiwick --dev matrix access-controls --rows order --granted-only
-  bailiwick --dev matrix access-controls --user-groups --granted-only")]
+  bailiwick --dev policy matrix access-controls --rows order --granted-only
+  bailiwick --dev policy matrix access-controls --user-groups --granted-only")]
     AccessControls {
         /// Show the access controls of each user group instead
         #[arg(long)]
@@ -75,8 +75,8 @@ Examples:
     /// Show the privileges or the endpoints of each role, or the roles of each application
     #[command(after_help = "\
 Examples:
-  bailiwick --dev matrix roles --endpoints --rows exportProcess --granted-only
-  bailiwick --dev matrix roles --applications --granted-only")]
+  bailiwick --dev policy matrix roles --endpoints --rows exportProcess --granted-only
+  bailiwick --dev policy matrix roles --applications --granted-only")]
     Roles {
         /// Show the endpoints that each role can call instead of its privileges
         #[arg(long)]

@@ -50,12 +50,12 @@ pub enum UserGroupVerb {
     },
     /// Move the members of a user group to another one, in one change
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user-group transfer 'Service desk' Returns"
+        after_help = "Example:\n  bailiwick --dev user-group transfer 'Service desk' Returns --dry-run"
     )]
     Transfer(Transfer),
     /// Remove a user group
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user-group remove 'Service desk' --force"
+        after_help = "Example:\n  bailiwick --dev user-group remove 'Service desk' --force --dry-run"
     )]
     Remove {
         /// User group ID or name
@@ -84,7 +84,7 @@ pub enum UserGroupVerb {
 pub enum ControlsVerb {
     /// Replace a user group's access controls
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user-group controls set 'Service desk' 'Warranty desk'"
+        after_help = "Example:\n  bailiwick --dev user-group controls set 'Service desk' 'Warranty desk' --dry-run"
     )]
     Set(Placed),
     /// Assign access controls to a user group; without --place, they apply to the whole
@@ -105,7 +105,7 @@ pub enum ControlsVerb {
 pub enum GroupSetsVerb {
     /// Replace a user group's permission sets
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user-group sets set 'Service desk' 'Membercare Explore' --place org"
+        after_help = "Example:\n  bailiwick --dev user-group sets set 'Service desk' 'Membercare Explore' --place org --dry-run"
     )]
     Set(Placed),
     /// Assign permission sets to a user group at the given places; each member has them within
@@ -127,7 +127,7 @@ pub enum GroupSetsVerb {
 pub enum MembersVerb {
     /// Replace a user group's members, and keep those that were added with --place
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user-group members set 'Service desk' bob cleo"
+        after_help = "Example:\n  bailiwick --dev user-group members set 'Service desk' bob cleo --dry-run"
     )]
     Set(Bundles),
     /// Add users to a user group, at their own places or at the given ones
@@ -173,7 +173,7 @@ pub struct MembersRemoval {
 pub enum MayAssignVerb {
     /// Replace the user groups that a group's admins may assign
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user-group may-assign set Managers Cashiers 'Service desk'"
+        after_help = "Example:\n  bailiwick --dev user-group may-assign set Managers Cashiers 'Service desk' --dry-run"
     )]
     Set(AssignableGroups),
     /// Let a group's admins assign other user groups to the users whom they manage, within the

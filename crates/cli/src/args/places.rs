@@ -236,7 +236,7 @@ pub enum StoreVerb {
         to: Place,
     },
     /// Remove a store; its code cannot be reused
-    #[command(after_help = "Example:\n  bailiwick --dev preview store remove north-40 --force")]
+    #[command(after_help = "Example:\n  bailiwick --dev store remove north-40 --force --dry-run")]
     Remove {
         /// Store code
         code: String,

@@ -13,20 +13,20 @@ use crate::parse::parse_lifetime;
 /// Subcommands of `catalogue`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CatalogueVerb {
-    /// Print the catalogue in the format that `catalogue apply` accepts
-    #[command(after_help = "Example:\n  bailiwick --dev catalogue show > catalogue.json")]
+    /// Print the catalogue in the format that `cluster catalogue apply` accepts
+    #[command(after_help = "Example:\n  bailiwick --dev cluster catalogue show > catalogue.json")]
     Show,
     /// Replace the catalogue for all organisations at one revision, and increment its version
     #[command(
-        after_help = "Examples:\n  bailiwick --dev preview catalogue apply catalogue.json\n  bailiwick --dev catalogue apply catalogue.json --reason 'new export endpoints'"
+        after_help = "Examples:\n  bailiwick --dev cluster catalogue apply catalogue.json --dry-run\n  bailiwick --dev cluster catalogue apply catalogue.json --reason 'new export endpoints'"
     )]
     Apply {
-        /// JSON file in the format of `catalogue show`, or `-` for standard input
+        /// JSON file in the format of `cluster catalogue show`, or `-` for standard input
         file: PathBuf,
     },
     /// Allow the nodes to fetch token issuers' keys (JWKS) from a host
     #[command(
-        after_help = "Examples:\n  bailiwick --dev catalogue allow-host login.example.com\n  bailiwick --dev catalogue allow-host login.example.com --remove"
+        after_help = "Examples:\n  bailiwick --dev cluster catalogue allow-host login.example.com\n  bailiwick --dev cluster catalogue allow-host login.example.com --remove"
     )]
     AllowHost {
         /// Host name, with a port unless it is 443
@@ -43,8 +43,8 @@ A row without actions is treated as a heading. Unknown modules and sub-modules a
 catalogue, with no actions available to custom permission sets.
 
 Examples:
-  bailiwick --dev preview catalogue import-sets sets.tsv
-  bailiwick --dev catalogue import-sets sets.tsv --reason 'as published'")]
+  bailiwick --dev cluster catalogue import-sets sets.tsv --dry-run
+  bailiwick --dev cluster catalogue import-sets sets.tsv --reason 'as published'")]
     ImportSets {
         /// CSV or TSV file
         file: PathBuf,

@@ -36,7 +36,7 @@ pub enum ProposalVerb {
     /// Approve and apply another person's proposal
     #[command(after_help = "\
 Examples:
-  bailiwick --dev preview proposal approve 01JD3ZK5V8ABCDEFGHJKMNPQRS
+  bailiwick --dev proposal approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --dry-run
   bailiwick --dev proposal approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --expect 3f2a9c")]
     Approve(Approve),
     /// Decline another person's proposal (requires --reason)

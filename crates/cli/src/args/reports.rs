@@ -100,7 +100,7 @@ pub enum AuditVerb {
     /// Show how long audit log entries are kept, or set it; older entries are deleted, which
     /// cannot be undone
     #[command(
-        after_help = "Examples:\n  bailiwick --dev audit retention\n  bailiwick --dev preview audit retention 7y\n  bailiwick --dev audit retention forever"
+        after_help = "Examples:\n  bailiwick --dev audit retention\n  bailiwick --dev audit retention 7y --dry-run\n  bailiwick --dev audit retention forever"
     )]
     Retention {
         /// A whole number of days, such as 400d or 7y, or `forever`
@@ -136,7 +136,7 @@ pub struct Diff {
     /// Show what applying this policy file would change, or `-` for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "from")]
     pub file: Option<PathBuf>,
-    /// With --file: also show the objects that `apply --prune` would remove
+    /// With --file: also show the objects that `policy apply --prune` would remove
     #[arg(long, conflicts_with = "from")]
     pub prune: bool,
     /// With --file: accept the export of another organisation, and ignore its name and its owners
@@ -211,14 +211,14 @@ pub struct Lint {
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum LintVerb {
     /// Check the syntax and the fields of a policy file offline
-    #[command(after_help = "Example:\n  bailiwick lint policy acme.yaml")]
+    #[command(after_help = "Example:\n  bailiwick policy lint policy acme.yaml")]
     Policy {
         /// Policy file, or `-` for standard input
         file: PathBuf,
     },
     /// Lint a CSV or TSV file of endpoints offline
     #[command(
-        after_help = "Example:\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
+        after_help = "Example:\n  bailiwick policy lint endpoints endpoints.tsv --map resource=access_group_resource"
     )]
     Endpoints {
         /// CSV or TSV file
@@ -229,7 +229,7 @@ pub enum LintVerb {
     },
     /// Lint a CSV or TSV file of permission sets offline, for misleading names and unknown
     /// sub-modules
-    #[command(after_help = "Example:\n  bailiwick lint permission-sets sets.tsv")]
+    #[command(after_help = "Example:\n  bailiwick policy lint permission-sets sets.tsv")]
     PermissionSets {
         /// CSV or TSV file with the columns set, module, submodule and actions
         file: PathBuf,
@@ -247,8 +247,8 @@ pub enum SuggestVerb {
 Columns (* = required):  method* path* count
 
 Examples:
-  bailiwick --dev suggest access-group --log calls.csv --map path=request_path --narrow
-  bailiwick --dev preview suggest access-group --log calls.csv --name Kiosk --create")]
+  bailiwick --dev access-group suggest --log calls.csv --map path=request_path --narrow
+  bailiwick --dev access-group suggest --log calls.csv --name Kiosk --create --dry-run")]
     AccessGroup {
         /// Request log (CSV or TSV)
         #[arg(long, value_name = "FILE")]

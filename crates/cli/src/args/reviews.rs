@@ -46,7 +46,7 @@ pub enum ReviewVerb {
     Confirm(DecideRights),
     /// Take rights away, and record that decision
     #[command(
-        after_help = "Examples:\n  bailiwick --dev review revoke q4-north bob/user-group:returns\n  bailiwick --dev preview review revoke q4-north --unused 90"
+        after_help = "Examples:\n  bailiwick --dev review revoke q4-north bob/user-group:returns\n  bailiwick --dev review revoke q4-north --unused 90 --dry-run"
     )]
     Revoke(DecideRights),
     /// Close a review, so that its report no longer changes; undecided rights stay in force
@@ -64,7 +64,7 @@ pub enum ReviewVerb {
         to: Destination,
     },
     /// Remove a closed review and its report; this cannot be undone
-    #[command(after_help = "Example:\n  bailiwick --dev review delete q4-north")]
+    #[command(after_help = "Example:\n  bailiwick --dev review remove q4-north")]
     Delete {
         /// Review ID
         id: ReviewId,

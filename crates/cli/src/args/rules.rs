@@ -20,7 +20,7 @@ Tests:
   resource.amount <= resource.paid  Two numbers compared with each other
   creator != subject                The subject did not create the resource
   context.cashier != subject        A property names someone other than the subject
-  store is open                     The request's store is within its hours: see `hours set`
+  store is open                     The request's store is open: see `store hours set`
 
 Rules only permit. To give one place a lower or higher limit, use `rule limit`.
 
@@ -66,7 +66,7 @@ Examples:
         id: RuleId,
     },
     /// Remove a rule
-    #[command(after_help = "Example:\n  bailiwick --dev preview rule remove desk-refund")]
+    #[command(after_help = "Example:\n  bailiwick --dev rule remove desk-refund --dry-run")]
     Remove {
         /// Rule ID
         id: RuleId,
@@ -174,9 +174,9 @@ of its zones, then those of `org`. Times are in the store's time zone. A store w
 without a time zone is closed. A window that passes midnight belongs to its first day.
 
 Examples:
-  bailiwick --dev hours set zone:north --open 'Mon-Sat 08:00-20:00' --open 'Sun 10:00-16:00'
-  bailiwick --dev hours set store:north-7 --date 2027-12-24 --open 08:00-12:00
-  bailiwick --dev hours set org --date 2027-12-25 --closed")]
+  bailiwick --dev store hours set zone:north --open 'Mon-Sat 08:00-20:00' --open 'Sun 10:00-16:00'
+  bailiwick --dev store hours set store:north-7 --date 2027-12-24 --open 08:00-12:00
+  bailiwick --dev store hours set org --date 2027-12-25 --closed")]
     Set {
         /// Place: org, zone:CODE or store:CODE
         #[arg(value_parser = parse_place)]
@@ -194,7 +194,7 @@ Examples:
     },
     /// List all opening hours, or those in effect at a place, including the inherited ones
     #[command(
-        after_help = "Examples:\n  bailiwick --dev hours list\n  bailiwick --dev hours list store:north-7"
+        after_help = "Examples:\n  bailiwick --dev store hours list\n  bailiwick --dev store hours list store:north-7"
     )]
     List {
         /// Place: org, zone:CODE or store:CODE
@@ -206,7 +206,7 @@ Examples:
     },
     /// Remove the weekly hours of a place, or its hours on one date; inherited hours then apply
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview hours remove store:north-7 --date 2027-12-24"
+        after_help = "Example:\n  bailiwick --dev store hours remove store:north-7 --date 2027-12-24 --dry-run"
     )]
     Remove {
         /// Place: org, zone:CODE or store:CODE

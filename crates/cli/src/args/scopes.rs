@@ -15,7 +15,7 @@ use crate::parse::parse_audience;
 pub enum ScopeVerb {
     /// Create a scope; it grants nothing until it is assigned
     #[command(
-        after_help = "Example:\n  bailiwick --dev scope create orders.approve --description 'approve large orders'"
+        after_help = "Example:\n  bailiwick --dev access-control scope create orders.approve --description 'approve large orders'"
     )]
     Create {
         /// Scope name, which is also its ID
@@ -28,16 +28,18 @@ pub enum ScopeVerb {
         own: bool,
     },
     /// List the scopes defined by the platform, the organisation and its custom entities
-    #[command(after_help = "Example:\n  bailiwick --dev scope list order")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-control scope list order")]
     List(CatalogueListing),
     /// Show a scope
-    #[command(after_help = "Example:\n  bailiwick --dev scope show orders.approve")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-control scope show orders.approve")]
     Show {
         /// Scope name
         id: String,
     },
     /// Remove a scope that the organisation defined
-    #[command(after_help = "Example:\n  bailiwick --dev scope remove orders.approve")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-control scope remove orders.approve"
+    )]
     Remove {
         /// Scope name
         id: String,
@@ -49,7 +51,9 @@ pub enum ScopeVerb {
 pub enum EntityVerb {
     /// Create a custom entity, with a navigation node and four scopes (read and manage, for all or
     /// own instances)
-    #[command(after_help = "Example:\n  bailiwick --dev entity create warranty --name Warranties")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-control entity create warranty --name Warranties"
+    )]
     Create {
         /// Entity ID, which becomes part of its scope names
         id: String,
@@ -58,10 +62,10 @@ pub enum EntityVerb {
         name: Option<String>,
     },
     /// List custom entities
-    #[command(after_help = "Example:\n  bailiwick --dev entity list")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-control entity list")]
     List(Listing),
     /// Show a custom entity and its scopes
-    #[command(after_help = "Example:\n  bailiwick --dev entity show warranty")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-control entity show warranty")]
     Show {
         /// Entity ID
         id: String,
@@ -70,7 +74,7 @@ pub enum EntityVerb {
     #[command(subcommand, arg_required_else_help = true)]
     Actions(ActionsVerb),
     /// Remove a custom entity
-    #[command(after_help = "Example:\n  bailiwick --dev entity remove warranty")]
+    #[command(after_help = "Example:\n  bailiwick --dev access-control entity remove warranty")]
     Remove {
         /// Entity ID
         id: String,
@@ -82,7 +86,7 @@ pub enum EntityVerb {
 pub enum ActionsVerb {
     /// Replace an entity's action table
     #[command(
-        after_help = "Example:\n  bailiwick --dev entity actions set warranty --creator-property ownerID --row 'view[resource.status=void]=warranty.warranty_manage' --row view=warranty.warranty_read"
+        after_help = "Example:\n  bailiwick --dev access-control entity actions set warranty --creator-property ownerID --row 'view[resource.status=void]=warranty.warranty_manage' --row view=warranty.warranty_read"
     )]
     Set {
         /// Entity ID
@@ -104,7 +108,7 @@ pub enum ActionsVerb {
     },
     /// Replace the conditions of one row
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview entity actions edit payback --row 1 --require 'resource.amount >= 0 and resource.amount <= 80 and creator != subject'"
+        after_help = "Example:\n  bailiwick --dev access-control entity actions edit payback --row 1 --require 'resource.amount >= 0 and resource.amount <= 80 and creator != subject' --dry-run"
     )]
     Edit {
         /// Entity ID
@@ -117,13 +121,17 @@ pub enum ActionsVerb {
         require: Vec<String>,
     },
     /// Show an entity's action table
-    #[command(after_help = "Example:\n  bailiwick --dev entity actions show warranty")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-control entity actions show warranty"
+    )]
     Show {
         /// Entity ID
         entity: String,
     },
     /// Remove an entity's action table, so that only the standard action names apply
-    #[command(after_help = "Example:\n  bailiwick --dev entity actions clear warranty")]
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-control entity actions clear warranty"
+    )]
     Clear {
         /// Entity ID
         entity: String,
@@ -181,7 +189,7 @@ pub enum ControlVerb {
     },
     /// Edit an access control; the change applies to every user group that has it
     #[command(
-        after_help = "Examples:\n  bailiwick --dev access-control edit 'Warranty desk' --add-scope category.category_read\n  bailiwick --dev preview access-control edit 'Warranty desk' --scope warranty.warranty_read"
+        after_help = "Examples:\n  bailiwick --dev access-control edit 'Warranty desk' --add-scope category.category_read\n  bailiwick --dev access-control edit 'Warranty desk' --scope warranty.warranty_read --dry-run"
     )]
     Edit {
         /// Access control ID or name
@@ -198,7 +206,7 @@ pub enum ControlVerb {
     },
     /// Remove an access control
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview access-control remove 'Warranty desk' --force"
+        after_help = "Example:\n  bailiwick --dev access-control remove 'Warranty desk' --force --dry-run"
     )]
     Remove {
         /// Access control ID or name

@@ -129,7 +129,7 @@ pub enum UserVerb {
     },
     /// Move users to another place, with the permission sets that they have there
     #[command(
-        after_help = "Examples:\n  bailiwick --dev user move bob --to zone:east\n  bailiwick --dev schedule --when 'next monday' user move bob --from-place zone:north --to zone:east"
+        after_help = "Examples:\n  bailiwick --dev user move bob --to zone:east\n  bailiwick --dev user move bob --from-place zone:north --to zone:east --when 'next monday'"
     )]
     Move {
         /// User IDs
@@ -143,7 +143,7 @@ pub enum UserVerb {
         to_place: Place,
     },
     /// Remove a user; this cannot be undone, and the ID cannot be reused
-    #[command(after_help = "Example:\n  bailiwick --dev preview user remove bob")]
+    #[command(after_help = "Example:\n  bailiwick --dev user remove bob --dry-run")]
     Remove {
         /// User ID
         id: String,
@@ -154,7 +154,7 @@ pub enum UserVerb {
     /// Erase a suspended or removed user's personal data from the state, the audit log and later
     /// backups; this cannot be undone
     #[command(
-        after_help = "Examples:\n  bailiwick --dev preview user erase bob\n  bailiwick --dev user erase bob --reason 'Request HR-2291'"
+        after_help = "Examples:\n  bailiwick --dev user erase bob --dry-run\n  bailiwick --dev user erase bob --reason 'Request HR-2291'"
     )]
     Erase {
         /// User ID
@@ -198,7 +198,7 @@ pub enum UserVerb {
 pub enum SetsVerb {
     /// Replace a user's permission sets
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview user sets set bob 'Membercare Explore' --place zone:north"
+        after_help = "Example:\n  bailiwick --dev user sets set bob 'Membercare Explore' --place zone:north --dry-run"
     )]
     Set(Placed),
     /// Assign permission sets to a user at the given places
@@ -215,7 +215,7 @@ pub enum SetsVerb {
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum RolesVerb {
     /// Replace a user's roles
-    #[command(after_help = "Example:\n  bailiwick --dev preview user roles set bob 'CS Agent'")]
+    #[command(after_help = "Example:\n  bailiwick --dev user roles set bob 'CS Agent' --dry-run")]
     Set(Bundles),
     /// Assign roles to a user
     #[command(after_help = "Example:\n  bailiwick --dev user roles add bob 'CS Agent' --until 30d")]

@@ -60,7 +60,9 @@ async fn edit(
     let (org, target) = (context.org().await?, entity_id(context, entity).await?);
     let request = attachments::request(&org, target.clone(), context.at_for_change());
     let missing = || {
-        CliError::Local(format!("entity `{entity}` has no row {number}: see `entity actions show`"))
+        CliError::Local(format!(
+            "entity `{entity}` has no row {number}: see `access-control entity actions show`"
+        ))
     };
     let stored = attachments::read_all(context.api, request).await?.pop().ok_or_else(missing)?;
     let reads = vec![(stored.id(), stored.meta.revision)];

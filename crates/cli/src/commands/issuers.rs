@@ -41,7 +41,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a IssuerVerb) -> Acti
 async fn set(context: &Context<'_>, flags: &IssuerFlags) -> Result<Command, CliError> {
     let (issuer, options) = (issuer(flags)?, options(flags)?);
     if issuer.gateway_audiences().next().is_none() && options.sign_in == Field::Clear {
-        let message = "without sign-in, the issuer needs --audience; or use `issuer remove`";
+        let message = "without sign-in, the issuer needs --audience; or use `org issuer remove`";
         return Err(CliError::Usage(message.to_owned()));
     }
     if !options.is_empty() {
@@ -181,7 +181,7 @@ fn note_assumption(view: &IssuerView, text: &mut Text) {
     if view.email_verification == Some(EmailVerification::Assumed) {
         text.note(format!(
             "issuer `{}` accepts email addresses that are not marked as verified: see \
-             --email-verification in `issuer set --help`",
+             --email-verification in `org issuer set --help`",
             view.issuer.id
         ));
     }
@@ -191,7 +191,7 @@ async fn show_one(context: &Context<'_>, id: &str) -> Result<IssuerView, CliErro
     let id: IssuerId = build::value("issuer", id.trim_start_matches("issuer:"))?;
     let found = list(context).await?.items.into_iter().find(|view| view.issuer.id == id.as_str());
     found.ok_or_else(|| {
-        let message = format!("issuer `{id}` not found: see `bailiwick issuer list`");
+        let message = format!("issuer `{id}` not found: see `bailiwick org issuer list`");
         CallError::new(ApiError::NOT_FOUND, message).into()
     })
 }

@@ -100,11 +100,11 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a CatalogueVerb) -> A
 fn refused(file: &Path, error: &CatalogueError) -> CliError {
     let hint = match error {
         CatalogueError::Invalid(_) => {
-            "; run `bailiwick catalogue show` to see the format".to_owned()
+            "; run `bailiwick cluster catalogue show` to see the format".to_owned()
         }
         CatalogueError::Unreadable(_) | CatalogueError::UnknownField { .. } => String::new(),
         CatalogueError::Stale { current, .. } => format!(
-            ": redo your changes on the output of `bailiwick catalogue show`, or set `version` \
+            ": redo your changes on the output of `bailiwick cluster catalogue show`, or set `version` \
              to {current} to overwrite the current catalogue"
         ),
     };

@@ -354,12 +354,14 @@ mod tests {
             verdict: Exit::Done,
             on_batch: None,
         };
-        out.note("see `bailiwick org list`, `bailiwick --dev jobs` or `bailiwick-node serve`")
-            .expect("written");
+        out.note(
+            "see `bailiwick org list`, `bailiwick --dev import jobs` or `bailiwick-node serve`",
+        )
+        .expect("written");
         let said = String::from_utf8(stderr).expect("UTF-8");
         assert_eq!(
             said,
-            "see `bailiwick --dev --org acme org list`, `bailiwick --dev jobs` or `bailiwick-node serve`\n"
+            "see `bailiwick --dev --org acme org list`, `bailiwick --dev import jobs` or `bailiwick-node serve`\n"
         );
     }
 }

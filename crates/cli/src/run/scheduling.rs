@@ -26,7 +26,7 @@ pub(crate) async fn run(
             Box::pin(schedule(context, args, when, subcommand, out)).await
         }
         (ScheduleTarget::Change(_), None) => {
-            usage("--when is required, as in `bailiwick suspend store north-7 --when 2h`")
+            usage("--when is required, as in `bailiwick store suspend north-7 --when 2h`")
         }
         (ScheduleTarget::Manage(_), None) if args.time_zone.is_some() => {
             usage("--time-zone applies only to --when: omit it")

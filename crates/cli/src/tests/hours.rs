@@ -91,7 +91,7 @@ fn an_error_names_its_flag_or_its_remedy() {
         ("hours set org --date 2027-12-24 --open 'Fri 08:00-12:00'", Exit::Usage, "--open: "),
         ("hours set org --date 2027-02-30 --closed", Exit::Usage, "--date"),
         ("hours list concept:quayside", Exit::Failed, "name a store, a zone or `org`"),
-        ("hours remove zone:north", Exit::Failed, "`bailiwick hours list`"),
+        ("hours remove zone:north", Exit::Failed, "`bailiwick store hours list`"),
         ("audit list --object hours:zone:north", Exit::Usage, "`hours:PLACE:weekly`"),
     ] {
         assert_fails(&fake, line, exit, message);

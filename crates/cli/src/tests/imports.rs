@@ -206,7 +206,7 @@ fn ag_26_several_stores_need_a_default_first() {
     assert_eq!(seen.exit, Exit::Failed);
     assert!(
         seen.stderr.contains("default_group_required")
-            && seen.stderr.contains("bailiwick default set POS"),
+            && seen.stderr.contains("bailiwick access-group default set POS"),
         "{}",
         seen.stderr
     );

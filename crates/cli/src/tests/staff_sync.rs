@@ -42,7 +42,7 @@ fn um_18_a_sync_reports_joiners_movers_leavers_and_rehires() {
     let dry_run = imported(&fake, "users --sync --dry-run", &text).stderr;
     assert!(dry_run.contains("1 joiner, 1 mover, 1 leaver, 1 rehire"), "{dry_run}");
     assert!(
-        dry_run.contains("`bailiwick resume user rey`") && is_active(&fake, "lea"),
+        dry_run.contains("`bailiwick user resume rey`") && is_active(&fake, "lea"),
         "{dry_run}"
     );
 

@@ -34,7 +34,7 @@ pub(crate) async fn confirm(
     if context.terminal.is_none() {
         return Err(CliError::Usage(
             "an erasure cannot be undone and requires confirmation, but no terminal is available: \
-             pass --yes, or put `preview` before the command"
+             pass --yes, or --dry-run to preview it"
                 .to_owned(),
         ));
     }

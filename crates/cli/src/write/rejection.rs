@@ -28,16 +28,16 @@ pub fn rejection(body: &RejectionBody) -> String {
 /// Suggests a command for a rejection code. The cluster's message says what is wrong.
 fn remedy(code: &str) -> Option<&'static str> {
     match code {
-        "default_group_required" => {
-            Some("set a default access group, such as with `bailiwick default set POS`")
-        }
+        "default_group_required" => Some(
+            "set a default access group, such as with `bailiwick access-group default set POS`",
+        ),
         "group_unknown" => Some("see `bailiwick access-group list`"),
         "org_unknown" => Some("see `bailiwick org list`"),
         "zone_unknown" => Some("see `bailiwick zone list`"),
         "concept_unknown" => Some("see `bailiwick concept list`"),
         "store_unknown" => Some("search by code or name with `bailiwick store list TEXT`"),
         "till_unknown" => Some("see `bailiwick till list --store STORE`"),
-        "resource_unknown" => Some("see `bailiwick resource list`"),
+        "resource_unknown" => Some("see `bailiwick endpoint resource list`"),
         "user_unknown" => Some("search by ID or name with `bailiwick user list TEXT`"),
         "application_unknown" => Some("see `bailiwick application list`"),
         "directory_in_use" => Some("see `bailiwick directory unlink --help`"),
@@ -45,9 +45,9 @@ fn remedy(code: &str) -> Option<&'static str> {
         "set_unknown" => Some("see `bailiwick permission-set list`"),
         "user_group_unknown" => Some("see `bailiwick user-group list`"),
         "rule_unknown" => Some("see `bailiwick rule list`"),
-        "hours_unknown" => Some("see `bailiwick hours list`"),
+        "hours_unknown" => Some("see `bailiwick store hours list`"),
         "control_unknown" => Some("see `bailiwick access-control list`"),
-        "scope_unknown" => Some("see `bailiwick scope list`"),
+        "scope_unknown" => Some("see `bailiwick access-control scope list`"),
         "role_unknown" | "right_unknown" => Some("see `bailiwick role list`"),
         "permission_unavailable" => Some("see `bailiwick permission-set modules`"),
         "narrow_invalid" => Some("see `bailiwick endpoint list --resource RESOURCE`"),
@@ -55,9 +55,9 @@ fn remedy(code: &str) -> Option<&'static str> {
         "reason_required" => Some("give one with `--reason`"),
         "version_required" => Some("see `bailiwick cluster upgrade --dry-run`"),
         "place_required" => Some("specify a place with `--place`, such as `--place zone:north`"),
-        "issuer_unknown" => Some("see `bailiwick issuer list`"),
+        "issuer_unknown" => Some("see `bailiwick org issuer list`"),
         "host_not_allowed" => {
-            Some("ask a platform operator to run `bailiwick catalogue allow-host HOST`")
+            Some("ask a platform operator to run `bailiwick cluster catalogue allow-host HOST`")
         }
         "request_expired" => Some("run the command without --request-id"),
         "approval_required" => Some(

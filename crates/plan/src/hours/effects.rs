@@ -75,7 +75,7 @@ fn warn_of_flaws(changes: &[Delta]) -> Vec<String> {
     let mut warnings: Vec<String> =
         listed.map(|(flaw, places)| format!("at {}, {flaw}", list_items(places))).collect();
     if unlisted > 0 {
-        warnings.push(format!("{unlisted} more windows look mistaken: `lint` lists them"));
+        warnings.push(format!("{unlisted} more windows look mistaken: `policy lint` lists them"));
     }
     warnings
 }

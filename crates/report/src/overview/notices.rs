@@ -151,7 +151,7 @@ impl<'a> Finder<'a> {
         for (User { id, name, .. }, change) in suspensions::unseen_by_owners(self.org, self.now) {
             let details = vec![
                 format!("Last changed by {} at {}.", change.updated_by, moment(change.updated_at)),
-                format!("Only an owner can resume the user: bailiwick resume user {id}"),
+                format!("Only an owner can resume the user: bailiwick user resume {id}"),
             ];
             let summary = format!("User {name} is suspended");
             let notice =

@@ -144,7 +144,7 @@ fn lost_by_quitting(model: &Model) -> Vec<String> {
     }
     if model.jobs.is_running {
         text.push(String::from(if model.jobs.is_import() {
-            "The running import will stop. Run `bailiwick jobs` to see how to resume it."
+            "The running import will stop. Run `bailiwick import jobs` to see how to resume it."
         } else if model.jobs.is_upgrade() {
             "The running upgrade may continue. Check it with `bailiwick cluster status`."
         } else {

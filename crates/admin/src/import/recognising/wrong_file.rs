@@ -27,7 +27,7 @@ pub(crate) fn content(bytes: &[u8]) -> Option<RowError> {
         None if head.lines().any(is_version_field) => openapi_message(),
         None if is_yaml(&head) => format!(
             "the file looks like a YAML document, not {EXPECTED}: if it is a policy file, apply \
-             it with `bailiwick apply`"
+             it with `bailiwick policy apply`"
         ),
         None => return None,
     };

@@ -65,7 +65,8 @@ impl Render for ReviewExport {
 pub(super) fn usage_note(report: &ReviewReport) -> Option<String> {
     let since = report.usage_since?;
     Some(if report.has_usage_gaps {
-        "usage data is incomplete, so no right counts as unused: see `bailiwick usage`".to_owned()
+        "usage data is incomplete, so no right counts as unused: see `bailiwick audit usage`"
+            .to_owned()
     } else {
         format!("usage has been observed since {since}: earlier uses are unknown")
     })

@@ -28,7 +28,7 @@ impl Render for ActionMatrixView {
     fn render(&self, text: &mut Text) {
         let groups = &self.matrix.groups;
         if groups.is_empty() {
-            return text.note("no user group has a limit: create one with `bailiwick rule set`");
+            return text.note("no user group has a limit: create one with `bailiwick rule create`");
         }
 
         let mut header = vec!["action", "place"];

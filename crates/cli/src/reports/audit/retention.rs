@@ -37,7 +37,7 @@ pub(crate) async fn confirm(
     if context.terminal.is_none() {
         return Err(CliError::Usage(
             "a retention period deletes entries and requires confirmation, but no terminal is \
-             available: pass --yes, or put `preview` before the command"
+             available: pass --yes, or --dry-run to preview it"
                 .to_owned(),
         ));
     }

@@ -103,7 +103,7 @@ impl Discovery {
             return Ok(());
         }
         Err(Cause::HostNotAllowed.problem(format!(
-            "ask a platform operator to run `bailiwick catalogue allow-host {}`",
+            "ask a platform operator to run `bailiwick cluster catalogue allow-host {}`",
             abbreviate(host)
         )))
     }

@@ -66,7 +66,7 @@ impl Pdp {
         }
         let alarm = |(cause, count): (Cause, u64)| {
             format!(
-                "cannot fetch the signing keys of {}: {cause}; for details, see `bailiwick lint` \
+                "cannot fetch the signing keys of {}: {cause}; for details, see `bailiwick policy lint` \
                  or the node's log",
                 counted(count, "token issuer")
             )

@@ -27,7 +27,9 @@ pub fn register(api: &mut Api) {
     api.post("/v1/orgs/{org}/modules", "setCustomModule", summary, set_module);
     api.get("/v1/orgs/{org}/privileges", "listPrivileges", "List privileges", privileges);
     api.get("/v1/catalogue", "getCatalogue", "Get the platform's whole catalogue", catalogue)
-        .description("The document that `bailiwick catalogue show` prints, for admins and owners.");
+        .description(
+            "The document that `bailiwick cluster catalogue show` prints, for admins and owners.",
+        );
 }
 
 /// A module of the back office.

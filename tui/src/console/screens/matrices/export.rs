@@ -1,4 +1,4 @@
-//! The `bailiwick matrix` command that is equivalent to a screen, which also saves it as CSV.
+//! The `bailiwick policy matrix` command that is equivalent to a screen, which also saves it as CSV.
 
 use bailiwick_policy::report::matrix::MatrixKind;
 

@@ -194,7 +194,7 @@ fn usage_coverage(model: &Model, reply: &UsageReply) -> TextLine {
         gaps.push("some uses were dropped or are not counted yet".to_owned());
     }
     if reply.next.is_some() {
-        gaps.push("`bailiwick usage` lists more grants".to_owned());
+        gaps.push("`bailiwick audit usage` lists more grants".to_owned());
     }
     let since = styled::date_and_time(reply.since);
     if gaps.is_empty() {

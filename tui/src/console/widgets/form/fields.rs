@@ -489,7 +489,7 @@ fn other(noun: &str, name: &str) -> Option<Field> {
             parsed::<Selector>("Stores", "A filter, as in zone:north zip:750*. Empty means all.")
                 .extra()
         }
-        ("resume", _) => text("Import ID", "The ID that `bailiwick jobs` lists."),
+        ("resume", _) => text("Import ID", "The ID that `bailiwick import jobs` lists."),
         ("reason", _) => text("Reason", "It is recorded with the change in the audit log."),
         ("contact", _) => text("Contact", "Whom users can ask for access. Empty keeps it."),
         ("source", _) => text("Source", "Optional: where the application comes from."),

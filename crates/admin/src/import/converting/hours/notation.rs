@@ -290,7 +290,7 @@ fn is_for_dates(part: &str) -> bool {
 
 fn not_kept(part: &str) -> String {
     format!(
-        "`{}` is not imported, because it is not weekly: set those dates with `bailiwick hours set \
+        "`{}` is not imported, because it is not weekly: set those dates with `bailiwick store hours set \
          --date`",
         abbreviate(part)
     )

@@ -256,6 +256,6 @@ fn takes_along(group: &UserGroupId, before: &Position, rows: &[Listed]) -> bool 
 fn warn_of_rehire(person: &UserImport) -> String {
     let id = &person.row.id;
     format!(
-        "rehire `{id}` has a job, but stays suspended: to resume them, run `bailiwick resume user {id}`"
+        "rehire `{id}` has a job, but stays suspended: to resume them, run `bailiwick user resume {id}`"
     )
 }
