@@ -68,6 +68,9 @@ pub(crate) async fn subcommand(
             let outcome = upgrade::upgrade(context, sure, out).await?;
             out.report(&outcome)
         }
+        Action::Download(what) if context.common.csv && !what.is_csv() => {
+            Err(CliError::Usage("this command writes no table: omit --csv".to_owned()))
+        }
         Action::Download(what) => download(context, what, out).await,
         Action::Follow(_) if context.common.csv => {
             Err(CliError::Usage("--csv cannot be used with a stream: use --json".to_owned()))

@@ -66,7 +66,7 @@ pub fn plan(
             rules.push((id.clone(), RuleCommand::Edit(edit)));
             has_own_rule |= variant.bounds.not_after == right.bounds.not_after;
         } else if *own_amount > amount {
-            rules.push(withdraw(variant, &place.place)?);
+            rules.push(withdraw(variant, place)?);
         }
     }
 
@@ -181,18 +181,20 @@ fn outlasts(one: &ActionRight, other: &ActionRight) -> bool {
 }
 
 /// Stops a limit from applying at a place.
-fn withdraw(right: &ActionRight, place: &Place) -> Result<(RuleId, RuleCommand), String> {
+fn withdraw(right: &ActionRight, place: &LimitPlace) -> Result<(RuleId, RuleCommand), String> {
     let id = right.rule.clone().ok_or(
         "a row of an action table permits more, and cannot except a place: lower the row itself, \
          then raise the limit at the other places",
     )?;
 
+    let others = Vec::from_iter(right.at.iter().filter(|it| **it != place.place).cloned());
+    let is_listed = others.len() < right.at.len();
+
     let mut edit = RuleEdit::default();
-    if right.at.contains(place) {
-        edit.at = Some(right.at.iter().filter(|it| *it != place).cloned().collect());
-    } else {
-        edit.except = Some(right.except.iter().chain([place]).cloned().collect());
+    if !is_listed || place.is_in(&others) {
+        edit.except = Some(right.except.iter().chain([&place.place]).cloned().collect());
     }
+    edit.at = is_listed.then_some(others);
     Ok((id, RuleCommand::Edit(edit)))
 }
 

@@ -156,6 +156,15 @@ async fn limit(
     let change =
         limits::plan(&matrix, &selection, amount, BTreeSet::new()).map_err(CliError::Local)?;
 
+    // The new rule would then grant the action, instead of limiting it.
+    if change.before.is_none() {
+        let place = &place.place;
+        return Err(CliError::Local(format!(
+            "rule `{id}` does not apply in all of {place}: name one of its places, or grant the \
+             action there with `bailiwick rule create`"
+        )));
+    }
+
     let mut commands = Vec::new();
     for (id, request) in change.rules {
         commands.push(Mutation::Rule { org: org.clone(), id, request }.into_command());

@@ -54,6 +54,10 @@ pub(crate) async fn question(
     let names_place = asked.properties.iter().any(|(name, _)| name == "resource.place");
     if asked.place.is_none() && !names_place {
         asked.place = user.as_deref().and_then(only_store);
+        if asked.place.is_some() && !typed.given.is_empty() {
+            let message = "--if needs --place, because the change may move the user";
+            return Err(CliError::Usage(message.to_owned()));
+        }
     }
 
     let name = user.map_or_else(|| subject.replacen(':', " ", 1), |user| user.name.to_string());
@@ -137,6 +141,7 @@ pub(crate) async fn place(
 fn is_about_caller(words: &[String]) -> bool {
     match Vec::from_iter(words.iter().filter(|word| !is_value(word))).as_slice() {
         [what] => what.contains(['/', '.']) && !what.contains('@'),
+        [_, node] if node.starts_with("entity:") => true,
         [method, path] => METHODS.contains(&method.as_str()) && path.starts_with('/'),
         _ => false,
     }
@@ -151,6 +156,13 @@ fn add_value(asked: &mut Asked, name: &str, value: &str) -> Result<(), CliError>
     let flag = match name {
         "place" => &mut asked.place,
         "time" => &mut asked.time,
+        "creator" => return add_value(asked, "created_by", value),
+        // As a property, this would leave the question at the subject's own store.
+        "at" | "store" | "zone" | "till" => {
+            return Err(CliError::Usage(format!(
+                "`{name}=` is ambiguous: write `--place {value}`, or `resource.{name}={value}`"
+            )));
+        }
         _ => {
             let has_source = name.split('.').next().is_some_and(|it| SOURCES.contains(&it));
             let name = if has_source { name.to_owned() } else { format!("resource.{name}") };

@@ -74,3 +74,15 @@ fn a_place_gets_its_own_limit_in_one_change() {
     assert!(may("north-8", 30) && !may("north-8", 31));
     assert!(may("east-1", 10) && !may("east-1", 11));
 }
+
+#[test]
+fn a_limit_grants_nothing_outside_its_rule_and_holds_at_a_nested_place() {
+    let fake = shop();
+    done(&fake, "rule edit till-discount --place store:north-7");
+    let outside = run(&fake, "rule limit till-discount --place zone:north --up-to 5");
+    assert_has(&outside.stderr, "does not apply in all of zone:north");
+
+    done(&fake, "rule edit till-discount --place zone:north,store:north-7");
+    done(&fake, "rule limit till-discount --place store:north-7 --up-to 5");
+    assert_eq!(run(&fake, "check kit discount/apply percent=6").exit, Exit::Denied);
+}

@@ -107,11 +107,16 @@ fn an_unclear_question_is_refused_with_a_remedy() {
         ("kit /v2/customers", Exit::Usage, "`POST /v2/customers`"),
         ("discount/apply", Exit::Usage, "name someone"),
         ("kit discount/apply place=org --place north-7", Exit::Usage, "given twice"),
+        ("kit discount/apply store=north-8", Exit::Usage, "write `--place north-8`"),
+        ("view entity:orders", Exit::Usage, "name someone"),
         ("kit discount/apply --place nowhere", Exit::Failed, "place `nowhere` not found"),
     ] {
         let seen = run(&fake, &format!("check {question}"));
         assert!(seen.exit == exit && seen.stderr.contains(remedy), "{question}: {seen:?}");
     }
+
+    let moved = run(&fake, "explain kit discount/apply --if 'user move kit --to store:east-1'");
+    assert_has(&moved.stderr, "--if needs --place");
 
     fake.down.set(Some(CallError::new("unavailable", "no node answers")));
     assert_eq!(run(&fake, "check kit discount/apply").exit, Exit::Indeterminate);
@@ -160,4 +165,5 @@ fn every_table_can_be_csv() {
         assert!(widths.len() == 1 && !widths.contains(&0), "{command}: {csv}");
     }
     assert_eq!(run(&fake, "store list --csv --json").exit, Exit::Usage);
+    assert_eq!(run(&fake, "export org --csv").exit, Exit::Usage);
 }

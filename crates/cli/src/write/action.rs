@@ -118,6 +118,12 @@ impl<'a> Action<'a> {
     }
 }
 
+impl Download<'_> {
+    pub fn is_csv(&self) -> bool {
+        matches!(self, Self::Export(export) if !matches!(export, Export::Org { .. }))
+    }
+}
+
 impl From<Vec<Command>> for Plan {
     fn from(commands: Vec<Command>) -> Self {
         Self { commands, ..Self::default() }
