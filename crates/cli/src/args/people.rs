@@ -145,6 +145,12 @@ Examples:
   bailiwick --dev user-group members remove 'Service desk' bob --place store:north-7
   bailiwick --dev user-group members remove 'Service desk' bob")]
     Remove(MembersRemoval),
+    /// Show a user group with its members
+    #[command(after_help = "Example:\n  bailiwick --dev user-group members list 'Service desk'")]
+    List {
+        /// User group ID or name
+        group: String,
+    },
 }
 
 /// Arguments of `user-group members add`.

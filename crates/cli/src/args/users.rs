@@ -103,6 +103,9 @@ pub enum UserVerb {
         /// Filter by a selector, such as `zone:north !status:suspended`
         #[arg(long = "where", value_name = "SELECTOR")]
         selector: Option<UserSelector>,
+        /// Show only the users with an own place within this store, zone:CODE or concept:CODE
+        #[arg(long, alias = "store", value_name = "PLACE", conflicts_with = "selector", value_parser = select_place)]
+        place: Option<UserSelector>,
     },
     /// Show a user with their groups, permission sets and roles
     #[command(after_help = "Example:\n  bailiwick --dev user show bob")]
@@ -223,4 +226,12 @@ pub enum RolesVerb {
     /// Remove roles from a user
     #[command(after_help = "Example:\n  bailiwick --dev user roles remove bob 'CS Agent'")]
     Remove(Bundles),
+}
+
+fn select_place(text: &str) -> Result<UserSelector, String> {
+    let place = parse_place(text).or_else(|_| parse_place(&format!("store:{text}")));
+    match place.map_err(|error| error.to_string())? {
+        Place::Org => Err("omit --place to list everyone".to_owned()),
+        place => place.to_string().parse::<UserSelector>().map_err(|error| error.to_string()),
+    }
 }

@@ -63,6 +63,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> A
             GroupSetsVerb::Remove(args) => assign_sets(context, Verb::Remove, args),
         }),
         UserGroupVerb::Members(verb) => match verb {
+            MembersVerb::List { group } => Action::query(show(context, group)),
             MembersVerb::Set(args) => {
                 Action::command(assign_members(context, Verb::Set, args, &[]))
             }

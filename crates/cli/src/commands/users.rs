@@ -115,9 +115,9 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
         UserVerb::Invite { id, lasts, code_out, send, smtp } => {
             Action::secret(invite(context, id, *lasts, code_out.as_deref(), send.then_some(smtp)))
         }
-        UserVerb::List { listing, selector } => Action::query(read::list(
+        UserVerb::List { listing, selector, place } => Action::query(read::list(
             context,
-            selector.as_ref().map_or(List::Users, UserSelector::list),
+            selector.as_ref().or(place.as_ref()).map_or(List::Users, UserSelector::list),
             listing,
         )),
         UserVerb::Show { id } => Action::query(show(context, id)),

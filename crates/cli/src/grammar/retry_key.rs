@@ -243,6 +243,7 @@ fn user_group(verb: &UserGroupVerb) -> Option<String> {
             MembersVerb::Set(args) => format!("Members(Set({}))", args.encode()),
             MembersVerb::Add(args) => format!("Members(Add({}))", args.encode()),
             MembersVerb::Remove(args) => format!("Members(Remove({}))", args.encode()),
+            MembersVerb::List { .. } => return None,
         },
         // The command does not depend on the time or on the current state.
         UserGroupVerb::Transfer(_) | UserGroupVerb::MayAssign(_) => return None,

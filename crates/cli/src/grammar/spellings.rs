@@ -58,7 +58,7 @@ pub(crate) const MOVED: [(&str, &str); 44] = [
 ];
 
 /// A word stands for whichever one of its row names a command.
-const SYNONYMS: [&[&str]; 11] = [
+const SYNONYMS: [&[&str]; 12] = [
     &["list", "ls"],
     &["show", "view", "get", "describe"],
     &["create", "add", "new", "register"],
@@ -69,6 +69,7 @@ const SYNONYMS: [&[&str]; 11] = [
     &["enrol", "enroll"],
     &["org", "organisation", "organization"],
     &["application", "app"],
+    &["proposal", "approval"],
     &["catalogue", "catalog"],
 ];
 

@@ -27,7 +27,7 @@ const DESTRUCTIVE: [&str; 13] = [
 ];
 
 /// Words that name no command, with those that say the same here.
-const RELATED: [(&str, &str); 14] = [
+const RELATED: [(&str, &str); 15] = [
     ("rename change modify set", "edit"),
     ("create", "set"),
     ("remove", "revoke cancel"),
@@ -42,10 +42,13 @@ const RELATED: [(&str, &str); 14] = [
     ("log history", "audit list"),
     ("can can-i auth why", "check explain"),
     ("rotate", "rotate-key"),
+    ("key token", "credential application"),
 ];
 
 /// Guesses whose words are valid, but that need another command.
-const MISTAKEN: [(&str, &str); 2] = [
+const MISTAKEN: [(&str, &str); 4] = [
+    ("store edit", "to set opening hours, run `bailiwick store hours set store:CODE --open …`"),
+    ("undo", "`bailiwick audit list` shows the revision of each change"),
     ("user-group create", "to add a member, run `bailiwick user-group members add GROUP USER`"),
     (
         "user-group remove",
@@ -71,11 +74,21 @@ pub(super) fn improve(
             let message = format!("unknown command `{}`: {advice}\n", safe(&typed.join(" ")));
             clap::Error::raw(ErrorKind::InvalidSubcommand, message)
         }
+        (ErrorKind::ValueValidation, _) if is_about(&error, "<") => {
+            with_tips(error, usage_tips(command, &path.join(" ")))
+        }
         (ErrorKind::UnknownArgument | ErrorKind::MissingRequiredArgument, _) => {
-            with_examples(error, command, &path.join(" "))
+            with_tips(error, usage_tips(command, &path.join(" ")))
+        }
+        (ErrorKind::ValueValidation, _) if is_about(&error, "--at ") => {
+            with_tips(error, vec!["to name a place, use --place".into()])
         }
         _ => error,
     }
+}
+
+fn is_about(error: &clap::Error, flag: &str) -> bool {
+    error.get(ContextKind::InvalidArg).is_some_and(|it| it.to_string().starts_with(flag))
 }
 
 fn advise(program: &Command, command: &Command, path: &[String], rest: &[&str]) -> String {
@@ -158,13 +171,9 @@ fn all_paths(command: &Command) -> Vec<Vec<&str>> {
     paths
 }
 
-fn with_examples(mut error: clap::Error, command: &Command, path: &str) -> clap::Error {
-    let mut tips = match error.get(ContextKind::Suggested) {
-        Some(ContextValue::StyledStrs(tips)) => tips.clone(),
-        _ => Vec::new(),
-    };
+fn usage_tips(command: &Command, path: &str) -> Vec<StyledStr> {
     let mistaken = MISTAKEN.iter().filter(|(guess, _)| *guess == path);
-    tips.extend(mistaken.map(|(_, advice)| StyledStr::from(*advice)));
+    let mut tips = Vec::from_iter(mistaken.map(|(_, advice)| StyledStr::from(*advice)));
 
     let notes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let examples = notes.lines().filter_map(|line| line.trim().strip_prefix("bailiwick "));
@@ -172,7 +181,14 @@ fn with_examples(mut error: clap::Error, command: &Command, path: &str) -> clap:
         let example = example.trim_start_matches("--dev ");
         tips.push(format!("for example, `bailiwick {example}`").into());
     }
+    tips
+}
 
-    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+fn with_tips(mut error: clap::Error, tips: Vec<StyledStr>) -> clap::Error {
+    let all = match error.get(ContextKind::Suggested) {
+        Some(ContextValue::StyledStrs(own)) => [own.clone(), tips].concat(),
+        _ => tips,
+    };
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(all));
     error
 }

@@ -122,8 +122,10 @@ fn a_wrong_guess_names_the_right_command() {
         ("app key rotate erp", "`bailiwick application rotate-key`"),
         ("credential delete laptop", "`bailiwick credential revoke`"),
         ("user-group add Leads bo", "`bailiwick user-group members add GROUP USER`"),
-        ("user list --store north-7", "`bailiwick user list --where "),
+        ("user list --zone north", "`bailiwick user list --where "),
+        ("who-can refund/issue --at north-7", "use --place"),
         ("user suspend", "`bailiwick user suspend bob"),
+        ("undo last", "`bailiwick audit list`"),
         ("till polish", "expected create, list, show"),
     ] {
         let error = parse(guess).expect_err(guess);

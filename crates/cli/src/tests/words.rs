@@ -167,3 +167,11 @@ fn every_table_can_be_csv() {
     assert_eq!(run(&fake, "store list --csv --json").exit, Exit::Usage);
     assert_eq!(run(&fake, "export org --csv").exit, Exit::Usage);
 }
+
+#[test]
+fn people_are_listed_by_store_and_by_group() {
+    let fake = shop();
+    assert_has(&done(&fake, "user list --store north-7").stdout, "Kit Arden");
+    assert!(!done(&fake, "user list --place zone:east").stdout.contains("Kit"));
+    assert_has(&done(&fake, "user-group members list Cashiers").stdout, "kit");
+}
