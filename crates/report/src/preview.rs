@@ -91,12 +91,15 @@ pub fn preview(
     with_impact: bool,
 ) -> Preview {
     let mut after = state.clone();
+    // The state after the leading commands that take effect at once.
+    let mut settled = state.clone();
     let mut result = Preview::default();
 
     for (index, command) in commands.iter().enumerate() {
         cancel::checkpoint();
         let envelope = preview_envelope(actor, command, now);
-        let planned = match plan_in_batch(state, &after, &envelope, index) {
+        let is_settled = settled.revision == after.revision;
+        let (planned, is_deferred) = match plan_in_batch(&settled, &after, &envelope) {
             Ok(planned) => planned,
             Err(rejection) => {
                 result.rejected = Some((index, rejection));
@@ -106,6 +109,9 @@ pub fn preview(
 
         if let Some(next) = planned.after {
             after = State { revision: Revision(after.revision.0 + 1), ..next };
+        }
+        if is_settled && !is_deferred {
+            settled = after.clone();
         }
         result.changes.extend(planned.changes);
         result.reads.extend(planned.reads);
@@ -136,23 +142,22 @@ fn preview_envelope(actor: &Actor, command: &Command, now: Tick) -> Envelope {
     }
 }
 
-/// Plans the eventual effect of the command at `index`. The commands before it lead from `initial`
-/// to `current`.
+/// Plans the eventual effect of a command, and returns whether it is proposed or scheduled. Earlier
+/// proposals and schedules lead from `settled` to `current`.
 fn plan_in_batch(
-    initial: &State,
+    settled: &State,
     current: &State,
     envelope: &Envelope,
-    index: usize,
-) -> Result<Plan, Rejection> {
-    let now = envelope.proposed_at.max(initial.tick);
+) -> Result<(Plan, bool), Rejection> {
+    let now = envelope.proposed_at.max(settled.tick);
     let (planned, is_deferred) = plan_outcome(current, envelope, now)?;
 
     // Earlier proposals and schedules have not taken effect when this one is made, so it must also
     // be valid without them.
-    if is_deferred && index > 0 {
-        plan(initial, envelope, now)?;
+    if is_deferred && settled.revision != current.revision {
+        plan(settled, envelope, now)?;
     }
-    Ok(planned)
+    Ok((planned, is_deferred))
 }
 
 /// Whether a preview omits an object that its commands read or change.
