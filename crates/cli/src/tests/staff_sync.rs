@@ -189,3 +189,9 @@ fn um_18_staff_elsewhere_do_not_raise_the_limit_on_leavers() {
     imported(&fake, MISSING, &(cashiers(6) + &east));
     refused(&fake, MISSING, &(cashiers(0) + &east), &["6 of 7 people"]);
 }
+
+#[test]
+fn um_18_a_joiner_without_a_name_is_reported() {
+    let rows = list(&["kim,Kim,north-7,Cashiers,Active", "jo,,north-7,Cashiers,Active"]);
+    refused(&shop(), "users --sync", &rows, &[":3: ", "`jo` is new and requires a name"]);
+}

@@ -83,7 +83,10 @@ pub(super) async fn resolve(
         rows.iter_mut().take(1).for_each(|row| row.effect.puts_user = true);
     }
     match file.sync {
-        Some(_) => rows.retain(|row| !row.effect.changes.is_empty()),
+        // A new person without a name has no changes, and is left for validation to report.
+        Some(_) => {
+            rows.retain(|row| !row.effect.changes.is_empty() || existing.user(row).is_none())
+        }
         None => rows.retain(changes_anything),
     }
     batching::sort(rows, &existing);
