@@ -99,7 +99,6 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
     let mut groups = Vec::new();
     let mut dormant_rules = Vec::new();
     for group in org.user_groups.values() {
-        // Whoever sees a user group also sees its rules.
         if !sees(ObjectId::UserGroup(code.clone(), group.id.clone())) {
             continue;
         }
@@ -108,7 +107,8 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
         rights.retain(|right| sees_entity(&right.entity));
         if with_rules {
             rights.iter_mut().for_each(|row| row.at = visible_places.parts_of(&row.places));
-            for rule in org.rules.of_group(&group.id) {
+            let rules = org.rules.of_group(&group.id);
+            for rule in rules.filter(|rule| sees(AccessRule::object_id(code, &rule.id))) {
                 if rule.terms.bounds.hold(state.clock) {
                     rights.extend(rule_in_matrix(rule, &visible_places));
                 } else {

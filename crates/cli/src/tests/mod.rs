@@ -17,6 +17,7 @@ mod directories;
 mod erasure;
 mod exchange;
 mod followers;
+mod franchisees;
 mod grammar;
 mod group_sets;
 mod help;

@@ -5,11 +5,12 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::codec::{IdKind, reserved_org};
 use bailiwick_model::command::Actor;
 use bailiwick_model::credential::Principal;
-use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RuleId, StoreCode, UserId};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{CredentialKind, Platform, Secret, Store, User};
 use bailiwick_model::outcome::AuditRow;
@@ -375,12 +376,24 @@ fn sees_encoded_id(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
                 || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
         }
         IdKind::Attachment(_, target) => sees(rights, &target),
-        IdKind::Rule(_) => sees_bundles(rights, AdminModule::UserGroups),
+        IdKind::Rule(id) => sees_rule(rights, &id),
         IdKind::Hours(place, _) => sees_hours(rights, &place),
         IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::AuditRetention | IdKind::Object => {
             false
         }
     }
+}
+
+/// A rule is visible with its user group, unless it applies only at other people's places.
+fn sees_rule(rights: &AdminRights<'_>, id: &RuleId) -> bool {
+    let applies_here = |rule: &Arc<AccessRule>| {
+        let shared = rule.terms.reach().and(rights.org, &Reach::of_user(rights.user));
+        !shared.places(rights.org).is_empty()
+    };
+
+    sees_bundles(rights, AdminModule::UserGroups)
+        && (rights.reaches(&Place::Org)
+            || rights.org.rules.get(id.as_str()).is_some_and(applies_here))
 }
 
 /// Hours are visible with their place, and to those who see a store that inherits them.
