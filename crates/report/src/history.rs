@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_decide::authority::former_staff::FormerStaff;
 use bailiwick_decide::authority::rights::AdminRights;
 use bailiwick_decide::authority::visibility::{Viewer, visible, visible_part};
 use bailiwick_decide::reason::DecisionReason;
@@ -109,7 +110,7 @@ pub fn audit_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<A
         return visible_part(viewer, state, row);
     };
     let audited = visible_part(viewer, state, row.clone());
-    let admin = Admin { viewer, rights };
+    let admin = Admin { viewer, rights, former_staff: FormerStaff::new(&rights, &row) };
     let owned: BTreeSet<ObjectId> = row
         .changes
         .iter()
@@ -129,6 +130,7 @@ pub fn audit_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<A
 struct Admin<'a> {
     viewer: &'a Viewer,
     rights: AdminRights<'a>,
+    former_staff: FormerStaff<'a>,
 }
 
 impl Admin<'_> {
@@ -137,7 +139,7 @@ impl Admin<'_> {
     fn owns(&self, change: &Delta, owned: &BTreeSet<ObjectId>) -> bool {
         let state = self.rights.state;
         let Some(id) = change.id() else { return false };
-        if change.org() != Some(&self.rights.org.org.org) {
+        if change.org() != Some(&self.rights.org.org.org) || self.former_staff.hides(change) {
             return false;
         }
         if let Some((_, target)) = change.attachment_key() {

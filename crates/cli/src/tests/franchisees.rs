@@ -49,3 +49,38 @@ fn um_3_a_rule_for_other_places_is_hidden_by_every_route() {
     }
     assert_eq!(run(&ash, "rule show rival-all").exit, Exit::Failed);
 }
+
+#[test]
+fn a_buyer_reads_the_history_of_only_the_staff_who_remain() {
+    let sales = ["store move ash-1 --to concept:birch", "concept edit ash --parent birch"];
+    for (sale, audits) in sales.into_iter().flat_map(|sale| [(sale, false), (sale, true)]) {
+        let fake = chain();
+        if audits {
+            done(&fake, "permission-set create Auditing --grant Administration/Audit=V");
+            done(&fake, "user sets add birch Auditing --place concept:birch");
+        }
+        for name in ["gil", "mo", "stu"] {
+            done(&fake, &format!("user create {name} --place store:ash-1"));
+        }
+        done(&fake, "user remove gil --reason theft");
+        done(&fake, "user move mo --to store:east-1");
+        done(&fake, sale);
+
+        let log = done(&signed_in(fake, "birch"), "audit list --limit 100 --json").stdout;
+        assert!(log.contains("user:stu"), "{log}");
+        assert!(!["user:gil", "theft", "user:mo"].iter().any(|it| log.contains(it)), "{log}");
+    }
+}
+
+#[test]
+fn an_admin_keeps_their_own_entries_about_a_removed_user() {
+    let ash = signed_in(chain(), "ash");
+    done(&ash, "user create gil --place store:ash-1");
+    done(&ash, "user remove gil --reason theft");
+
+    let owner = ash.acting_as("operator-1".parse().unwrap());
+    done(&owner, "store edit ash-1 --name Renamed");
+
+    let log = done(&signed_in(owner, "ash"), "audit list --limit 100").stdout;
+    assert!(log.contains("theft"), "{log}");
+}

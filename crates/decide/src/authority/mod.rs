@@ -14,6 +14,8 @@ pub mod authorize;
 pub mod delegation;
 #[doc(hidden)]
 pub mod directories;
+#[doc(hidden)]
+pub mod former_staff;
 mod group_sets;
 #[doc(hidden)]
 pub mod out_of_reach;

@@ -23,6 +23,7 @@ use bailiwick_model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stor
 use imbl::{OrdMap, OrdSet};
 
 use crate::authority::authorize::{may_schedule, may_submit};
+use crate::authority::former_staff::FormerStaff;
 use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::AdminRights;
 use crate::evaluate::people::named_place;
@@ -724,8 +725,10 @@ fn audited_part(rights: &AdminRights<'_>, row: AuditRow) -> Option<AuditRow> {
         }
     }
 
+    let former_staff = FormerStaff::new(rights, &row);
     let (seen, hidden): (Vec<Delta>, Vec<Delta>) = row.changes.into_iter().partition(|change| {
-        store_of(change).is_some_and(|store| stores.contains(&store)) || may_audit(rights, change)
+        store_of(change).is_some_and(|store| stores.contains(&store))
+            || (may_audit(rights, change) && !former_staff.hides(change))
     });
 
     // The reason may name a hidden change.

@@ -1,0 +1,74 @@
+//! Hides the history of the people who have left a viewer's places, such as those whom the seller
+//! of a store had dismissed.
+
+use bailiwick_model::command::Actor;
+use bailiwick_model::ids::Revision;
+use bailiwick_model::object::{CredentialKind, User};
+use bailiwick_model::outcome::AuditRow;
+use bailiwick_model::place::Place;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
+use crate::authority::rights::AdminRights;
+
+/// Judges the changes of one audit log entry.
+pub struct FormerStaff<'a> {
+    rights: &'a AdminRights<'a>,
+    revision: Revision,
+    is_own_entry: bool,
+}
+
+impl<'a> FormerStaff<'a> {
+    pub fn new(rights: &'a AdminRights<'a>, row: &AuditRow) -> Self {
+        Self { rights, revision: row.revision, is_own_entry: is_author(rights, &row.actor) }
+    }
+
+    /// Whether a change is about a user who is now elsewhere, or who was removed from a place that
+    /// may have been someone else's then.
+    pub fn hides(&self, change: &Delta) -> bool {
+        let mut versions = change.before.iter().chain(&change.after);
+        !self.rights.reaches(&Place::Org)
+            && versions.any(|it| matches!(it, Stored::User(user) if self.hides_user(user)))
+    }
+
+    fn hides_user(&self, then: &User) -> bool {
+        match self.rights.org.users.get(&then.id) {
+            Some(now) => !now.more().places.iter().all(|place| self.rights.reaches(place)),
+            None => !self.is_own_entry && then.more().places.iter().any(|it| self.has_changed(it)),
+        }
+    }
+
+    /// The state does not record when a place moved, so any later edit counts as a move.
+    fn has_changed(&self, place: &Place) -> bool {
+        let own = &self.rights.user.more().places;
+        let Some((revision, parents)) = describe(self.rights.org, place) else { return false };
+
+        let is_below_own = |parent: &Place| self.rights.reaches(parent) && !own.contains(parent);
+        revision > self.revision
+            || parents.iter().any(|it| is_below_own(it) && self.has_changed(it))
+    }
+}
+
+fn is_author(rights: &AdminRights<'_>, actor: &Actor) -> bool {
+    let Actor::Credential(id) = actor else { return false };
+    rights.state.credentials.get(id).is_some_and(|credential| {
+        matches!(&credential.kind, CredentialKind::User { org, user } if *org == rights.user.org && *user == rights.user.id)
+    })
+}
+
+/// The revision at which a place was last changed, and the places that it lies directly in.
+fn describe(org: &OrgState, place: &Place) -> Option<(Revision, Vec<Place>)> {
+    let (meta, zone, concept) = match place {
+        Place::Org => return None,
+        Place::Zone(code) => org.zones.get(code).map(|it| (&it.meta, it.parent.clone(), None))?,
+        Place::Concept(code) => {
+            org.concepts.get(code).map(|it| (&it.meta, None, it.parent.clone()))?
+        }
+        Place::Store(code) => {
+            org.stores.get(code).map(|it| (&it.meta, it.zone.clone(), it.concept.clone()))?
+        }
+    };
+
+    let parents = zone.map(Place::Zone).into_iter().chain(concept.map(Place::Concept));
+    Some((meta.revision, parents.collect()))
+}
