@@ -84,3 +84,17 @@ fn an_admin_keeps_their_own_entries_about_a_removed_user() {
     let log = done(&signed_in(owner, "ash"), "audit list --limit 100").stdout;
     assert!(log.contains("theft"), "{log}");
 }
+
+#[test]
+fn view_on_all_users_includes_the_first_owner_who_has_no_places() {
+    let fake = chain();
+    done(&fake, "permission-set create Viewing --grant Administration/Users=V");
+    done(&fake, "user edit ash --place org");
+    done(&fake, "user sets add ash Viewing --place org");
+    done(&fake, "user sets add birch Viewing --place concept:birch");
+
+    for (admin, sees_owner) in [("ash", true), ("birch", false)] {
+        let list = done(&signed_in(fake.copy(), admin), "user list --where type:owner").stdout;
+        assert_eq!(list.contains("ada"), sees_owner, "{admin}: {list}");
+    }
+}

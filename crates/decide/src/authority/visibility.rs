@@ -12,7 +12,7 @@ use bailiwick_model::command::Actor;
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RuleId, StoreCode, UserId};
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::{CredentialKind, Platform, Secret, Store, User};
+use bailiwick_model::object::{CredentialKind, Platform, Secret, Store, User, UserType};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::permission::Action;
 use bailiwick_model::place::Place;
@@ -428,9 +428,13 @@ fn sees_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
         || views_at_all_places(rights, AdminModule::Users, user)
 }
 
-/// Whether `user` has places, and the viewer holds View on a sub-module at all of them.
+/// Whether the viewer holds View on a sub-module at all of a user's places. Without any, an owner
+/// counts as at `org`, and anyone else is hidden.
 fn views_at_all_places(rights: &AdminRights<'_>, sub_module: AdminModule, user: &User) -> bool {
-    let places = &user.more().places;
+    let places = match user.more().places.as_slice() {
+        [] if user.user_type == UserType::Owner => &[Place::Org],
+        places => places,
+    };
     !places.is_empty() && places.iter().all(|place| rights.holds(sub_module, Action::View, place))
 }
 
