@@ -136,8 +136,8 @@ fn action_name(text: &str) -> &str {
     }
 }
 
-/// Describes the unknown place, module or action that caused a denial with this reason. Such a denial is a
-/// mistake in the request and says nothing about the subject.
+/// Describes the unknown place, module or action that caused a denial with this reason. Such a
+/// denial is a mistake in the request and says nothing about the subject.
 pub fn unknown_target(
     reason: &str,
     subject: &str,

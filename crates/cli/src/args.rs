@@ -339,7 +339,8 @@ Examples:
         #[arg(long)]
         this_cluster: bool,
     },
-    /// Apply a YAML policy file to the organisation (`policy apply FILE --dry-run` shows the changes first)
+    /// Apply a YAML policy file to the organisation (`policy apply FILE --dry-run` shows the
+    /// changes first)
     #[command(
         after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev policy apply acme.yaml --prune --dry-run\n  bailiwick --dev policy apply acme.yaml\n  bailiwick --dev policy apply acme.yaml --expect 3f2a9c"
     )]

@@ -272,13 +272,14 @@ Example:
         #[command(flatten)]
         to: Destination,
     },
-    /// Export the organisation's policy as a YAML file for `policy apply` (owners and platform operators
-    /// only)
+    /// Export the organisation's policy as a YAML file for `policy apply` (owners and platform
+    /// operators only)
     #[command(after_help = "Example:\n  bailiwick --dev export org acme.yaml")]
     Org {
         /// Output file [default: standard output]
         file: Option<PathBuf>,
-        /// Omit the users, so that `diff` and `policy apply` leave them and their assignments as they are
+        /// Omit the users, so that `policy diff` and `policy apply` leave them and their
+        /// assignments as they are
         #[arg(long)]
         without_people: bool,
     },

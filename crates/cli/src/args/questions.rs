@@ -54,8 +54,8 @@ pub struct Asked {
     pub table: Option<String>,
     #[arg(long = "property", hide = true, value_name = "NAME=VALUE", value_parser = parse_property)]
     pub properties: Vec<(String, String)>,
-    /// Time at which opening hours and, except for `who-can`, the periods of rights are tested, such
-    /// as 'sunday 09:30 local' [default: now; for `who-can`, any time]
+    /// Time at which opening hours and, except for `who-can`, the periods of rights are tested,
+    /// such as 'sunday 09:30 local' [default: now; for `who-can`, any time]
     #[arg(long, value_name = "TIME")]
     pub time: Option<String>,
     #[arg(long = "do", hide = true, id = "act", conflicts_with_all = ["action", "scope"])]
@@ -155,7 +155,8 @@ pub struct WhatCan {
     pub who: Option<String>,
     #[arg(long, hide = true)]
     pub subject: Option<String>,
-    /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or
+    /// till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
     /// List the visible navigation nodes, and whether each opens with content (full) or without
@@ -176,7 +177,8 @@ pub struct Compare {
     /// Second subject, of any kind
     #[arg(value_name = "OTHER")]
     pub second: String,
-    /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
+    /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or
+    /// till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
 }

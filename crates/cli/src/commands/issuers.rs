@@ -116,8 +116,8 @@ fn subject(claims: &SubjectClaims) -> Result<TokenSubject, CliError> {
     }
 }
 
-/// The public signing keys in a file. Fails if one of them can't be used, since the caller means all
-/// of them.
+/// The public signing keys in a file. Fails if one of them can't be used, since the caller means
+/// all of them.
 fn keys(file: &Path) -> Result<Vec<PublicKey>, CliError> {
     let set: KeySet = yaml::load_json(&read_named_document(file)?, "a JSON Web Key Set")
         .map_err(|error| file_error(file, error))?;

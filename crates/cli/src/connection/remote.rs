@@ -16,8 +16,8 @@ use tokio::sync::watch;
 use crate::api::{Api, CallError, Health, Message, SubmitOutcome, unpack};
 use crate::connection::last_change::{LastChange, Unconfirmed};
 
-/// How long a command waits for a node to have the user's last change. The client gives one node two
-/// seconds, so another can still be asked.
+/// How long a command waits for a node to have the user's last change. The client gives one node
+/// two seconds, so another can still be asked.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(3);
 
 /// A cluster that is called over the network.

@@ -2,8 +2,9 @@
 //!
 //! A handler returns a typed result that implements `Serialize`, which gives its `--json` form, and
 //! [`Render`], which gives its text form and exit code. The command line prints it with
-//! [`Out::report`](crate::output::out::Out::report); the console uses [`to_lines`](crate::output::out::to_lines).
-//! Handlers receive an `Out` only for progress messages, prompts and streams.
+//! [`Out::report`](crate::output::out::Out::report); the console uses
+//! [`to_lines`](crate::output::out::to_lines). Handlers receive an `Out` only for progress
+//! messages, prompts and streams.
 
 use bailiwick_admin::export::rows_to_csv;
 use serde::Serialize;

@@ -33,7 +33,8 @@ pub struct Invitation {
 }
 
 impl Invitation {
-    /// Checks the settings and the address, so that a mistake in them revokes no earlier invitation.
+    /// Checks the settings and the address, so that a mistake in them revokes no earlier
+    /// invitation.
     pub(crate) async fn prepare(
         context: &Context<'_>,
         smtp: &Smtp,

@@ -74,8 +74,8 @@ pub(super) struct Provider {
     extensions: Extensions,
     /// The scopes besides `openid`, which the library adds.
     scopes: Vec<Scope>,
-    /// Whether the discovery document lists scopes, but not `offline_access`. A provider may support
-    /// scopes that it does not list.
+    /// Whether the discovery document lists scopes, but not `offline_access`. A provider may
+    /// support scopes that it does not list.
     is_offline_unlisted: bool,
     asks_for_consent: bool,
 }

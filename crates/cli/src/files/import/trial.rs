@@ -1,4 +1,5 @@
-//! The dry run of the console's import wizard: a file's columns, and its faulty rows or its preview.
+//! The dry run of the console's import wizard: a file's columns, and its faulty rows or its
+//! preview.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! The state file: one line for each pending notice that has been sent. The lines are hashes, so the
-//! file holds nothing that an erasure would have to reach.
+//! The state file: one line for each pending notice that has been sent. The lines are hashes, so
+//! the file holds nothing that an erasure would have to reach.
 
 use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};

@@ -87,8 +87,8 @@ pub(super) fn parse_day(cell: &str, remarks: &mut Vec<String>) -> Result<Vec<Spa
     }
 }
 
-/// Questions ranges such as `9:00-1:00` and `11pm-6pm`. The cluster questions those like `9:00-5:30`,
-/// but cannot tell these from ordinary hours once they are stored.
+/// Questions ranges such as `9:00-1:00` and `11pm-6pm`. The cluster questions those like
+/// `9:00-5:30`, but cannot tell these from ordinary hours once they are stored.
 pub(super) fn doubtful_times(text: &str) -> Vec<String> {
     let tokens = tokenize(&text.replace(';', ",")).unwrap_or_default();
     let ranges = tokens.windows(3).filter_map(|range| match *range {
@@ -146,8 +146,8 @@ fn replaces_all(week: &Week, days: &Days, spans: &[Span], position: usize) -> bo
         && days.weekdays.iter().any(is_apart)
 }
 
-/// Pairs days with hours, in either order. Hours alone apply to every day, unless they follow a rule
-/// or are vague.
+/// Pairs days with hours, in either order. Hours alone apply to every day, unless they follow a
+/// rule or are vague.
 fn rules(part: &str, follows_rule: bool) -> Result<Vec<(Days, Vec<Span>)>, String> {
     let mut runs = runs(part)?;
     if matches!(runs.as_slice(), [Run::Hours(spans)] if !follows_rule && !is_vague(part, spans)) {
@@ -280,7 +280,8 @@ fn without_comments(cell: &str, remarks: &mut Vec<String>) -> String {
     kept
 }
 
-/// Whether a rule of OpenStreetMap applies to some dates, as `Dec 25 off` and `Su[1] 10:00-14:00` do.
+/// Whether a rule of OpenStreetMap applies to some dates, as `Dec 25 off` and `Su[1] 10:00-14:00`
+/// do.
 fn is_for_dates(part: &str) -> bool {
     let (selector, _) = part.split_once(':').unwrap_or((part, ""));
     let first = selector.split(|c: char| !c.is_alphabetic()).find(|word| !word.is_empty());

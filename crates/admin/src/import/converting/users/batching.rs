@@ -1,5 +1,5 @@
-//! Packs whole people into batches, so that an interrupted import leaves each of them either as they
-//! were or as the file says.
+//! Packs whole people into batches, so that an interrupted import leaves each of them either as
+//! they were or as the file says.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -272,7 +272,8 @@ impl<'a> JobReader<'a> {
         }
     }
 
-    /// Completes a row's period from each held one. Expired periods count only if there is no other.
+    /// Completes a row's period from each held one. Expired periods count only if there is no
+    /// other.
     fn complete(&self, period: Bounds, mut held: Vec<Bounds>) -> Vec<Bounds> {
         if held.iter().any(|it| has_time_left(*it, self.now)) {
             held.retain(|it| has_time_left(*it, self.now));

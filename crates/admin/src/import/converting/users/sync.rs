@@ -24,7 +24,8 @@ use crate::import::error::{ImportError, RowError, RowErrorCode};
 use crate::import::recognising::columns::{GROUPS, PLACES};
 use crate::import::recognising::layout::SyncOptions;
 
-/// Checks the caller, the cluster and the file's columns. Errors in the file are added to `findings`.
+/// Checks the caller, the cluster and the file's columns. Errors in the file are added to
+/// `findings`.
 pub(super) async fn can_start(
     reader: &impl Reader,
     findings: &mut Findings<'_>,
