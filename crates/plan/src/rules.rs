@@ -121,14 +121,22 @@ pub(super) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
     warnings
 }
 
-/// Names some rules, unless the actor does not see them. `None` if there are none.
+/// Names the rules that the actor sees, and mentions the others. `None` if there are no rules.
 pub(super) fn list_rules(org: Transition<'_>, ids: &[&RuleId], actor: &Actor) -> Option<String> {
-    // A viewer sees all rules or none.
-    let first = AccessRule::object_id(&org.new.org.org, ids.first()?);
-    if Viewer::of_actor(org.after, actor).is_some_and(|it| visible(&it, org.after, &first)) {
-        Some(format!("these rules: {}", list_items(ids)))
-    } else {
-        Some("rules that you cannot see".to_owned())
+    let viewer = Viewer::of_actor(org.after, actor);
+    let is_visible = |id: &&RuleId| {
+        let id = AccessRule::object_id(&org.new.org.org, id);
+        viewer.as_ref().is_some_and(|it| visible(it, org.after, &id))
+    };
+    let seen = Vec::from_iter(ids.iter().copied().filter(is_visible));
+
+    match (seen.len(), ids.len()) {
+        (_, 0) => None,
+        (0, _) => Some("rules that you cannot see".to_owned()),
+        (some, all) if some < all => {
+            Some(format!("these rules: {}, and rules that you cannot see", list_items(seen)))
+        }
+        _all => Some(format!("these rules: {}", list_items(seen))),
     }
 }
 
