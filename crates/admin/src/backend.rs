@@ -40,7 +40,7 @@ pub trait Reader {
     -> impl Future<Output = Result<bool, CallError>>;
 
     /// Returns whether the caller is an owner or a platform operator.
-    fn sees_all(&self) -> impl Future<Output = Result<bool, CallError>>;
+    fn is_owner(&self) -> impl Future<Output = Result<bool, CallError>>;
 
     /// Validates every row of a bulk command without applying it.
     fn validate_rows(

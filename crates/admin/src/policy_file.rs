@@ -69,8 +69,8 @@ pub enum PolicyFileError {
     #[error("organisation `{0}` not found, or not visible to this credential")]
     UnknownOrg(OrgCode),
     #[error(
-        "permission denied: only owners and platform operators can export organisation `{0}`, \
-         because applying a partial export would remove everything it omits"
+        "permission denied: only owners, auditors and platform operators can export organisation \
+         `{0}`, because applying a partial export would remove everything it omits"
     )]
     ExportForbidden(OrgCode),
     #[error("cannot serialise the policy: {0}")]

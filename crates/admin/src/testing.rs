@@ -204,7 +204,7 @@ impl Reader for TestBackend {
         Ok(self.cluster().state.cluster_version >= version)
     }
 
-    async fn sees_all(&self) -> Result<bool, CallError> {
+    async fn is_owner(&self) -> Result<bool, CallError> {
         Ok(true)
     }
 

@@ -17,7 +17,7 @@ use bailiwick_admin::schedule::Due;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
-use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_rpc::api::{AbilitiesRequest, ApiError, At};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 use tokio::time::sleep;
 
@@ -121,6 +121,20 @@ impl Context<'_> {
     /// so.
     pub async fn sees_a_part(&self) -> bool {
         self.api.call(WhoAmIRequest::new()).await.is_ok_and(|who| who.sees_all == Some(false))
+    }
+
+    /// Whether the caller is an owner or an operator. An auditor reads as much, but can assign
+    /// nothing.
+    pub async fn is_owner(&self) -> Result<bool, CallError> {
+        let who = self.api.call(WhoAmIRequest::new()).await?;
+        if who.sees_all == Some(false) || who.user.is_none() {
+            return Ok(who.sees_all != Some(false));
+        }
+
+        match self.api.call(AbilitiesRequest::default()).await {
+            Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(true),
+            reply => Ok(reply?.abilities.assignable.is_none()),
+        }
     }
 
     /// The remark for a list without rows.

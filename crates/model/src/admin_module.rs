@@ -54,8 +54,8 @@ impl AdminModule {
         }
     }
 
-    /// Returns whether only admins and owners can hold the sub-module, because it manages people or
-    /// shows data about them.
+    /// Returns whether the sub-module manages people or shows data about them. A standard user can
+    /// hold only View on it, which an owner must assign.
     pub fn is_reserved(self) -> bool {
         match self {
             Self::Users | Self::PermissionSets | Self::Roles | Self::Audit => true,

@@ -410,7 +410,10 @@ fn find_visible(
     let proposal = org_of(state, org)?.proposals.get(&id).cloned();
     let viewer = Viewer::of_actor(state, actor)
         .filter(|viewer| visible(viewer, state, &ObjectId::Proposal(org.clone(), id)));
-    proposal.zip(viewer).ok_or_else(|| not_found::proposal(id))
+    let (proposal, viewer) = proposal.zip(viewer).ok_or_else(|| not_found::proposal(id))?;
+
+    deferred::check_takes_part(state, &viewer, &Pending::Proposal(&proposal).id())?;
+    Ok((proposal, viewer))
 }
 
 /// Refuses a service account as the second person.

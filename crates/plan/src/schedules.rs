@@ -84,6 +84,12 @@ pub(super) fn create(
     let nested = submission.nested(&scheduled.mutation);
     let plan = outcome(state, nested, due, proposed_intent)?;
 
+    // Some mutations are authorized by their changes, so one without any has passed no check.
+    if plan.changes.is_empty() && author.admin_rights(state).is_some_and(|it| it.only_views()) {
+        let message = "you may not schedule this change: ask an owner";
+        return Err(Rejection::new(RejectionCode::Forbidden, message));
+    }
+
     let open = schedules(org).filter(|schedule| schedule.status.is_open());
     let are_own = open.map(|schedule| schedule.is_made_by(&author.principal));
     quotas::SCHEDULES.check(state, org, &author, are_own)?;
@@ -290,6 +296,7 @@ pub(super) fn cancel(
     let viewer = Viewer::of_actor(state, submission.actor)
         .filter(|viewer| visible(viewer, state, &object))
         .ok_or_else(|| unknown(id))?;
+    deferred::check_takes_part(state, &viewer, &object)?;
 
     if !schedule.is_made_by(&viewer.principal) && !viewer.sees_all(state, code.as_str()) {
         check_could_make_change(draft, submission, schedule)?;

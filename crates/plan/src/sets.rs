@@ -510,18 +510,19 @@ fn warn_of_idle_request(
     }
 }
 
-/// Checks whether a user of this type may have a set. Sub-modules that manage people are for admins
-/// and owners only.
+/// Checks whether a user of this type may have a set.
 pub(super) fn check_may_hold(
     state: &State,
     org: &OrgState,
     user_type: UserType,
     id: &SetId,
 ) -> Result<(), Rejection> {
-    match (user_type, rights::reserved(grants_of_set(state, org, id))) {
+    match (user_type, rights::reserved_for_admins(state, org, id)) {
         (UserType::Standard, Some(reserved)) => {
             let message = format!(
-                "permission set `{id}` contains `{reserved}`, which is for admins and owners only"
+                "permission set `{id}` contains `{reserved}`, which is for admins and owners only: \
+                 a standard user can hold only View on it, through a custom set, from cluster \
+                 version 4"
             );
             Err(Rejection::new(RejectionCode::PermissionUnavailable, message))
         }

@@ -71,7 +71,7 @@ fn whoami(cx: &Context, now: Tick) -> WhoAmI {
     let credential = view.state.credentials.get(&viewer.credential);
     // The audit role can read nothing but the audit log, and sees all of that.
     let sees_all = viewer.principal == Principal::Platform(PlatformRole::Audit)
-        || viewer.sees_all(&view.state, viewer.org().map_or("", |org| org.as_str()));
+        || viewer.reads_all(&view.state, viewer.org().map_or("", |org| org.as_str()));
 
     WhoAmI {
         credential: viewer.credential.to_string(),

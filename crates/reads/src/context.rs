@@ -155,12 +155,12 @@ impl Caller {
     /// The organisation that a request is about, if the caller may see all of it.
     pub fn resolve_whole_org(&self, requested: Option<OrgCode>) -> Result<OrgCode, Error> {
         let org = self.resolve_org(requested)?;
-        if self.viewer.sees_all(&self.latest.state, org.as_str()) {
+        if self.viewer.reads_all(&self.latest.state, org.as_str()) {
             return Ok(org);
         }
         Err(Error::Forbidden(format!(
-            "this request covers all of organisation `{org}`: only its owners and platform \
-             operators can make it"
+            "this request covers all of organisation `{org}`: only its owners, its auditors and \
+             platform operators can make it"
         )))
     }
 }

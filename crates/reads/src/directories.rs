@@ -39,7 +39,7 @@ fn report(
     org: OrgCode,
 ) -> Result<DirectoriesReply, Error> {
     let state = snapshot.state();
-    if !snapshot.viewer()?.sees_all(state, org.as_str()) {
+    if !snapshot.viewer()?.reads_all(state, org.as_str()) {
         return Err(Error::org_not_found(org));
     }
     let summaries = state.orgs.get(&org).map(|org| directories(state, org)).unwrap_or_default();

@@ -48,7 +48,7 @@ fn page(snapshot: &Snapshot, request: HoldersRequest) -> Result<HoldersReply, Er
         rows: found.rows,
         next: found.next.map(|after| Cursor::encode(view.revision, after)),
         totals: totals.map(|(kind, count)| (kind.prefix().to_owned(), count)).collect(),
-        visible_only: !viewer.sees_all(&view.state, org.as_str()),
+        visible_only: !viewer.reads_all(&view.state, org.as_str()),
         revision: view.revision,
         staleness_ms: snapshot.staleness_ms(),
     })

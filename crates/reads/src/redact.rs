@@ -38,7 +38,7 @@ pub fn reply(viewer: &Viewer, state: &State, mut reply: SubmitReply) -> SubmitRe
 
 /// Removes hidden subjects and places from the examples of an impact.
 pub(super) fn impact(viewer: &Viewer, state: &State, impact: &mut Impact) {
-    let Some(org) = viewer.org().filter(|org| !viewer.sees_all(state, org.as_str())) else {
+    let Some(org) = viewer.org().filter(|org| !viewer.reads_all(state, org.as_str())) else {
         return;
     };
     let sees = |name: &str| {
@@ -64,7 +64,7 @@ pub(super) fn impact(viewer: &Viewer, state: &State, impact: &mut Impact) {
 
 /// Removes hidden users, stores and applications from examples of the form `KIND:ID` or `ID`.
 pub(super) fn examples(viewer: &Viewer, state: &State, examples: &mut Vec<String>) {
-    let Some(org) = viewer.org().filter(|org| !viewer.sees_all(state, org.as_str())) else {
+    let Some(org) = viewer.org().filter(|org| !viewer.reads_all(state, org.as_str())) else {
         return;
     };
     let is_hidden = |id: ObjectId| state.get(&id).is_some() && !visible(viewer, state, &id);

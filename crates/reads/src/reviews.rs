@@ -42,7 +42,7 @@ async fn page(cx: Context, request: ReviewRequest) -> Result<ReviewReply, Error>
     let code = snapshot.caller.resolve_org(org)?;
     let (view, staleness_ms) = (snapshot.read.view.clone(), snapshot.staleness_ms());
     let org = view.state.orgs.get(&code).cloned().ok_or_else(|| Error::org_not_found(&code))?;
-    let visible_only = !viewer.sees_all(&view.state, code.as_str());
+    let visible_only = !viewer.reads_all(&view.state, code.as_str());
     let find = {
         let (view, org, id, filter) = (view.clone(), org.clone(), id.clone(), filter.clone());
         move || {

@@ -47,7 +47,7 @@ pub fn visible_attachments(
     max: usize,
 ) -> Vec<Attachment> {
     let Some(org) = state.orgs.get(org) else { return Vec::new() };
-    let sees_all = viewer.sees_all(state, org.org.org.as_str());
+    let reads_all = viewer.reads_all(state, org.org.org.as_str());
     let all: Box<dyn Iterator<Item = &Attachment>> = match targets {
         [] => Box::new(org.attachments.iter()),
         _ => {
@@ -63,7 +63,7 @@ pub fn visible_attachments(
         } else {
             &attachment.target
         };
-        sees_all || visible(viewer, state, id)
+        reads_all || visible(viewer, state, id)
     });
     seen.skip(skip).take(max).cloned().collect()
 }

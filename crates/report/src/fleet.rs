@@ -80,7 +80,7 @@ pub fn revoked_rows(
 #[doc(hidden)]
 pub fn hide_names(rows: &mut [FollowerRow], viewer: &Viewer, state: &State, org: &OrgState) {
     let code = &org.org.org;
-    if viewer.sees_all(state, code.as_str()) {
+    if viewer.reads_all(state, code.as_str()) {
         return;
     }
 

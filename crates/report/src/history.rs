@@ -92,7 +92,7 @@ pub fn sees_denial(
     subject: &str,
     place: Option<&str>,
 ) -> bool {
-    if viewer.sees_all(state, org) {
+    if viewer.reads_all(state, org) {
         return true;
     }
     let (Some(rights), Ok(subject)) = (viewer.admin_rights(state), Subject::parse(subject)) else {
@@ -106,7 +106,8 @@ pub fn sees_denial(
 /// admin also the changes to their own users and stores. `None` if that is nothing.
 pub fn audit_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
     row.changes.retain(|change| !change.is_internal());
-    let Some(rights) = viewer.admin_rights(state).filter(AdminRights::is_admin) else {
+    let Some(rights) = viewer.admin_rights(state).filter(|it| it.is_admin() && !it.reads_all())
+    else {
         return visible_part(viewer, state, row);
     };
     let audited = visible_part(viewer, state, row.clone());

@@ -114,7 +114,7 @@ pub fn holders(
         viewer,
         request,
         users: UserSearch::new(state, index, org, request, within.clone()),
-        sees_all: viewer.sees_all(state, request.org),
+        reads_all: viewer.reads_all(state, request.org),
     };
     let kinds: Vec<SubjectKind> =
         page.kind.map_or_else(|| SubjectKind::ALL.to_vec(), |kind| vec![kind]);
@@ -138,7 +138,7 @@ pub fn holders(
     let has_more = found.len() > rows.len();
     let next = rows.last().filter(|_| has_more).map(|last| last.subject.as_str().into());
     let mut totals = Vec::new();
-    if search.sees_all && page.after.is_none() {
+    if search.reads_all && page.after.is_none() {
         for kind in kinds {
             totals.push((kind, search.total(kind)?));
         }
@@ -158,7 +158,7 @@ struct Search<'a> {
     viewer: &'a Viewer,
     request: SubjectlessRequest<'a>,
     users: UserSearch<'a>,
-    sees_all: bool,
+    reads_all: bool,
 }
 
 impl<'a> Search<'a> {
@@ -203,7 +203,7 @@ impl<'a> Search<'a> {
         after: Option<&str>,
         limit: usize,
     ) -> Result<Vec<Able>, String> {
-        let rows = if self.sees_all { limit } else { PAGE_ROWS_MAX };
+        let rows = if self.reads_all { limit } else { PAGE_ROWS_MAX };
         let (mut found, mut after) = (Vec::new(), after.map(Arc::from));
         loop {
             let page = PageOf { kind: Some(kind), after, rows };
@@ -230,6 +230,6 @@ impl<'a> Search<'a> {
     }
 
     fn sees(&self, subject: Subject<'_>) -> bool {
-        self.sees_all || self.viewer.may_check(self.state, self.request.org, subject, None)
+        self.reads_all || self.viewer.may_check(self.state, self.request.org, subject, None)
     }
 }

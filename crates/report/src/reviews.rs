@@ -57,7 +57,7 @@ pub fn review_page(
         page.summary = Some(reader.summary(&counts));
         if reader.scope.is_some() {
             page.places = progress::by_place(org, &counts);
-            if reader.rights.is_none_or(|rights| rights.is_owner()) {
+            if reader.rights.is_none_or(|rights| rights.reads_all()) {
                 page.managers = progress::by_manager(state, org, id, &counts);
             }
         }

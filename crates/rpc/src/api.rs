@@ -253,7 +253,8 @@ pub struct WhoAmI {
     /// Whether there is anything that it may change; none where the node doesn't say.
     #[serde(default)]
     pub administers: Option<bool>,
-    /// Whether it sees all of its org, or of every org; none where the node doesn't say.
+    /// Whether it reads all of its org, or of every org; none where the node doesn't say. An
+    /// auditor does too, so this implies no right to change anything.
     #[serde(default)]
     pub sees_all: Option<bool>,
     /// The cluster.

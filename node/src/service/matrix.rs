@@ -50,6 +50,6 @@ fn export(source: &Source, request: MatrixRequest, delimiter: u8) -> Result<Expo
     Ok(Exported {
         content: csv.map_err(|error| Error::Unavailable(error.to_string()))?,
         revision: view.revision,
-        is_partial: !source.viewer.sees_all(&view.state, source.org.as_str()),
+        is_partial: !source.viewer.reads_all(&view.state, source.org.as_str()),
     })
 }

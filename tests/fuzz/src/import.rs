@@ -53,7 +53,7 @@ impl Reader for EmptyOrg {
         Ok(true)
     }
 
-    async fn sees_all(&self) -> Result<bool, CallError> {
+    async fn is_owner(&self) -> Result<bool, CallError> {
         Ok(true)
     }
 

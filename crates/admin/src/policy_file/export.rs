@@ -16,6 +16,8 @@ use super::{FOOTER, HEADER, PolicyFileError, find_org};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Caller<'a> {
     Operator,
+    /// An owner or an auditor, according to a node.
+    ReadsAll(&'a OrgCode),
     User {
         org: &'a OrgCode,
         id: &'a str,
@@ -28,6 +30,7 @@ impl<'a> From<&'a WhoAmI> for Caller<'a> {
     fn from(who: &'a WhoAmI) -> Self {
         match (who.kind.as_str(), &who.org, &who.user) {
             ("operator", _, _) => Self::Operator,
+            (_, Some(org), Some(_)) if who.sees_all == Some(true) => Self::ReadsAll(org),
             (_, Some(org), Some(id)) => Self::User { org, id },
             _ => Self::Other,
         }
@@ -58,8 +61,8 @@ const NEWER_FIELDS: [&[&str]; 11] = [
     &["users", "*", "groups-at"],
 ];
 
-/// Exports a policy for an operator or an owner of the organisation. Other callers see only part
-/// of it, and applying such an export would remove the rest.
+/// Exports a policy for an operator, an owner or an auditor. Other callers see only part of it, and
+/// applying such an export would remove the rest.
 pub fn export<'a>(
     caller: Caller<'_>,
     state: &'a State,
@@ -68,6 +71,7 @@ pub fn export<'a>(
     let org = find_org(state, code)?;
     let is_allowed = match caller {
         Caller::Operator => true,
+        Caller::ReadsAll(own) => own == code,
         Caller::User { org: own, id } => {
             own == code && org.users.get(id).is_some_and(|user| user.user_type == UserType::Owner)
         }

@@ -70,8 +70,8 @@ async fn with_file(
 ) -> Result<FileDiff, CliError> {
     if context.sees_a_part().await {
         return Err(CliError::Local(
-            "permission denied: only owners and platform operators see the whole policy, and can \
-             compare it with a file"
+            "permission denied: only owners, auditors and platform operators see the whole policy, \
+             and can compare it with a file"
                 .to_owned(),
         ));
     }

@@ -29,7 +29,8 @@ pub(super) async fn preview(
         return Ok(None);
     }
     let who = context.api.call(WhoAmIRequest::new()).await?;
-    let (Some(true), Some(now)) = (who.sees_all, who.now) else { return Ok(None) };
+    let is_owner = who.sees_all.is_some() && context.is_owner().await?;
+    let Some(now) = who.now.filter(|_| is_owner) else { return Ok(None) };
 
     let validated = previewable_prefix(commands);
     let validation = Writer::preview(context, validated, false).await?;

@@ -13,9 +13,7 @@ use bailiwick_rpc::api::{
     CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
     TestChecksReply, TestChecksRequest, encode_command,
 };
-use bailiwick_rpc::call::{
-    DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest, WhoAmIRequest,
-};
+use bailiwick_rpc::call::{DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest};
 
 use crate::api::Api;
 use crate::context::{Context, attachments, no_older, versions};
@@ -50,8 +48,8 @@ impl Reader for Context<'_> {
         versions::has_version(self, version).await.map_err(call_error)
     }
 
-    async fn sees_all(&self) -> Result<bool, CallError> {
-        Ok(self.api.call(WhoAmIRequest::new()).await?.sees_all != Some(false))
+    async fn is_owner(&self) -> Result<bool, CallError> {
+        Context::is_owner(self).await
     }
 
     async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {

@@ -24,7 +24,8 @@ use super::requirements::{
     Requirement, Requirements, change_requirements, requirements, worst_case_requirements,
 };
 use super::{
-    action_tables, attachments, delegation, directories, group_sets, placed_memberships, rules,
+    action_tables, attachments, auditors, delegation, directories, group_sets, placed_memberships,
+    rules,
 };
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, sees};
@@ -465,6 +466,7 @@ pub fn check_plan(
 
     // Some changes are reserved for owners, or for the admins who manage the affected users.
     action_tables::check(&rights, org, changes)?;
+    auditors::check(&rights, org, changes)?;
     rules::check(&rights, org, changes)?;
     group_sets::check(&rights, org, changes)?;
     placed_memberships::check(&rights, org, changes)?;

@@ -8,6 +8,7 @@
 
 mod action_tables;
 mod attachments;
+mod auditors;
 #[doc(hidden)]
 pub mod authorize;
 #[doc(hidden)]

@@ -8,19 +8,19 @@ use bailiwick_model::state::OrgState;
 use super::requirements::Requirements;
 use super::rights::AdminRights;
 
-/// Owners see every review, and admins those that may overlap their own places.
+/// Owners and auditors see every review, and admins those that may overlap their own places.
 #[doc(hidden)]
 pub fn sees_review(rights: &AdminRights<'_>, id: &ReviewId) -> bool {
     rights.org.records.review(id).is_some_and(|(_, review)| {
         let own = || PlaceSet::new(rights.org, &rights.user.more().places);
-        rights.is_owner() || (rights.is_admin() && own().may_meet(&review.place))
+        rights.reads_all() || (rights.is_admin() && own().may_meet(&review.place))
     })
 }
 
-/// Whether a user's items are visible. Only owners see those of a removed user.
+/// Whether a user's items are visible. Only owners and auditors see those of a removed user.
 #[doc(hidden)]
 pub fn sees_items(rights: &AdminRights<'_>, user: &UserId) -> bool {
-    rights.is_owner() || rights.org.users.get(user).is_some_and(|user| rights.manages(user))
+    rights.reads_all() || rights.org.users.get(user).is_some_and(|user| rights.manages(user))
 }
 
 /// What a command needs. Planning adds the rules that depend on the review.

@@ -6,7 +6,7 @@
 pub use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::bundles::{grants_of_set, set_grants};
 use bailiwick_model::group_sets::EffectiveSet;
-use bailiwick_model::ids::ModuleId;
+use bailiwick_model::ids::{ModuleId, SetId};
 use bailiwick_model::object::{SetGrant, User, UserType};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::permission::{Action, ModuleGrant, Permission};
@@ -14,19 +14,43 @@ use bailiwick_model::place::{Place, cover};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::version::ClusterVersion;
 
-/// Returns the first granted sub-module that only admins and owners can hold.
+/// Returns the first granted sub-module that manages people or shows data about them.
 pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
+    reserved_grants(grants).next().map(|grant| &grant.module)
+}
+
+/// Returns the first sub-module of a set that a standard user cannot hold. An auditor holds View on
+/// reserved sub-modules, which needs a custom set and cluster version 4.
+#[doc(hidden)]
+pub fn reserved_for_admins<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    set: &SetId,
+) -> Option<&'a ModuleId> {
+    let is_audit_grant = |grant: &ModuleGrant| {
+        admits_auditors(state, org, set) && grant.actions == Action::View.into()
+    };
+
+    let mut grants = reserved_grants(grants_of_set(state, org, set));
+    grants.find(|grant| !is_audit_grant(grant)).map(|grant| &grant.module)
+}
+
+fn reserved_grants(grants: &[ModuleGrant]) -> impl Iterator<Item = &ModuleGrant> {
     let is_reserved = |module: &ModuleId| {
         AdminModule::ALL
             .iter()
             .any(|sub_module| sub_module.is_reserved() && sub_module.module() == module.as_str())
     };
-    grants
-        .iter()
-        .filter(|grant| !grant.actions.is_empty())
-        .map(|grant| &grant.module)
-        .find(|module| is_reserved(module))
+
+    grants.iter().filter(move |grant| !grant.actions.is_empty() && is_reserved(&grant.module))
+}
+
+/// The platform can add reserved grants to a standard set that standard users already have. Those
+/// must stay without effect.
+fn admits_auditors(state: &State, org: &OrgState, set: &SetId) -> bool {
+    state.cluster_version >= ClusterVersion::V4 && org.sets.contains_key(set)
 }
 
 /// Whether grants include a sub-module of *Administration*.
@@ -99,11 +123,11 @@ impl<'a> AdminRights<'a> {
         self.is_owner() || cover(&self.user.more().places, self.org, place)
     }
 
-    /// Whether a permission is held by a set at a place, within the user's own places (UM-2, UM-8).
-    pub fn holds_permission(&self, permission: &Permission, place: &Place) -> bool {
-        self.is_owner()
-            || (self.reaches(place)
-                && self.grants(permission).any(|places| cover(places, self.org, place)))
+    /// Whether the user reads everything that an owner reads. This authorizes no change.
+    pub fn reads_all(&self) -> bool {
+        // Few users hold the last sub-module, so it is tested first.
+        let mut sub_modules = AdminModule::ALL.into_iter().rev();
+        sub_modules.all(|sub_module| self.holds(sub_module, Action::View, &Place::Org))
     }
 
     /// The permission sets in force at the user's own places. A placed membership never grants
@@ -112,23 +136,30 @@ impl<'a> AdminRights<'a> {
         self.org.sets_in_force(self.user, self.state.clock).filter(|set| set.member_at.is_none())
     }
 
-    /// Returns the places of each permission set in force that grants a permission.
-    fn grants<'p>(
+    /// Returns the places of each permission set in force that gives the user an action.
+    fn grants(
         &self,
-        permission: &'p Permission,
-    ) -> impl Iterator<Item = &'a [Place]> + use<'a, 'p> {
-        let Self { state, org, .. } = *self;
+        sub_module: AdminModule,
+        action: Action,
+    ) -> impl Iterator<Item = &'a [Place]> + use<'a> {
+        let rights = *self;
+        let permission = permission(sub_module, action);
+        let grants_it = move |grant: &&SetGrant| {
+            permission.as_ref().is_some_and(|it| set_grants(rights.state, rights.org, grant, it))
+        };
+
         self.sets()
+            .filter(move |set| rights.is_eligible(sub_module, action, set))
             .map(|set| set.grant)
-            .filter(move |grant| set_grants(state, org, grant, permission))
+            .filter(grants_it)
             .map(|grant| grant.places.as_slice())
     }
 
-    /// Like `holds_permission`, for a sub-module of *Administration*.
+    /// Whether a set gives the user an action at a place within their own (UM-2, UM-8).
     pub fn holds(&self, sub_module: AdminModule, action: Action, place: &Place) -> bool {
-        self.is_eligible_for(sub_module)
-            && permission(sub_module, action)
-                .is_some_and(|permission| self.holds_permission(&permission, place))
+        self.is_owner()
+            || (self.reaches(place)
+                && self.grants(sub_module, action).any(|places| cover(places, self.org, place)))
     }
 
     /// Returns where the user sees objects of a sub-module, apart from the limits of their own
@@ -138,9 +169,7 @@ impl<'a> AdminRights<'a> {
             return Reach::Everywhere;
         }
 
-        let view =
-            permission(sub_module, Action::View).filter(|_| self.is_eligible_for(sub_module));
-        let granted = view.iter().flat_map(|permission| self.grants(permission));
+        let granted = self.grants(sub_module, Action::View);
         granted.map(Reach::of_places).fold(Reach::At(Vec::new()), Reach::or)
     }
 
@@ -149,22 +178,21 @@ impl<'a> AdminRights<'a> {
         if self.is_owner() {
             return true;
         }
-        if !self.is_eligible_for(sub_module) {
-            return false;
-        }
-        let Some(permission) = permission(sub_module, action) else { return false };
 
         // A permission set has no effect outside the user's own places (UM-2).
         let own = PlaceSet::new(self.org, &self.user.more().places);
-        self.grants(&permission).flatten().any(|place| own.may_meet(place))
+        self.grants(sub_module, action).flatten().any(|place| own.may_meet(place))
     }
 
-    /// A standard user cannot hold a reserved sub-module, even if a permission set grants it.
-    fn is_eligible_for(&self, sub_module: AdminModule) -> bool {
-        match self.user.user_type {
-            UserType::Owner | UserType::Admin => true,
-            UserType::Standard => !sub_module.is_reserved(),
+    /// Of a reserved sub-module, a standard user holds only View, and only by a direct assignment.
+    fn is_eligible(&self, sub_module: AdminModule, action: Action, set: &EffectiveSet<'_>) -> bool {
+        if self.user.user_type != UserType::Standard || !sub_module.is_reserved() {
+            return true;
         }
+
+        action == Action::View
+            && set.group.is_none()
+            && admits_auditors(self.state, self.org, &set.grant.set)
     }
 
     /// Returns whether the user administers anything now. Users can't take this from themselves.
@@ -175,6 +203,16 @@ impl<'a> AdminRights<'a> {
                 Action::ALL.iter().any(|action| self.holds_anywhere(*sub_module, *action))
             }),
         }
+    }
+
+    /// Returns whether the user is a standard user who holds no action other than View.
+    pub fn only_views(&self) -> bool {
+        let changes = |sub_module: &AdminModule| {
+            let mut actions = Action::ALL.into_iter().filter(|action| *action != Action::View);
+            actions.any(|action| self.holds_anywhere(*sub_module, action))
+        };
+
+        self.user.user_type == UserType::Standard && !AdminModule::ALL.iter().any(changes)
     }
 
     /// Returns whether this user manages another one. An admin manages standard users whose places

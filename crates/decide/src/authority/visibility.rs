@@ -100,7 +100,7 @@ impl Viewer {
                 matches!(subject, Subject::Application(id) if id == application.as_str())
             }
             Principal::User { .. } => self.admin_rights(state).is_some_and(|rights| {
-                rights.is_owner()
+                rights.reads_all()
                     || (sees_subject(&rights, subject)
                         && place.is_none_or(|place| user_knows_place(&rights, place)))
             }),
@@ -117,12 +117,12 @@ impl Viewer {
     }
 
     /// Returns the viewer with which to read an older state, because present rights also decide
-    /// what a viewer may see of the past. An owner sees what the owners at that time saw. Other
-    /// users get `None` unless they had the same rights then.
+    /// what a viewer may see of the past. A user who reads everything sees what the owners at
+    /// that time saw. Other users get `None` unless they had the same rights then.
     pub fn at(&self, now: &State, then: &State) -> Option<Self> {
         let Principal::User { org, .. } = &self.principal else { return Some(self.clone()) };
         let rights = self.admin_rights(now)?;
-        if !rights.is_owner() {
+        if !rights.reads_all() {
             let is_unchanged = self.admin_rights(then).is_some_and(|past| past.equals(&rights));
             return is_unchanged.then(|| self.clone());
         }
@@ -158,8 +158,15 @@ impl Viewer {
             || self.admin_rights(state).is_some_and(|rights| rights.administers())
     }
 
-    /// Returns whether the viewer sees everything in an org. Only such viewers get answers about
+    /// Returns whether the viewer reads everything in an org. Only such viewers get answers about
     /// the org as a whole: its lint, diff, export and feed of denied calls.
+    pub fn reads_all(&self, state: &State, org: &str) -> bool {
+        self.principal == Principal::Operator
+            || (self.sees_org(org) && self.admin_rights(state).is_some_and(|it| it.reads_all()))
+    }
+
+    /// Returns whether the viewer is an operator, or an owner of the org. This authorizes changes,
+    /// so reads use [`Self::reads_all`].
     pub fn sees_all(&self, state: &State, org: &str) -> bool {
         match &self.principal {
             Principal::Operator => true,
@@ -265,8 +272,8 @@ fn is_active(state: &State, principal: &Principal) -> bool {
     }
 }
 
-/// Whether a viewer sees an object. An owner sees all of their org. Other users see themselves, and
-/// what their type and their permission sets allow (UM-2, UM-3).
+/// Whether a viewer sees an object. Owners and auditors see all of their org. Other users see
+/// themselves, and what their type and their permission sets allow (UM-2, UM-3).
 pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
     match &viewer.principal {
         Principal::Operator => match id {
@@ -295,7 +302,7 @@ pub fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         return false;
     }
 
-    if rights.is_owner() {
+    if rights.reads_all() {
         return match id {
             // The ID of a credential does not name its org.
             ObjectId::Credential(id) => {
@@ -333,12 +340,7 @@ pub fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock | ObjectId::Settings(_) => {
             rights.is_admin()
         }
-        // A proposal is visible to its author, and to those who could run the proposed command:
-        // they may know the objects that it is about.
-        ObjectId::Proposal(_, id) => rights.org.proposals.get(id).is_some_and(|proposal| {
-            proposal.user.as_ref() == Some(&rights.user.id)
-                || may_submit(rights, &Mutation::from(&**proposal))
-        }),
+        ObjectId::Proposal(..) => takes_part(rights, id),
         ObjectId::Retired(..) => sees_encoded_id(rights, id),
     }
 }
@@ -370,11 +372,9 @@ fn credential_kind<'a>(rights: &AdminRights<'a>, id: &CredentialId) -> Option<&'
 fn sees_encoded_id(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     match id.classify() {
         IdKind::Record(record) => sees_record(rights, &record),
-        IdKind::Attachment(AttachmentKind::Exclusions, _) => rights.is_owner() || rights.is_admin(),
+        IdKind::Attachment(AttachmentKind::Exclusions, _) => rights.is_admin(),
         IdKind::Attachment(AttachmentKind::Modules, _) => {
-            rights.is_owner()
-                || rights.is_admin()
-                || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
+            rights.is_admin() || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
         }
         IdKind::Attachment(_, target) => sees(rights, &target),
         IdKind::Rule(id) => sees_rule(rights, &id),
@@ -411,11 +411,28 @@ fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
     match id {
         RecordId::Review(id) => sees_review(rights, id),
         RecordId::ReviewedUser(id, user) => sees_review(rights, id) && sees_items(rights, user),
-        // A schedule is visible to its author, and to those who could make its change.
-        RecordId::Schedule(id) => rights.org.records.schedule(*id).is_some_and(|(_, schedule)| {
-            schedule.user.as_ref() == Some(&rights.user.id)
-                || may_schedule(rights, &Mutation::from(&*schedule.command))
+        RecordId::Schedule(_) => takes_part(rights, &id.object_id(&rights.org.org.org)),
+    }
+}
+
+/// Whether a user is the author of a proposal or a schedule, or could make its change. Others may
+/// not know the objects that it is about, unless they read everything, and never act on it.
+#[doc(hidden)]
+pub fn takes_part(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
+    let is_author = |user: &Option<UserId>| user.as_ref() == Some(&rights.user.id);
+
+    match (id, id.classify()) {
+        _ if rights.is_owner() => true,
+        (ObjectId::Proposal(_, id), _) => rights.org.proposals.get(id).is_some_and(|proposal| {
+            is_author(&proposal.user) || may_submit(rights, &Mutation::from(&**proposal))
         }),
+        (_, IdKind::Record(RecordId::Schedule(id))) => {
+            rights.org.records.schedule(id).is_some_and(|(_, schedule)| {
+                is_author(&schedule.user)
+                    || may_schedule(rights, &Mutation::from(&*schedule.command))
+            })
+        }
+        _other => false,
     }
 }
 
@@ -485,7 +502,7 @@ impl<'a> Sight<'a> {
     /// must have checked that it may read the org.
     pub fn new(state: &'a State, viewer: &Viewer) -> Self {
         match viewer.admin_rights(state) {
-            Some(rights) if !rights.is_owner() => Self::filtered(rights),
+            Some(rights) if !rights.reads_all() => Self::filtered(rights),
             // A user who is suspended or removed sees nothing.
             None if viewer.user().is_some() => Self::unfiltered(Cow::Owned(State::default())),
             Some(_) | None => Self::unfiltered(Cow::Borrowed(state)),
@@ -677,10 +694,10 @@ fn visible_platform(rights: &AdminRights<'_>) -> Platform {
     seen
 }
 
-/// Returns what a viewer sees of an entry of the audit log; `None` if that is nothing. Owners see
-/// all entries of their org, including those by platform operators. Users with Audit View at a
-/// place see the changes of objects there, and nothing that reveals the entry's other changes.
-/// Other users see none.
+/// Returns what a viewer sees of an entry of the audit log; `None` if that is nothing. Owners and
+/// auditors see all entries of their org, including those by platform operators. Users with Audit
+/// View at a place see the changes of objects there, and nothing that reveals the entry's other
+/// changes. Other users see none.
 pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
     let org = match &viewer.principal {
         Principal::Operator => return Some(row),
@@ -699,7 +716,7 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
     }
 
     let rights = viewer.admin_rights(state)?;
-    if rights.is_owner() { Some(row) } else { audited_part(&rights, row) }
+    if rights.reads_all() { Some(row) } else { audited_part(&rights, row) }
 }
 
 /// Whether an entry is in an org's audit log. The platform's catalogue affects every org, so an

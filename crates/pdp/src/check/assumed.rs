@@ -128,7 +128,7 @@ fn decide_all(
         }
     };
 
-    let owner = any_owner(&state, org).filter(|_| viewer.sees_all(&read.view.state, org));
+    let owner = any_owner(&state, org).filter(|_| viewer.reads_all(&read.view.state, org));
     let assumed = Assumed { viewer, read, state: &state, owner, now };
     let mut reply = TestChecksReply::default();
     for (index, check) in request.checks.iter().enumerate() {

@@ -12,6 +12,7 @@ mod voiding;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::visibility::{Viewer, takes_part};
 use bailiwick_model::codec;
 use bailiwick_model::command::{Actor, Command};
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RequestId, Tick};
@@ -19,7 +20,7 @@ use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::REPLANNED_OBJECTS_MAX;
 use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::object::{Credential, Proposal};
-use bailiwick_model::outcome::Rejection;
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::schedule::{Schedule, ScheduleStatus};
 use bailiwick_model::state::{OrgState, State};
@@ -172,6 +173,21 @@ impl<'a> Pending<'a> {
         state.put(&Stored::Credential(Arc::new(trusted)));
         Cow::Owned(state)
     }
+}
+
+/// Refuses a user who sees a proposal or a schedule only because they read everything.
+pub(super) fn check_takes_part(
+    state: &State,
+    viewer: &Viewer,
+    work: &ObjectId,
+) -> Result<(), Rejection> {
+    if viewer.admin_rights(state).is_none_or(|rights| takes_part(&rights, work)) {
+        return Ok(());
+    }
+
+    let message = "only its author, or someone who could make the change, can decide on it: ask an \
+                   owner";
+    Err(Rejection::new(RejectionCode::Forbidden, message))
 }
 
 /// Truncates the list to the work that one change may plan again. Returns the number of dropped

@@ -143,10 +143,10 @@ impl Feed<'_> {
 
     /// The chain hash of an entry, if the viewer sees all of the entry.
     fn hash_of(&self, entry: &AuditEntry) -> Result<Option<String>, Error> {
-        let sees_all = self.viewer.org().is_none_or(|org| {
-            entry.org.as_ref() == Some(org) && self.viewer.sees_all(&self.view.state, org.as_str())
+        let reads_all = self.viewer.org().is_none_or(|org| {
+            entry.org.as_ref() == Some(org) && self.viewer.reads_all(&self.view.state, org.as_str())
         });
-        Ok(if sees_all { self.audit.head_at(entry.revision)?.map(hex::encode) } else { None })
+        Ok(if reads_all { self.audit.head_at(entry.revision)?.map(hex::encode) } else { None })
     }
 }
 

@@ -319,7 +319,7 @@ fn resolve_actors(
         return Ok(vec![Actor::Credential(id)]);
     };
     let credentials = credentials_of(state, org, user);
-    if credentials.is_empty() && org.is_none_or(|org| viewer.sees_all(state, org.as_str())) {
+    if credentials.is_empty() && org.is_none_or(|org| viewer.reads_all(state, org.as_str())) {
         let message = format!(
             "no credentials found for user `{user}`: see `user list`; specify a removed user by \
              ID, or set `actor` to a credential ID"

@@ -69,7 +69,7 @@ impl Sought<'_> {
         self.validate(view, page)?;
 
         let search = TargetSearch::new(state, index, Some(viewer), self.org, &target);
-        let sees_all = viewer.sees_all(state, self.org);
+        let reads_all = viewer.reads_all(state, self.org);
         let is_wanted = |kind: &SubjectKind| page.kind.is_none_or(|only| only == *kind);
         let kinds: Vec<SubjectKind> = SubjectKind::ALL.into_iter().filter(is_wanted).collect();
         let mut subjects = kinds
@@ -79,7 +79,7 @@ impl Sought<'_> {
                 ids.map(move |id| (*kind, id))
             })
             .filter(|(kind, id)| {
-                sees_all || viewer.may_check(state, self.org, kind.with_id(id), None)
+                reads_all || viewer.may_check(state, self.org, kind.with_id(id), None)
             });
 
         // Only the rows of the page are described, which costs much more than finding them.
@@ -97,7 +97,7 @@ impl Sought<'_> {
             found.next = found.rows.last().map(|last| last.subject.as_str().into());
         }
 
-        if sees_all && page.after.is_none() {
+        if reads_all && page.after.is_none() {
             for kind in &kinds {
                 found.totals.push((*kind, search.permitted(org, *kind, None).count() as u64));
             }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_decide::authority::delegation::exceeds_now;
 use bailiwick_decide::authority::out_of_reach::inactive_sets;
-use bailiwick_decide::authority::rights::{AdminRights, reserved};
+use bailiwick_decide::authority::rights::{AdminRights, reserved, reserved_for_admins};
 use bailiwick_model::bundles::grants_of_set;
 use bailiwick_model::exclusion::BypassSearch;
 use bailiwick_model::ids::{ObjectId, UserGroupId};
@@ -252,7 +252,7 @@ fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
         }
         for grant in &more.sets {
             if user.user_type == UserType::Standard
-                && let Some(reserved) = reserved(grants_of_set(state, org, &grant.set))
+                && let Some(reserved) = reserved_for_admins(state, org, &grant.set)
             {
                 let text = format!(
                     "permission set `{}` includes `{reserved}`, which cannot be assigned to a \

@@ -65,8 +65,8 @@ impl<'a> ObjectHistory<'a> {
                 history.carriers.entry(id).or_default().current =
                     grants.map(|grant| grant.bounds).collect();
             }
-            let sees_all = viewer.sees_all(state, code.as_str());
-            history.carriers.retain(|group, _| sees_all || visible(viewer, state, group));
+            let reads_all = viewer.reads_all(state, code.as_str());
+            history.carriers.retain(|group, _| reads_all || visible(viewer, state, group));
         }
         history.find_expired(org);
         Ok(history)

@@ -116,7 +116,7 @@ impl Planned {
 }
 
 impl Service {
-    /// The organisation's policy as a file. Only owners and operators may export it.
+    /// The organisation's policy as a file. Only those who read all of it may export it.
     pub async fn export_policy(
         &self,
         caller: &CallerIdentity,
@@ -128,7 +128,11 @@ impl Service {
         let export = move |seen: &OrgView| {
             let caller = match &seen.viewer.principal {
                 Principal::Operator => Caller::Operator,
-                Principal::User { org, user } => Caller::User { org, id: user.as_str() },
+                Principal::User { org, .. }
+                    if seen.viewer.reads_all(&seen.view.state, org.as_str()) =>
+                {
+                    Caller::ReadsAll(org)
+                }
                 _other => Caller::Other,
             };
             let revision = seen.view.revision;
@@ -179,7 +183,7 @@ impl Service {
             Ok(Exported {
                 content: content.map_err(Error::Unavailable)?,
                 revision: view.revision,
-                is_partial: !viewer.sees_all(&view.state, org.as_str()),
+                is_partial: !viewer.reads_all(&view.state, org.as_str()),
             })
         };
         self.with_org_view(caller, org, at, export).await

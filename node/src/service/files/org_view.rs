@@ -102,7 +102,7 @@ impl Reader for OrgView {
         Ok(self.view.state.cluster_version >= version)
     }
 
-    async fn sees_all(&self) -> Result<bool, CallError> {
+    async fn is_owner(&self) -> Result<bool, CallError> {
         Ok(self.viewer.sees_all(&self.view.state, self.org.as_str()))
     }
 

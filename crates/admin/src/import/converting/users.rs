@@ -79,7 +79,7 @@ pub(super) async fn resolve(
     }
 
     // An owner's plain import always has a batch, because programs read its receipt.
-    if file.sync.is_none() && !rows.iter().any(changes_anything) && reader.sees_all().await? {
+    if file.sync.is_none() && !rows.iter().any(changes_anything) && reader.is_owner().await? {
         rows.iter_mut().take(1).for_each(|row| row.effect.puts_user = true);
     }
     match file.sync {

@@ -30,7 +30,7 @@ pub(super) async fn can_start(
     reader: &impl Reader,
     findings: &mut Findings<'_>,
 ) -> Result<bool, CallError> {
-    if !reader.sees_all().await? {
+    if !reader.is_owner().await? {
         let message = "permission denied: only an owner can sync users; a plain import can add \
                        the jobs at your places";
         return Err(CallError::new(ApiError::FORBIDDEN, message));
