@@ -11,7 +11,7 @@ use crate::parse::parse_module_grant;
 pub enum SetVerb {
     /// Create a custom permission set, from scratch or as a copy of another
     #[command(
-        after_help = "Examples:\n  bailiwick --dev permission-set create 'Returns desk' --grant 'Member Care/Customer PII=V' --grant 'Member Care/Goodwill=V'\n  bailiwick --dev permission-set create 'Our explorers' --clone-of 'Membercare Explore'"
+        after_help = "Examples:\n  bailiwick --dev permission-set create 'Returns desk' --grant 'Member Care/Customer PII=V' --grant 'Member Care/Goodwill=V'\n  bailiwick --dev permission-set create 'Our explorers' --clone-of 'Membercare Explore'\n  bailiwick --dev permission-set create 'Read everything' --grant 'Administration/*=view'"
     )]
     Create {
         /// Permission set name, from which the ID is derived
@@ -19,7 +19,8 @@ pub enum SetVerb {
         /// Description
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
-        /// Grant actions on a sub-module: MODULE/SUB-MODULE=VCEDA or MODULE/SUB-MODULE=view,create
+        /// Grant actions on a sub-module: MODULE/SUB-MODULE=VCEDA or MODULE/SUB-MODULE=view,create;
+        /// MODULE/* stands for all of a module's present sub-modules
         /// (repeatable)
         #[arg(long = "grant", value_name = "GRANT", value_parser = parse_module_grant)]
         grants: Vec<ModuleGrant>,

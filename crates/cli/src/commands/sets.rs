@@ -2,10 +2,10 @@
 
 use bailiwick_admin::results::item::{HoldingGroup, ItemView, Related};
 use bailiwick_policy::command::{Command, Reference};
-use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::permission::Actions;
+use bailiwick_policy::ids::{ModuleId, ObjectId};
+use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::reassignment::Transferable;
-use bailiwick_policy::report::list::List;
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::api::At;
 
@@ -23,7 +23,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SetVerb) -> Action<
             Ok(Command::CreateSet {
                 name: build::value("--name", name)?,
                 description: build::description(description)?,
-                grants: grants.clone(),
+                grants: with_sub_modules(context, grants).await?,
                 clone_of: clone_of.as_deref().map(Reference::from),
                 org: context.org().await?,
             })
@@ -36,7 +36,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SetVerb) -> Action<
                 set: Reference::from(set.as_str()),
                 name: build::optional("--name", name.as_deref())?,
                 description: optional_description(description.as_deref())?,
-                grants: grants.clone(),
+                grants: with_sub_modules(context, grants).await?,
                 org: context.org().await?,
             })
         }),
@@ -83,4 +83,37 @@ async fn show(context: &Context<'_>, name: &str) -> Result<ItemView, CliError> {
         })
         .collect();
     Ok(ItemView { related: Some(Related::UserGroups { user_groups }), ..view })
+}
+
+/// Replaces each `MODULE/*` with the sub-modules that the module has now. A grant that names a
+/// sub-module overrides it.
+async fn with_sub_modules(
+    context: &Context<'_>,
+    grants: &[ModuleGrant],
+) -> Result<Vec<ModuleGrant>, CliError> {
+    if grants.iter().all(|grant| !grant.module.as_str().ends_with("/*")) {
+        return Ok(grants.to_vec());
+    }
+    let org = Some(context.org().await?);
+    let listed = context.list_at(org, List::Modules, "", None, context.at_for_change()).await?;
+    let modules = Vec::from_iter(listed.items.into_iter().filter_map(|item| match item {
+        Item::Module { module } => Some(module.id),
+        _other => None,
+    }));
+
+    let mut expanded = Vec::new();
+    for grant in grants {
+        let prefix = grant.module.as_str().strip_suffix('*').filter(|it| it.ends_with('/'));
+        let is_matched = |id: &&ModuleId| prefix.is_some_and(|it| id.as_str().starts_with(it));
+        let matched = Vec::from_iter(modules.iter().filter(is_matched));
+
+        // The cluster reports a module that it does not know.
+        if matched.is_empty() || modules.contains(&grant.module) {
+            expanded.push(grant.clone());
+            continue;
+        }
+        let unnamed = matched.into_iter().filter(|id| grants.iter().all(|it| it.module != **id));
+        expanded.extend(unnamed.map(|id| ModuleGrant { module: id.clone(), ..grant.clone() }));
+    }
+    Ok(expanded)
 }
