@@ -9,7 +9,7 @@ use bailiwick_policy::selector::UserSelector;
 use clap::{Args, Subcommand};
 
 use super::assign::{Bundles, BundlesAddition, Placed, SetsAddition};
-use super::{Listing, Smtp};
+use super::{Listing, Smtp, When};
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
 
 /// The optional fields of a user. An empty string clears a field.
@@ -72,7 +72,7 @@ Examples:
 pub enum UserVerb {
     /// Create a user
     #[command(
-        after_help = "Examples:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north\n  bailiwick --dev user create deploy --type admin --place org --service-account\n  bailiwick --dev user create cleo --like bob"
+        after_help = "Examples:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north\n  bailiwick --dev user create deploy --type admin --place org --service-account\n  bailiwick --dev user create cleo --like bob\n  bailiwick --dev user create zoe --name 'Zoe Lin' --place store:north-7 --group Cashiers --until 90d"
     )]
     Create {
         /// User ID
@@ -93,6 +93,9 @@ pub enum UserVerb {
         /// The optional fields.
         #[command(flatten)]
         fields: Box<UserFields>,
+        /// What the user gets in the same change.
+        #[command(flatten)]
+        job: Box<Job>,
     },
     /// List users
     #[command(after_help = USER_LIST_HELP)]
@@ -234,4 +237,19 @@ fn select_place(text: &str) -> Result<UserSelector, String> {
         Place::Org => Err("omit --place to list everyone".to_owned()),
         place => place.to_string().parse::<UserSelector>().map_err(|error| error.to_string()),
     }
+}
+
+/// The assignments of a new user.
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
+#[command(next_help_heading = "Assignments")]
+pub struct Job {
+    /// Add the user to this user group, at their own places (repeatable)
+    #[arg(long = "group", visible_alias = "user-group", value_name = "GROUP")]
+    pub groups: Vec<String>,
+    /// Assign this permission set, at the user's own places (repeatable)
+    #[arg(long = "set", value_name = "SET")]
+    pub sets: Vec<String>,
+    /// The period.
+    #[command(flatten)]
+    pub when: When,
 }

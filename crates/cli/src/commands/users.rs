@@ -20,7 +20,9 @@ use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names, rules};
 use crate::args::Smtp;
-use crate::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, WidenWhen};
+use crate::args::{
+    Bundles, Job, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, When, WidenWhen,
+};
 use crate::context::attachments::Edits;
 use crate::context::instants::Concerned;
 use crate::context::{Context, group_sets, read};
@@ -35,7 +37,7 @@ use crate::write::{erase, widening};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action<'a> {
     match verb {
-        UserVerb::Create { id, name, user_type, audience, like, fields } => {
+        UserVerb::Create { id, name, user_type, audience, like, fields, job } => {
             Action::command(async {
                 let mut row = row(id, fields)?;
                 row.name = Some(build::value("--name", name.as_deref().unwrap_or(id))?);
@@ -43,6 +45,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
                 let org = context.org().await?;
                 let edits =
                     edits(Edits::of_new(ObjectId::User(org.clone(), row.id.clone())), fields)?;
+                let assignments = job_commands(context, &row, job).await?;
                 let command = match like {
                     Some(like) => Reassignment::Copy { row: Box::new(row), like: user_id(like)? }
                         .into_command(org.clone()),
@@ -52,7 +55,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
                         rows: vec![row],
                     },
                 };
-                edits.after(context, org, Some(command)).await
+                edits.after(context, org, [command].into_iter().chain(assignments)).await
             })
         }
         UserVerb::Edit { id, name, user_type, fields } => Action::plan(async {
@@ -184,6 +187,49 @@ fn edited_profile(mut profile: Profile, fields: &UserFields) -> Profile {
         text_field(flag.as_deref()).apply(part);
     }
     profile
+}
+
+/// The commands that give a new user their user groups and permission sets.
+async fn job_commands(
+    context: &Context<'_>,
+    row: &UserRow,
+    Job { groups, sets, when }: &Job,
+) -> Result<Vec<Command>, CliError> {
+    let places = row.places.value().map_or(&[][..], Vec::as_slice);
+    let is_empty = groups.is_empty() && sets.is_empty();
+    if is_empty && *when == When::default() {
+        return Ok(Vec::new());
+    }
+    if is_empty {
+        let message = "--from and --until limit an assignment: add --group or --set";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+    if places.is_empty() {
+        let message = "--group and --set apply at the user's own places: add --place";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+
+    let org = context.org().await?;
+    let bounds = context.bounds(when, &Concerned::at(places)).await?;
+
+    let mut commands = Vec::from_iter(groups.iter().map(|group| Command::AssignMembers {
+        org: org.clone(),
+        group: group.as_str().into(),
+        verb: Verb::Add,
+        users: vec![row.id.clone()],
+        bounds,
+        applications: Vec::new(),
+    }));
+    if !sets.is_empty() {
+        commands.push(Command::AssignSets {
+            org,
+            user: row.id.clone(),
+            verb: Verb::Add,
+            sets: assignments(sets, places, bounds),
+            permissions: Vec::new(),
+        });
+    }
+    Ok(commands)
 }
 
 /// A single permission cannot be assigned. It is passed on so that the cluster explains why (UM-7).

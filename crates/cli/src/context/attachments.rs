@@ -153,12 +153,12 @@ impl Edits {
         self,
         context: &Context<'_>,
         org: OrgCode,
-        command: Option<Command>,
+        commands: impl IntoIterator<Item = Command>,
     ) -> Result<Command, CliError> {
         if let Some(edit) = self.edits.first() {
             require_support(context, edit.kind()).await?;
         }
-        let commands = Vec::from_iter(command);
+        let commands = Vec::from_iter(commands);
         Ok(Compound { org, commands, attachments: self.edits }.into_command())
     }
 }

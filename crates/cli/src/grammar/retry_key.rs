@@ -290,10 +290,13 @@ fn rule(verb: &RuleVerb) -> Option<String> {
 
 fn user(verb: &UserVerb) -> Option<String> {
     Some(match verb {
-        UserVerb::Create { id, name, user_type, audience, like, fields } => {
+        UserVerb::Create { id, name, user_type, audience, like, fields, job } => {
+            let Job { groups, sets, when: When { from, until } } = &**job;
             let record = record!("Create",
                 "id": id, "name": name, "user_type": user_type, "audience": audience, "fields": fields);
-            with_flag(record, "like", like)
+            let record = with_flag(record, "like", like);
+            let record = with_list(with_list(record, "groups", groups), "sets", sets);
+            with_flag(with_flag(record, "from", from), "until", until)
         }
         UserVerb::Edit { id, name, user_type, fields } => {
             record!("Edit", "id": id, "name": name, "user_type": user_type, "fields": fields)

@@ -42,6 +42,7 @@ pub fn new_user(model: &mut Model) {
             user_type: user_type.parse(parse_user_type)?,
             audience: None,
             like: None,
+            job: Box::default(),
             fields: user_fields(email.text, &places, external_id, &service)?,
         }))
     });
@@ -109,6 +110,7 @@ pub fn copy_user(model: &mut Model) {
                 user_type: None,
                 audience: None,
                 like: Some(like),
+                job: Box::default(),
                 fields: Box::new(UserFields { email: email.text, places, ..UserFields::default() }),
             }))
         },
