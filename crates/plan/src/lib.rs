@@ -96,6 +96,7 @@ pub use groups::unallocated;
 pub use periods::union as union_of_periods;
 #[doc(hidden)]
 pub use proposals::could_decide;
+pub use requests::can_be_requested;
 pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
 pub use undo::{inverse, inverse_changes, is_undoable, undoes};

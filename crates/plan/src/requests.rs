@@ -3,7 +3,9 @@
 //! A request is not planned when it is submitted, so that its proposer learns nothing from it. It
 //! carries no authority: its approver makes the change, or proposes it where two people must agree.
 
-use bailiwick_model::command::{Command, Verb};
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::command::{Command, PutMode, UserRow, Verb};
+use bailiwick_model::hours::{Hours, HoursCommand};
 use bailiwick_model::ids::{OrgCode, UserId};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::REQUEST_BYTES_MAX;
@@ -21,15 +23,43 @@ use super::{Plan, proposals};
 
 /// Whether a proposal that is refused in this way becomes a request.
 pub(super) fn is_possible(state: &State, proposed: &Deferred, refusal: &Rejection) -> bool {
-    let lacks_rights =
-        [RejectionCode::Forbidden, RejectionCode::OwnerOnly, RejectionCode::DelegationExceedsOwn];
-    state.cluster_version >= ClusterVersion::V3
-        && lacks_rights.iter().any(|code| refusal.code == *code)
-        && asks_for_access(&proposed.mutation)
-        && serde_json::to_vec(&proposed.sent).is_ok_and(|json| json.len() <= REQUEST_BYTES_MAX)
+    let is_supported = state.cluster_version >= ClusterVersion::V4
+        || (state.cluster_version >= ClusterVersion::V3 && asks_for_access(&proposed.mutation));
+
+    is_supported && can_be_requested(&proposed.sent, refusal.code_name())
 }
 
-/// Only these changes can be requested. None of them has a secret that the proposer could choose.
+/// Whether a command that was rejected with this code can be proposed all the same.
+#[doc(hidden)]
+pub fn can_be_requested(command: &Command, code: &str) -> bool {
+    let lacks_rights =
+        [RejectionCode::Forbidden, RejectionCode::OwnerOnly, RejectionCode::DelegationExceedsOwn];
+
+    lacks_rights.iter().any(|it| it.as_str() == code)
+        && is_requestable(&Mutation::from(command))
+        && serde_json::to_vec(command).is_ok_and(|json| json.len() <= REQUEST_BYTES_MAX)
+}
+
+/// Only these changes can be requested. None of them has a secret, or an address to sign in with,
+/// that the proposer could choose.
+fn is_requestable(mutation: &Mutation) -> bool {
+    match mutation {
+        Mutation::Rule { .. } | Mutation::Hours { .. } => true,
+        Mutation::Basic(Command::PutUsers { mode: PutMode::Edit, rows, .. }) => {
+            rows.iter().all(changes_only_name)
+        }
+        Mutation::Compound { parts, edits, .. } => {
+            edits.is_empty() && parts.iter().all(is_requestable)
+        }
+        other => asks_for_access(other),
+    }
+}
+
+fn changes_only_name(row: &UserRow) -> bool {
+    *row == UserRow { name: row.name.clone(), ..UserRow::new(row.id.clone()) }
+}
+
+/// The requests of cluster version 3.
 fn asks_for_access(mutation: &Mutation) -> bool {
     match mutation {
         Mutation::Basic(
@@ -49,6 +79,38 @@ fn asks_for_access(mutation: &Mutation) -> bool {
         }
         _other => false,
     }
+}
+
+/// Refuses a request for a rule or hours that have changed since. It replaces whole lists, so it
+/// could otherwise drop the exception that another store was granted meanwhile.
+pub(super) fn check_current(
+    state: &State,
+    request: &Proposal,
+    requested: &Mutation,
+) -> Result<(), Rejection> {
+    let id = match requested {
+        Mutation::Rule { org, id, .. } => AccessRule::object_id(org, id),
+        Mutation::Hours { org, place, request: HoursCommand::Set(opening) } => {
+            Hours::object_id(org, place, opening.date())
+        }
+        Mutation::Hours { org, place, request: HoursCommand::Remove { date } } => {
+            Hours::object_id(org, place, *date)
+        }
+        Mutation::Compound { parts, .. } => {
+            return parts.iter().try_for_each(|part| check_current(state, request, part));
+        }
+        _other => return Ok(()),
+    };
+
+    if state.get(&id).is_none_or(|object| object.meta().revision <= request.planned_at) {
+        return Ok(());
+    }
+    let message = format!(
+        "`{id}` has changed since it was requested: decline the request, and ask `{}` to submit it \
+         again",
+        request.meta.created_by
+    );
+    Err(Rejection::new(RejectionCode::Conflict, message))
 }
 
 /// Whether a requested move starts at a place that its user has before a change, but not after it.

@@ -282,6 +282,8 @@ fn command_requirements<'a>(org: &'a OrgState, command: &'a Command) -> Requirem
             membership_requirements(org, &group.0, *verb, users)
         }
 
+        // An edit of a missing user would pass for a creation, and tell an admin who exists.
+        Command::PutUsers { mode: PutMode::Edit, .. } => Requirements::Owner,
         Command::PutUsers { rows, .. } => Requirements::CreatesUsers(rows),
         Command::AssignSets { user, .. }
         | Command::AssignUserRoles { user, .. }

@@ -26,7 +26,7 @@ use bailiwick_model::schedule::{Schedule, ScheduleStatus};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, RecordId, Stored};
 
-use super::{Origin, Plan, plan_with_origin, proposals, schedules};
+use super::{Origin, Plan, plan_with_origin, proposals, requests, schedules};
 pub use targets::targets;
 pub(super) use voiding::{fail_distrusted, may_void, warn_of_voided};
 
@@ -120,6 +120,9 @@ impl<'a> Pending<'a> {
         };
         match self {
             Self::Proposal(proposal) => {
+                if self.is_request(state) {
+                    requests::check_current(state, proposal, mutation)?;
+                }
                 let submission = submit(proposal.id, &proposal.reason);
                 plan_with_origin(state, submission, now, Origin::Pending(proposal))
             }
