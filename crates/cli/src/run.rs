@@ -8,6 +8,8 @@ pub(crate) mod open_console;
 pub(crate) mod scheduling;
 pub(crate) mod start;
 
+use bailiwick_rpc::api::RejectionBody;
+
 use crate::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
 use crate::cluster::{backup, members, replace, upgrade};
 use crate::commands::{applications, enrolment, followers, proposals};
@@ -19,7 +21,7 @@ use crate::output::irreversible::{IRREVERSIBLE, is_irreversible};
 use crate::output::out::Out;
 use crate::reports::{audit, denies, watch};
 use crate::write::action::{Action, Change, Download, Follow, Plan};
-use crate::write::{self, WriteOptions, erase, secret};
+use crate::write::{self, WriteOptions, erase, requesting, secret};
 
 /// Runs a subcommand.
 pub(crate) async fn subcommand(
@@ -99,9 +101,10 @@ pub(crate) async fn preview(
             note_periods(context, &plan, out).await?;
 
             let mut preview = write::dry_run(context, &plan.commands).await?;
-            preview.0.warnings.extend(plan.warnings);
+            preview.0.warnings.extend_from_slice(&plan.warnings);
 
             let exit = out.report(&preview)?;
+            note_request(context, &plan, preview.0.rejected.as_ref().map(|(_, it)| it), out)?;
             let is_final = |command| is_irreversible(command, &preview.0);
             if exit == Exit::Done && !out.json && plan.commands.iter().any(is_final) {
                 out.note(IRREVERSIBLE)?;
@@ -220,7 +223,10 @@ async fn submit(
                 ..options
             };
             let result = write::execute(context, &plan.commands, options, out).await?;
-            out.report(&result)
+            let exit = out.report(&result)?;
+
+            note_request(context, &plan, result.refusal(), out)?;
+            Ok(exit)
         }
         Change::Secret(task) => {
             context.writable()?;
@@ -339,4 +345,16 @@ pub(crate) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::Logout
         | Subcommand::Login(_) => false,
     }
+}
+
+/// Says how to request a change that was refused, if that is possible.
+fn note_request(
+    context: &Context<'_>,
+    plan: &Plan,
+    refusal: Option<&RejectionBody>,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    let advice = refusal.and_then(|refusal| requesting::advice(context, &plan.commands, refusal));
+
+    advice.filter(|_| !out.json).map_or(Ok(()), |advice| out.note(&advice))
 }

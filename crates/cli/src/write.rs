@@ -11,6 +11,7 @@ pub mod periods;
 mod preview;
 pub(crate) mod proposing;
 mod rejection;
+pub(crate) mod requesting;
 pub(crate) mod secret;
 pub(crate) mod widening;
 

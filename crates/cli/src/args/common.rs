@@ -14,6 +14,9 @@ use crate::parse::{parse_at, parse_duration};
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 #[command(next_help_heading = "Common flags")]
 pub struct Common {
+    /// The arguments as they were given, for suggestions.
+    #[arg(skip)]
+    pub words: GivenWords,
     /// Organisation to operate on [default: the caller's own, or the profile's]
     #[arg(long, global = true, value_name = "ORG")]
     pub org: Option<String>,
@@ -114,3 +117,15 @@ impl Common {
             .collect()
     }
 }
+
+/// The arguments of a command line. Two spellings of one command are equal.
+#[derive(Clone, Debug, Default)]
+pub struct GivenWords(pub Vec<String>);
+
+impl PartialEq for GivenWords {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for GivenWords {}

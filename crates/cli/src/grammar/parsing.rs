@@ -7,7 +7,7 @@ use clap::{CommandFactory, FromArgMatches};
 
 use super::spellings::Line;
 use super::{help, suggestions};
-use crate::args::{Cli, Mode};
+use crate::args::{Cli, GivenWords, Mode};
 
 impl Cli {
     /// Parses the arguments that follow `bailiwick`.
@@ -25,7 +25,11 @@ impl Cli {
 
         let matches = program.try_get_matches_from(line.as_defined());
         let matches = matches.map_err(|error| in_current_spelling(error, &line))?;
-        Self::from_arg_matches(&matches)?.with_mode_applied()
+        let mut cli = Self::from_arg_matches(&matches)?.with_mode_applied()?;
+
+        let words = args.iter().skip(1).map(|word| word.to_string_lossy().into_owned());
+        cli.common.words = GivenWords(words.collect());
+        Ok(cli)
     }
 
     fn with_mode_applied(mut self) -> Result<Self, clap::Error> {

@@ -93,6 +93,19 @@ impl Render for ChangeResult {
     }
 }
 
+impl ChangeResult {
+    /// Why the change was rejected, if it was.
+    pub fn refusal(&self) -> Option<&RejectionBody> {
+        match self {
+            Self::Refused(Refusal(body)) => Some(body),
+            Self::Submitted(result) => match &result.outcome {
+                SubmitOutcome::Rejected(body) => Some(body),
+                _other => None,
+            },
+        }
+    }
+}
+
 /// The outcome of a write.
 #[derive(Debug, Serialize)]
 pub struct WriteResult {

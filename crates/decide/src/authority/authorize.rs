@@ -30,6 +30,9 @@ use super::{
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, sees};
 
+const OPERATOR: &str = "a platform operator";
+const ADMIN: &str = "an admin of the place, or an owner";
+
 /// Checks that the actor may submit the mutation, before it is planned. Returns the label to which
 /// the change is attributed: `user:ID`, `directory:ID`, or the label of another credential.
 #[doc(hidden)]
@@ -232,7 +235,7 @@ fn check_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<()
     match named {
         Some(org) if org == *own => Ok(()),
         Some(org) => Err(not_found::org(&org)),
-        None => Err(forbidden(operation.name)),
+        None => Err(forbidden_but_for(operation.name, OPERATOR)),
     }
 }
 
@@ -247,7 +250,7 @@ struct Authorizer<'a> {
 impl Authorizer<'_> {
     fn check(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
         match needs {
-            Requirements::NoUser => Err(forbidden(self.name)),
+            Requirements::NoUser => Err(forbidden_but_for(self.name, OPERATOR)),
             Requirements::WhenPlanned => Ok(()),
             Requirements::All(all) => all.iter().try_for_each(|one| self.check(one)),
             // An owner meets all the remaining requirements (UM-5).
@@ -274,8 +277,7 @@ impl Authorizer<'_> {
         }
     }
 
-    /// Returns the refusal for a command that only owners may run. Only admins learn that an owner
-    /// could run it.
+    /// Returns the refusal for a command that only owners may run.
     fn owner_only(&self) -> Rejection {
         if self.rights.is_admin() {
             Rejection::new(
@@ -286,7 +288,7 @@ impl Authorizer<'_> {
                 ),
             )
         } else {
-            forbidden(self.name)
+            forbidden_but_for(self.name, "an owner")
         }
     }
 
@@ -333,7 +335,7 @@ impl Authorizer<'_> {
     ) -> Result<(), Rejection> {
         // This comes first, so that those who manage nobody cannot probe for user IDs.
         if !may_manage_someone(&self.rights, alternative) {
-            return Err(forbidden(self.name));
+            return Err(forbidden_but_for(self.name, ADMIN));
         }
 
         let Some(user) = self.rights.org.users.get(id) else {
@@ -359,7 +361,7 @@ impl Authorizer<'_> {
 
     fn check_admin_at(&self, places: &[Place]) -> Result<(), Rejection> {
         if !self.rights.is_admin() {
-            return Err(forbidden(self.name));
+            return Err(forbidden_but_for(self.name, ADMIN));
         }
 
         let own = PlaceSet::new(self.rights.org, &self.rights.user.more().places);
@@ -377,7 +379,7 @@ impl Authorizer<'_> {
     /// admin's own places (UM-3).
     fn check_creates_users(&self, rows: &[UserRow]) -> Result<(), Rejection> {
         if !self.rights.is_admin() {
-            return Err(forbidden(self.name));
+            return Err(forbidden_but_for(self.name, ADMIN));
         }
 
         for row in rows {
@@ -522,11 +524,16 @@ fn refuse_as_unknown(hidden: &[&Place]) -> Result<(), Rejection> {
 fn missing_permission(name: &str, need: &Requirement, place: Option<&Place>) -> Rejection {
     let at = place.map(|place| format!(" at `{place}`")).unwrap_or_default();
     let message = format!(
-        "`{name}` requires the permission `{}:{}`{at}",
+        "`{name}` requires the permission `{}:{}`{at}: ask an owner",
         need.sub_module.module(),
         need.action
     );
     Rejection::new(RejectionCode::Forbidden, message)
+}
+
+/// Like [`forbidden`], and says who can make the change.
+fn forbidden_but_for(name: &str, who: &str) -> Rejection {
+    Rejection::new(RejectionCode::Forbidden, format!("{}: ask {who}", forbidden(name).message))
 }
 
 fn forbidden(name: &str) -> Rejection {
