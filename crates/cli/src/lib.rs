@@ -55,6 +55,7 @@ pub use self::grammar::parsing::respelled;
 pub use self::grammar::to_words::{quoted, to_words};
 pub use self::output::out::wrap;
 pub use self::output::{irreversible, limit_table, new_file, sentence, show};
+pub use self::questions::holders::count_hidden;
 pub use self::questions::{check, tenures};
 pub use self::reports::{audit, denies};
 pub use self::run::open_console::{Opening, SignIn};

@@ -6,6 +6,7 @@ use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::report::holders::Sought;
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use bailiwick_rpc::api::{HoldersReply, HoldersRequest, WhoCanReply, WhoCanRequest};
+use bailiwick_rpc::call::HiddenHoldersRequest;
 
 use crate::page::{Cursor, page_at, page_size};
 use crate::{Context, Read, Snapshot};
@@ -28,6 +29,28 @@ impl Read for WhoCanRequest {
     async fn serve(self, cx: Context) -> Result<WhoCanReply, Error> {
         HoldersRequest::from(self).serve(cx).await.map(Into::into)
     }
+}
+
+impl Read for HiddenHoldersRequest {
+    fn size(&self) -> usize {
+        self.holders.size()
+    }
+
+    async fn serve(self, cx: Context) -> Result<u64, Error> {
+        cx.evaluate(self.holders.at.clone(), self.holders, count_hidden).await
+    }
+}
+
+fn count_hidden(snapshot: &Snapshot, request: HoldersRequest) -> Result<u64, Error> {
+    let action = normalize_action(&request.action);
+    let asked = Asked::parse(&action, &request.resource).map_err(Error::BadRequest)?;
+    let org = snapshot.caller.resolve_org(request.org.clone())?;
+    if request.kind.as_deref().is_some_and(|kind| kind != SubjectKind::User.prefix()) {
+        return Ok(0);
+    }
+
+    let query = Sought { org: org.as_str(), asked, context: request.context.read() };
+    Ok(query.hidden_users(&snapshot.read.view, &snapshot.viewer()?))
 }
 
 /// A page of the permitted subjects that the caller sees.

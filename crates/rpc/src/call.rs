@@ -46,6 +46,7 @@ macro_rules! with_calls {
                 "follower": FollowerRequest => FollowerReply,
                 "followers": FollowersRequest => FollowersReply,
                 "get": GetRequest => GetReply,
+                "hidden_holders": HiddenHoldersRequest => u64,
                 "history_start": HistoryStartRequest => Option<bailiwick_model::ids::Tick>,
                 "holders": HoldersRequest => HoldersReply,
                 "holdings": HoldingsRequest => HoldingsReply,

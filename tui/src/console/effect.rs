@@ -126,7 +126,8 @@ pub enum Response {
     Lint(LintReply),
     Usage(UsageReply),
     Matrix(Box<MatrixReply>),
-    Holders(Box<HoldersReply>),
+    /// With the number of hidden users, on a first page.
+    Holders(Box<HoldersReply>, u64),
     Tenures(TenuresReply),
     Summaries(Vec<ChangeSummary>),
     ZoneGroups(ZoneGroupsReply),

@@ -406,7 +406,11 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Matrix(request) => {
             built_ins.call(api, request).await.map(Box::new).map(Response::Matrix)
         }
-        Read::Holders(request) => api.call(request).await.map(Box::new).map(Response::Holders),
+        Read::Holders(request) => {
+            let reply = api.call(request.clone()).await?;
+            let hidden = crate::cli::count_hidden(api, request, &reply).await?;
+            Ok(Response::Holders(Box::new(reply), hidden.unwrap_or(0)))
+        }
         Read::RevisionAt(request) => {
             api.call(request).await.map(Box::new).map(Response::RevisionAt)
         }

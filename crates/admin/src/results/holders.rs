@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::Revision;
+use bailiwick_policy::impact::counted;
 use bailiwick_policy::report::holders::{HeldGrant, Holder, NamedPlace, Source};
 use bailiwick_rpc::api::HoldersReply;
 use schemars::JsonSchema;
@@ -41,6 +42,10 @@ pub struct WhoCanReport {
     pub complete: bool,
     /// The reasons, other than the limit, for which subjects may be missing.
     pub caveats: Vec<String>,
+    /// The number of permitted users at the caller's places whom the caller may not see. Only the
+    /// first page has it, and only for a caller who sees a part of the organisation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hidden_users: Option<u64>,
     #[schemars(with = "u64")]
     pub revision: Revision,
     /// The time for which the revision was chosen.
@@ -87,6 +92,19 @@ pub struct GrantRow<'a> {
     pub obligations: &'a [String],
 }
 
+/// Says how many users a list omits, if it omits any.
+pub fn describe_hidden(users: u64) -> Option<String> {
+    let more = counted(users, "more user");
+    (users > 0).then(|| format!("{more} whom you may not see can do this at your places"))
+}
+
+impl WhoCanReport {
+    pub fn set_hidden_users(&mut self, users: u64) {
+        self.hidden_users = Some(users);
+        self.caveats.extend(describe_hidden(users));
+    }
+}
+
 impl From<HoldersReply> for WhoCanReport {
     fn from(reply: HoldersReply) -> Self {
         let more = reply.next.is_some();
@@ -96,6 +114,7 @@ impl From<HoldersReply> for WhoCanReport {
             more,
             complete: !more && !reply.visible_only,
             caveats: Vec::from_iter(reply.visible_only.then(|| VISIBLE_ONLY.to_owned())),
+            hidden_users: None,
             revision: reply.revision,
             as_of: None,
             staleness_ms: reply.staleness_ms,

@@ -3,6 +3,7 @@
 use bailiwick_admin::results::followers::{CopyRecord, CopyUserRecord, FollowerDetails};
 use bailiwick_admin::results::overview::RecentChange;
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_rpc::call::FollowerRequest;
 
 use crate::context::Context;
@@ -69,7 +70,12 @@ fn render_users(copy: &CopyRecord, text: &mut Text) {
         vec![it.id.clone(), it.name.clone(), it.standing.to_owned(), until]
     };
     text.table(&["user", "name", "at head office", "until"], copy.users.iter().map(cells));
-    render_rest(copy.users_total, copy.users.len(), text);
+    let unlisted = copy.users_total.saturating_sub(copy.users.len() as u64);
+    if unlisted > 0 && copy.users.len() < PAGE_ROWS_MAX {
+        text.line(format!("and {unlisted} more whom you may not see"));
+    } else {
+        render_rest(copy.users_total, copy.users.len(), text);
+    }
 
     if copy.missed_total > 0 {
         text.note("to stop a user now, run `bailiwick-node block --data DIR user:ID` in the shop");

@@ -7,9 +7,10 @@ use bailiwick_admin::export::CsvError;
 use bailiwick_admin::results::holders::{GrantRow, PermittedSubject, WhoCanReport};
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{ApiError, CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
+use bailiwick_rpc::call::HiddenHoldersRequest;
 use serde::Serialize;
 
-use crate::api::CallError;
+use crate::api::{Api, CallError};
 use crate::args::{SubjectOf, WhoCan};
 use crate::context::Context;
 use crate::escape::safe_json;
@@ -83,14 +84,17 @@ async fn read(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanReport, CliE
             let page = async |request: HoldersRequest| {
                 context.api.call(WhoCanRequest::from(request)).await.map(HoldersReply::from)
             };
-            let found = read_pages(page, request, limit).await?;
+            let found = read_pages(page, request.clone(), limit).await?;
             HoldersReply { visible_only: context.sees_a_part().await, ..found }
         }
         found => found?,
     };
     let more = found.next.is_some() || found.rows.len() > limit;
     found.rows.truncate(limit);
+    let hidden = count_hidden(context.api, request, &found).await?;
+
     let mut report = WhoCanReport::from(found);
+    hidden.into_iter().for_each(|users| report.set_hidden_users(users));
     caveats.append(&mut report.caveats);
     Ok(WhoCanReport {
         more,
@@ -213,6 +217,22 @@ fn cells(row: GrantRow<'_>) -> [String; 6] {
         row.until.map(|until| until.to_string()).unwrap_or_default(),
         row.obligations.join(", "),
     ]
+}
+
+/// The number of users that a first page omits. `None` if it omits none, or no node can tell.
+pub async fn count_hidden(
+    api: &dyn Api,
+    request: HoldersRequest,
+    found: &HoldersReply,
+) -> Result<Option<u64>, CallError> {
+    if !found.visible_only || request.cursor.is_some() {
+        return Ok(None);
+    }
+
+    match api.call(HiddenHoldersRequest::new(request)).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(None),
+        count => count.map(Some),
+    }
 }
 
 fn limit_note(report: &WhoCanReport) -> Option<String> {

@@ -1,8 +1,9 @@
 //! The holders of anything that a request can name. Those of an action are the holders of its rules
 //! and of its rows' scopes, each with the tests that the request leaves open.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::rights::AdminRights;
 use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_decide::evaluate::codes;
 use bailiwick_decide::evaluate::people::{named_place, store_or_till};
@@ -103,6 +104,40 @@ impl Sought<'_> {
             }
         }
         Ok(found)
+    }
+
+    /// Counts the users whom [`Self::holders`] omits, at those places of an administering viewer
+    /// that lie within the request's. Users elsewhere are none of the viewer's business.
+    pub fn hidden_users(&self, view: &PolicyView, viewer: &Viewer) -> u64 {
+        let PolicyView { state, index, .. } = view;
+        let rights = viewer.admin_rights(state).filter(|it| it.administers() && !it.reads_all());
+        let Some(rights) = rights else { return 0 };
+
+        let mut hidden = BTreeSet::new();
+        for place in self.shared_places(&rights) {
+            let place = place.to_string();
+            let context = Context { place: Some(&place), ..self.context };
+            let target = self.asked.target(state, self.org, context, || None);
+            let search = TargetSearch::new(state, index, None, self.org, &target);
+
+            let permitted = search.permitted(rights.org, SubjectKind::User, None);
+            let is_hidden = |id: &&str| !viewer.may_check(state, self.org, Subject::User(id), None);
+            hidden.extend(permitted.filter(is_hidden).map(str::to_owned));
+        }
+        hidden.len() as u64
+    }
+
+    fn shared_places(&self, rights: &AdminRights<'_>) -> Vec<Place> {
+        let target = self.target(rights.state);
+        let text = target.context().place.unwrap_or("org");
+        let Ok(within) = named_place(rights.org, text, true) else { return Vec::new() };
+        if rights.reaches(&within) {
+            return vec![within];
+        }
+
+        // Whether a hidden place contains the viewer's own must not show in the count.
+        let own = rights.user.more().places.iter().filter(|_| within == Place::Org);
+        own.cloned().collect()
     }
 
     pub(super) fn target<'t>(&'t self, state: &'t State) -> Target<'t> {

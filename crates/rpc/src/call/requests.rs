@@ -83,6 +83,8 @@ requests! {
     InverseRequest { of: Revision }
     /// Finds likely mistakes in an organisation's policy.
     LintRequest { org: Option<OrgCode> }
+    /// Counts the permitted users at the caller's places whom the caller does not see.
+    HiddenHoldersRequest { holders: HoldersRequest }
     /// Reads a window of a list.
     ListRequest { query: ListQuery, at: At }
     /// Lists what awaits people's attention, including what is due or expires within `ahead_ms`.

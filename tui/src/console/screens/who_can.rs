@@ -260,8 +260,8 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 }
 
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    let (request, reply) = match (read, result) {
-        (Read::Holders(request), Ok(Response::Holders(reply))) => (request, *reply),
+    let (request, reply, hidden) = match (read, result) {
+        (Read::Holders(request), Ok(Response::Holders(reply, hidden))) => (request, *reply, hidden),
         (Read::Tenures(..), Ok(Response::Tenures(reply))) => {
             return period::on_reply(model, read, reply);
         }
@@ -274,7 +274,7 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
         // A newer revision would drop the later pages, in which the user is reading.
         Some(found) if found.answers(request) && found.should_stay(reply.revision, cursor) => {}
         found => {
-            *found = Some(Found::new(request.clone(), reply));
+            *found = Some(Found::new(request.clone(), reply, hidden));
             model.requests.forget(MORE);
         }
     }

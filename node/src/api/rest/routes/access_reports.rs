@@ -13,7 +13,9 @@ use bailiwick_policy::whoami::WhoAmI as Holdings;
 use bailiwick_rpc::api::{
     CheckContext, HoldersRequest, HoldingsRequest, ScopesRequest, WhatCanRequest,
 };
-use bailiwick_rpc::call::{ActionMatrixRequest, TenuresRequest, WhoAmIRequest};
+use bailiwick_rpc::call::{
+    ActionMatrixRequest, HiddenHoldersRequest, TenuresRequest, WhoAmIRequest,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -148,9 +150,15 @@ async fn who_can(
     let mut request = HoldersRequest { at, ..holders };
     if query.format != Some(TableFormat::Csv) {
         let is_first = request.cursor.is_none();
-        let reply = service.read(caller, request).await?;
+        let reply = service.read(caller, request.clone()).await?;
+        let omits_users = is_first && reply.visible_only;
         let (next, mut report) = (reply.next.clone(), WhoCanReport::from(reply));
         report.complete &= is_first;
+        if omits_users {
+            report
+                .set_hidden_users(service.read(caller, HiddenHoldersRequest::new(request)).await?);
+        }
+
         let (revision, staleness_ms) = (report.revision, Some(report.staleness_ms));
         return Ok(Reply::new(&call, revision, staleness_ms, Paged::new(report, next)).respond());
     }

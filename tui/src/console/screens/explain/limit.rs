@@ -183,10 +183,10 @@ fn compare(
 
 fn add_holders(model: &Model, sheet: &mut Sheet, query: QueryKey, resource: &str, is_tried: bool) {
     let theme = &model.theme;
-    let reply = match (holders(model, query, resource), model.requests.error(query)) {
+    let (reply, hidden) = match (holders(model, query, resource), model.requests.error(query)) {
         (_, Some(error)) => return sheet.line(format!("▲ {error}"), theme.warn),
         (None, None) => return sheet.line("  Loading…", theme.dim),
-        (Some(reply), None) => reply,
+        (Some(found), None) => found,
     };
 
     // Whoever has the bound that failed would have been denied too.
@@ -213,9 +213,13 @@ fn add_holders(model: &Model, sheet: &mut Sheet, query: QueryKey, resource: &str
         sheet.line(format!("  There may be more: {hint}."), theme.dim);
     } else if more > 0 {
         sheet.line(format!("  {more} more: {hint}."), theme.dim);
-    } else if able.is_empty() {
+    } else if able.is_empty() && hidden == 0 {
         let nobody = if reply.visible_only { "  Nobody in your scope" } else { "  Nobody" };
         sheet.line(nobody, theme.text);
+    }
+
+    if hidden > 0 {
+        sheet.line(format!("  {} whom you may not see", counted(hidden, "user")), theme.text);
     }
 }
 
@@ -284,12 +288,17 @@ fn all_rights(model: &Model) -> &[ActionRight] {
     }
 }
 
-fn holders<'a>(model: &'a Model, query: QueryKey, resource: &str) -> Option<&'a HoldersReply> {
+/// The holders that the viewer sees, and the number of the others.
+fn holders<'a>(
+    model: &'a Model,
+    query: QueryKey,
+    resource: &str,
+) -> Option<(&'a HoldersReply, u64)> {
     match model.requests.reply(query)? {
-        (Read::Holders(asked), Response::Holders(reply))
+        (Read::Holders(asked), Response::Holders(reply, hidden))
             if asked.resource == resource && asked.context == model.explain.question.context =>
         {
-            Some(reply)
+            Some((reply, *hidden))
         }
         _other => None,
     }

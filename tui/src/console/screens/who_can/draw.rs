@@ -1,5 +1,6 @@
 //! Draws the question, and below it the table of subjects or the open chooser.
 
+use bailiwick_admin::results::holders::describe_hidden;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::holders::NamedPlace;
 use bailiwick_policy::report::limit::Limit;
@@ -143,7 +144,20 @@ fn draw_table(model: &Model, canvas: &mut Canvas<'_>, area: Rect, found: &Found)
         let inner = canvas.titled(list, &title, &note, true);
         let load = if found.next_cursor().is_some() { Load::Loading } else { Load::Ready };
         let is_filtered = found.subjects() > 0;
-        return absent(canvas, inner, &load, is_filtered, ("Nobody may do this here", ""));
+        return absent(
+            canvas,
+            inner,
+            &load,
+            is_filtered,
+            (
+                if found.summary().visible_only {
+                    "Nobody whom you see"
+                } else {
+                    "Nobody may do this here"
+                },
+                "",
+            ),
+        );
     }
 
     let has_conditions = found.has_conditions();
@@ -251,6 +265,7 @@ fn footer(model: &Model, found: &Found) -> Vec<TextLine> {
         let loaded = count(found.subjects());
         warnings.push(format!("showing the first {loaded} subjects: save the list to get all"));
     }
+    warnings.extend(describe_hidden(found.hidden_users));
     if past(model).is_some_and(|past| past.has_overdue_limits) {
         warnings.push(OVERDUE.to_owned());
     }

@@ -18,6 +18,8 @@ pub(super) struct Found {
     lines: Vec<Line>,
     first_page_lines: usize,
     subjects: u64,
+    /// The permitted users at the viewer's places whom the rows omit.
+    pub hidden_users: u64,
     /// The filter that `shown` was computed for.
     filter: Option<String>,
     /// The indices of the lines that match the filter.
@@ -38,7 +40,7 @@ pub(super) struct Line {
 }
 
 impl Found {
-    pub fn new(request: HoldersRequest, mut reply: HoldersReply) -> Self {
+    pub fn new(request: HoldersRequest, mut reply: HoldersReply, hidden_users: u64) -> Self {
         let rows = HoldersReply { rows: std::mem::take(&mut reply.rows), ..reply.clone() };
         let mut found = Self {
             request,
@@ -46,6 +48,7 @@ impl Found {
             lines: Vec::new(),
             first_page_lines: 0,
             subjects: 0,
+            hidden_users,
             filter: None,
             shown: Vec::new(),
         };
