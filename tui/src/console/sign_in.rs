@@ -9,10 +9,16 @@ use super::keys::Binding;
 use super::model::Model;
 use super::widgets::canvas::Canvas;
 use super::widgets::dialog::Form;
+use super::widgets::form::field::FormField;
 use crate::cli::SignIn;
 
 const NOTE: &str = "An owner or admin creates the code by inviting you. For single sign-on, run \
                     `bailiwick login --sso` instead.";
+
+const INVITATION_CODE: FormField =
+    FormField::text("Invitation code", "It starts with bw_, and works once.");
+const NEW_PROFILE: FormField =
+    FormField::text("New profile", "Saves the credential for `bailiwick --profile NAME`.");
 
 #[derive(Clone, Debug, Default)]
 pub struct SignInState {
@@ -56,7 +62,7 @@ pub fn open_with_error(model: &mut Model, failed: &SignIn, error: String) {
 }
 
 fn form(code: &str, profile: &str) -> Form {
-    Form::new("Sign in", NOTE, &[("invitation-code", code), ("new-profile", profile)], submit)
+    Form::new("Sign in", NOTE, &[(INVITATION_CODE, code), (NEW_PROFILE, profile)], submit)
 }
 
 fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {

@@ -416,7 +416,14 @@ fn export_stores(model: &mut Model) {
     let note = "`import stores` and `import allocations` can read the file.";
     let file = format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
     let words = ["access-group", "stores", IT];
-    fill(model, "Export stores", note, &words, [("--out", &file)], |group, [file]| {
-        Ok(Subcommand::AccessGroup(GroupVerb::Stores { group, out: file.text.map(Into::into) }))
-    });
+    fill(
+        model,
+        "Export stores",
+        note,
+        &words,
+        [(fields::NEW_FILE.flag("--out"), &file)],
+        |group, [file]| {
+            Ok(Subcommand::AccessGroup(GroupVerb::Stores { group, out: file.text.map(Into::into) }))
+        },
+    );
 }

@@ -29,6 +29,26 @@ pub const TRIAL: QueryKey = QueryKey::Data(View::Jobs, 1);
 const SUBJECTS: &str = "A subject is user:ID, application:ID, store:CODE or till:STORE/TILL.";
 const TRYING: &str = "dry run in progress";
 
+const IMPORT_ID: FormField =
+    FormField::text("Import ID", "The ID that `bailiwick import jobs` lists.").flag("--resume");
+const EXPORTS: fields::Choices = &[
+    ("stores", ""),
+    ("tills", ""),
+    ("zones", ""),
+    ("concepts", ""),
+    ("users", ""),
+    ("endpoints", ""),
+    ("org", "the whole policy, as YAML"),
+];
+
+const EXPORT_CONTENT: FormField = FormField::choice("Content", "What to export.", EXPORTS);
+const FIRST_SUBJECT: FormField =
+    FormField::new("First subject", fields::SUBJECT_HINT, Kind::Subject);
+const SECOND_SUBJECT: FormField =
+    FormField::new("Second subject", fields::SUBJECT_HINT, Kind::Subject);
+const COMMAND_LINE: FormField =
+    FormField::text("bailiwick", "For example: user list. --help lists the commands.");
+
 /// A command line, and its output as far as it has come.
 #[derive(Clone, Debug, Default)]
 pub struct Output {
@@ -219,7 +239,7 @@ const KEYS: &[Binding] = &[
 
 fn resume_form(model: &mut Model) {
     let note = "Enter the type and ID of an import started on this machine.";
-    let lines = [("type", "stores"), ("--resume", "")];
+    let lines = [(fields::IMPORT_CONTENT, "stores"), (IMPORT_ID, "")];
     let build = |[kind, job]: [FormEntry; 2]| {
         let args = import_args(&kind)?;
         Ok(Subcommand::Import(Import { resume: Some(job.parse_required(str::parse)?), ..args }))
@@ -270,7 +290,7 @@ fn export_form(model: &mut Model) {
         "Export",
         note,
         &["export"],
-        [("type", "stores"), ("file", &file), ("--with-sets", "")],
+        [(EXPORT_CONTENT, "stores"), (fields::NEW_FILE, &file), (fields::EXPORT_WITH_SETS, "")],
         build,
     )
     .open(model);
@@ -411,7 +431,7 @@ pub fn what_can(model: &mut Model) {
         let words = ["what-can", "--subject", &subject];
         return ask(model, Invocation::shown_as(Subcommand::WhatCan(args), &words));
     }
-    let lines = [("--subject", ""), ("--place", "")];
+    let lines = [(fields::SUBJECT, ""), (fields::PLACE, "")];
     let build = |[subject, place]: [FormEntry; 2]| {
         let args = WhatCan { subject: subject.text, place: place.text, ..WhatCan::default() };
         Ok(Subcommand::WhatCan(args))
@@ -421,7 +441,7 @@ pub fn what_can(model: &mut Model) {
 
 pub fn compare(model: &mut Model) {
     let first = subject_here(model).unwrap_or_default();
-    let lines = [("subject 1", first.as_str()), ("subject 2", ""), ("--place", "")];
+    let lines = [(FIRST_SUBJECT, first.as_str()), (SECOND_SUBJECT, ""), (fields::PLACE, "")];
     let build = |[first, second, place]: [FormEntry; 3]| {
         let (first, second) = (first.required()?, second.required()?);
         Ok(Subcommand::Compare(Compare { first, second, place: place.text }))
@@ -432,7 +452,7 @@ pub fn compare(model: &mut Model) {
 /// Opens the form for a typed command line. This is the only place where the console parses one.
 pub fn any(model: &mut Model) {
     let note = "Enter a bailiwick command. Changes are staged for preview.";
-    Form::new("Run a command", note, &[("bailiwick", "")], submit_command_line).open(model);
+    Form::new("Run a command", note, &[(COMMAND_LINE, "")], submit_command_line).open(model);
 }
 
 fn submit_command_line(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {

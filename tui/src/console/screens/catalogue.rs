@@ -58,24 +58,34 @@ pub static ENTITIES: Screen = Screen {
 fn new_resource(model: &mut Model) {
     let note = "A resource is a set of endpoints that access groups grant together. Its name is \
         also its ID.";
-    create(model, note, [("name", ""), ("--description", "")], |[name, description]| {
-        let (name, description) = (name.required()?, description.text.unwrap_or_default());
-        Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
-    });
+    create(
+        model,
+        note,
+        [(fields::NAME.positional(), ""), (fields::DESCRIPTION, "")],
+        |[name, description]| {
+            let (name, description) = (name.required()?, description.text.unwrap_or_default());
+            Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
+        },
+    );
 }
 
 fn new_scope(model: &mut Model) {
     let note = "The name is also the ID, as in orders.approve. A scope has no effect until an \
         access control includes it.";
-    create(model, note, [("name", ""), ("--description", "")], |[name, description]| {
-        let (id, description) = (name.required()?, description.text.unwrap_or_default());
-        Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
-    });
+    create(
+        model,
+        note,
+        [(fields::NAME.positional(), ""), (fields::DESCRIPTION, "")],
+        |[name, description]| {
+            let (id, description) = (name.required()?, description.text.unwrap_or_default());
+            Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
+        },
+    );
 }
 
 fn new_entity(model: &mut Model) {
     let note = "An entity adds four scopes, which are named after its ID.";
-    create(model, note, [("id", ""), ("--name", "")], |[id, name]| {
+    create(model, note, [(fields::ID, ""), (fields::NAME, "")], |[id, name]| {
         Ok(Subcommand::Entity(EntityVerb::Create { id: id.required()?, name: name.text }))
     });
 }

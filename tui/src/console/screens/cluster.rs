@@ -29,6 +29,12 @@ const TRAFFIC_EVERY_MS: u64 = 2_000;
 /// waits a second for a peer that does not answer.
 const OVERDUE_MS: u64 = 1_500;
 
+const NODE_ID: FormField = FormField::text("Node ID", "A number that no node has ever had.");
+const PEER: FormField =
+    FormField::text("Peer address", "The host:port at which other nodes reach it.").flag("--peer");
+const CLIENT: FormField =
+    FormField::text("Client address", "The host:port at which clients reach it.").flag("--client");
+
 /// What the console knows about the cluster. Home shows it too.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
@@ -180,7 +186,7 @@ fn can_change(model: &Model) -> Result<(), &'static str> {
 fn add_node(model: &mut Model) {
     let note = "Enter a node ID that has never been used, and the host:port of the node's peer \
         and client listeners.";
-    let lines = [("id", ""), ("--peer", ""), ("--client", "")];
+    let lines = [(NODE_ID, ""), (PEER, ""), (CLIENT, "")];
     let build = |[id, peer, client]: [FormEntry; 3]| {
         Ok(Subcommand::Cluster(ClusterVerb::Add {
             id: MemberRef::Id(id.parse_required(str::parse)?),

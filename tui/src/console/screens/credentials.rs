@@ -1,6 +1,7 @@
 //! Credentials: who can sign in, and as what.
 
 use bailiwick_policy::credential::Principal;
+use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::{Credential, CredentialKind};
 use bailiwick_policy::report::abilities::Ability;
@@ -15,6 +16,20 @@ use crate::parse::{parse_lifetime, parse_switch};
 
 /// The attachments of the listed enforcement points, which tell followers from gateways.
 const FOLLOWERS: QueryKey = QueryKey::Data(View::Credentials, u8::MAX);
+
+const CREDENTIAL_ID: FormField =
+    FormField::parsed::<CredentialId>("Credential ID", fields::PERMANENT);
+const LABEL: FormField =
+    FormField::text("Label", "Optional: where the credential is used.").flag("--label");
+const LIFETIME: FormField =
+    FormField::duration("Lifetime", "Such as 8h or 90d. Empty means no expiry.").flag("--ttl");
+const ALLOW_SEARCH: FormField = FormField::choice(
+    "Allow search",
+    "Whether the gateway may use the AuthZEN searches.",
+    &[("off", "it can only check requests"), ("on", "it can also list who has access")],
+)
+.extra()
+.flag("--allow-search");
 
 pub static SCREEN: Screen = Screen {
     title: "Credentials",
@@ -186,7 +201,7 @@ fn kind_words(model: &Model, credential: &Credential) -> (&'static str, String) 
 fn new_enforcement_point(model: &mut Model) {
     let note = "A gateway (enforcement point) uses this credential to check requests.";
     let words = ["credential", "create", "enforcement-point"];
-    let lines = [("id", ""), ("--label", ""), ("--ttl", ""), ("--allow-search", "")];
+    let lines = [(CREDENTIAL_ID, ""), (LABEL, ""), (LIFETIME, ""), (ALLOW_SEARCH, "")];
     let build = |[id, label, lasts, search]: [FormEntry; 4]| {
         let (new, allow_search) = (new_credential(id, label, lasts)?, search.parse(parse_switch)?);
         Ok(create_command(CredentialOf::EnforcementPoint { new, allow_search }))
@@ -195,7 +210,7 @@ fn new_enforcement_point(model: &mut Model) {
 }
 
 fn edit_enforcement_point(model: &mut Model) {
-    let lines = [("--allow-search", "allow_search")];
+    let lines = [(ALLOW_SEARCH, "allow_search")];
     edit(model, "", &["credential", "edit", IT], lines, |id, [search]| {
         let allow_search =
             search.parse(parse_switch)?.ok_or("nothing to change: choose on or off")?;
@@ -219,7 +234,7 @@ fn can_edit(model: &Model) -> Result<(), &'static str> {
 fn new_user_credential(model: &mut Model) {
     let note = "To issue a one-time sign-in code instead, press K in Users.";
     let words = ["credential", "create", "user"];
-    let lines = [("id", ""), ("--user", ""), ("--label", ""), ("--ttl", "")];
+    let lines = [(CREDENTIAL_ID, ""), (fields::USER, ""), (LABEL, ""), (LIFETIME, "")];
     let build = |[id, user, label, lasts]: [FormEntry; 4]| {
         let new = new_credential(id, label, lasts)?;
         Ok(create_command(CredentialOf::Owner { new, user: user.required()? }))
@@ -233,7 +248,7 @@ fn new_operator(model: &mut Model) {
     let build = |[id, label, lasts]: [FormEntry; 3]| {
         Ok(create_command(CredentialOf::Operator(new_credential(id, label, lasts)?)))
     };
-    let lines = [("id", ""), ("--label", ""), ("--ttl", "")];
+    let lines = [(CREDENTIAL_ID, ""), (LABEL, ""), (LIFETIME, "")];
     Form::command("New platform operator", note, &words, lines, build).open(model);
 }
 

@@ -1,6 +1,7 @@
 //! Directories: what each one manages, and when it last synchronised. The rows are applications,
 //! and a report, which only owners and operators can read, adds the other columns.
 
+use bailiwick_policy::ids::{ApplicationId, ExternalId};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_rpc::api::{DirectoriesReply, DirectoriesRequest, DirectoryRow};
 
@@ -14,6 +15,23 @@ use crate::parse::{parse_lifetime, parse_place};
 const REPORT: QueryKey = QueryKey::Data(View::Directories, u8::MAX);
 /// The directories among the rows of the Applications screen.
 const AMONG_APPLICATIONS: QueryKey = QueryKey::Data(View::Applications, u8::MAX);
+
+const DIRECTORY_ID: FormField =
+    FormField::parsed::<ApplicationId>("Directory ID", fields::PERMANENT);
+const DIRECTORY_PLACES: FormField = FormField::new(
+    "Places",
+    "Where its new users may act: stores, zones or concepts, or org.",
+    Kind::Place,
+)
+.list()
+.flag("--place");
+const USER_NAME: FormField =
+    FormField::text("User name", "The directory's userName. Empty means the email.")
+        .flag("--user-name");
+const DIRECTORY_EXTERNAL_ID: FormField =
+    FormField::parsed::<ExternalId>("External ID", "Optional: the directory's externalId.")
+        .extra()
+        .flag("--external-id");
 
 pub static SCREEN: Screen = Screen {
     title: "Directories",
@@ -216,7 +234,8 @@ fn key_flags(lifetime: &FormEntry) -> Result<DirectoryKeyFlags, String> {
 
 fn new_directory(model: &mut Model) {
     let note = "The key is shown once: enter it at the provider as the bearer token.";
-    let lines = [("id", ""), ("--name", ""), ("--place", ""), ("--key-ttl", "")];
+    let lines =
+        [(DIRECTORY_ID, ""), (fields::NAME, ""), (DIRECTORY_PLACES, ""), (fields::KEY_TTL, "")];
     create(model, note, lines, |[id, name, places, lifetime]| {
         let id = id.required()?;
         if places.text.is_none() {
@@ -233,7 +252,7 @@ fn new_directory(model: &mut Model) {
 
 fn edit_directory(model: &mut Model) {
     let note = "Existing users keep their places.";
-    let lines = [("--name", "name"), ("--place", "directory_places")];
+    let lines = [(fields::NAME, "name"), (DIRECTORY_PLACES, "directory_places")];
     edit(model, note, &["directory", "edit", IT], lines, |id, [name, places]| {
         let places = places.parse_list(parse_place)?;
         Ok(Subcommand::Directory(DirectoryVerb::Edit { id, name: name.text, places }))
@@ -242,7 +261,8 @@ fn edit_directory(model: &mut Model) {
 
 fn rotate_key(model: &mut Model) {
     let note = "The new key is shown once. An overlap gives you time to enter it at the provider.";
-    let (words, lines) = (["directory", "rotate-key", IT], [("--overlap", ""), ("--key-ttl", "")]);
+    let (words, lines) =
+        (["directory", "rotate-key", IT], [(fields::OVERLAP, ""), (fields::NEW_KEY_TTL, "")]);
     fill(model, "Rotate the key", note, &words, lines, |id, [overlap, lifetime]| {
         Ok(Subcommand::Directory(DirectoryVerb::RotateKey {
             id,
@@ -255,7 +275,7 @@ fn rotate_key(model: &mut Model) {
 
 fn link_user(model: &mut Model) {
     let note = "The directory can then rename, deactivate and delete the user.";
-    let lines = [("--user", ""), ("--user-name", ""), ("--external-id", "")];
+    let lines = [(fields::USER, ""), (USER_NAME, ""), (DIRECTORY_EXTERNAL_ID, "")];
     let words = ["directory", "link", IT];
     fill(model, "Link a user", note, &words, lines, |id, [user, user_name, external_id]| {
         Ok(Subcommand::Directory(DirectoryVerb::Link(LinkArgs {
@@ -270,7 +290,8 @@ fn link_user(model: &mut Model) {
 
 fn link_user_group(model: &mut Model) {
     let note = "The directory then decides who gets the group's access.";
-    let (words, lines) = (["directory", "link", IT], [("--user-group", ""), ("--external-id", "")]);
+    let (words, lines) =
+        (["directory", "link", IT], [(fields::USER_GROUP, ""), (DIRECTORY_EXTERNAL_ID, "")]);
     fill(model, "Link a user group", note, &words, lines, |id, [group, external_id]| {
         Ok(Subcommand::Directory(DirectoryVerb::Link(LinkArgs {
             id,
@@ -290,7 +311,8 @@ fn link_all_users(model: &mut Model) {
 
 fn unlink(model: &mut Model) {
     let note = "Name a user, a user group or both. They keep their access.";
-    let (words, lines) = (["directory", "unlink", IT], [("--user", ""), ("--user-group", "")]);
+    let (words, lines) =
+        (["directory", "unlink", IT], [(fields::USER, ""), (fields::USER_GROUP, "")]);
     fill(model, "Unlink", note, &words, lines, |id, [user, group]| {
         let (users, user_groups) = (user.list(), Vec::from_iter(group.text));
         if users.is_empty() && user_groups.is_empty() {

@@ -14,6 +14,20 @@ use super::prelude::*;
 use crate::cli::args::{EndpointFields, EndpointVerb};
 use crate::console::stage::CellEdit;
 
+const METHODS: fields::Choices =
+    &[("GET", ""), ("POST", ""), ("PUT", ""), ("PATCH", ""), ("DELETE", "")];
+
+const METHOD_FIELD: FormField = FormField::choice("Method", "The HTTP method.", METHODS);
+const PATH: FormField = FormField::text("Path", "A path template, such as /v2/customers/{id}.");
+const RESOURCE: FormField =
+    FormField::record("Resource", "The resource that access groups grant it by.", || {
+        List::Resources
+    })
+    .flag("--resource");
+const CLASS: FormField =
+    FormField::choice("API", "The API that it is part of.", &[("data", ""), ("config", "")])
+        .flag("--class");
+
 pub static SCREEN: Screen = Screen {
     title: "Endpoints",
     parent: |model| Some(if model.grants.open.is_some() { View::Grants } else { View::Resources }),
@@ -252,12 +266,12 @@ fn new_endpoint(model: &mut Model) {
         also grant access to the endpoint.";
     let resource = model.resource.as_ref().map(ToString::to_string).unwrap_or_default();
     let lines = [
-        ("method", "GET"),
-        ("path", ""),
-        ("--resource", &*resource),
-        ("--class", "data"),
-        ("--name", ""),
-        ("--scopes", ""),
+        (METHOD_FIELD, "GET"),
+        (PATH, ""),
+        (RESOURCE, &*resource),
+        (CLASS, "data"),
+        (fields::NAME, ""),
+        (fields::SCOPES.flag("--scopes"), ""),
     ];
     let build = |[method, path, fields @ ..]: [FormEntry; 6]| {
         let (method, path) = (method.required()?, path.required()?);
@@ -273,10 +287,10 @@ fn edit_endpoint(model: &mut Model) {
     let note = "Class: data or config. Scopes (comma-separated) also grant access to the endpoint.";
     let words = ["endpoint", "edit", &endpoint.method, &endpoint.template];
     let lines = [
-        ("--resource", "resource"),
-        ("--class", "class"),
-        ("--name", "name"),
-        ("--scopes", "scopes"),
+        (RESOURCE, "resource"),
+        (CLASS, "class"),
+        (fields::NAME, "name"),
+        (fields::SCOPES.flag("--scopes"), "scopes"),
     ];
     edit(model, note, &words, lines, move |_, fields| {
         let (method, path, fields) = (method.clone(), path.clone(), endpoint_fields(fields)?);

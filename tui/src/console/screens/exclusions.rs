@@ -10,6 +10,20 @@ use crate::parse::parse_switch;
 
 const ROWS: QueryKey = QueryKey::Data(View::Exclusions, 0);
 
+const MEMBERS: &str = "Separate them with commas. An exclusion needs two members in all.";
+const PERMISSION_SET: FormField =
+    FormField::record("Permission sets", MEMBERS, || List::Sets).list().flag("--permission-set");
+const USER_GROUP: FormField =
+    FormField::record("User groups", MEMBERS, || List::UserGroups).list().flag("--user-group");
+const ROLE: FormField = FormField::record("Roles", MEMBERS, || List::Roles).list().flag("--role");
+const OVERLAPPING_PLACES_ONLY: FormField = FormField::choice(
+    "Only at one place",
+    "Optional: whether two of the sets are allowed at different stores.",
+    &[("off", "nobody may hold two anywhere"), ("on", "allowed without a common store")],
+)
+.extra()
+.flag("--overlapping-places-only");
+
 pub static SCREEN: Screen = Screen {
     title: "Exclusions",
     keys: &[
@@ -83,11 +97,11 @@ fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
     let [sets, groups, roles] =
         [&old.permission_sets, &old.user_groups, &old.roles].map(|ids| ids.join(","));
     let lines = [
-        ("id", old.id.as_str()),
-        ("--permission-set", &sets),
-        ("--user-group", &groups),
-        ("--role", &roles),
-        ("--overlapping-places-only", if old.overlapping_places_only { "on" } else { "" }),
+        (fields::ID, old.id.as_str()),
+        (PERMISSION_SET, &sets),
+        (USER_GROUP, &groups),
+        (ROLE, &roles),
+        (OVERLAPPING_PLACES_ONLY, if old.overlapping_places_only { "on" } else { "" }),
     ];
     let note =
         "Nobody can be given two of these. Those who have two keep them, and Lint lists them.";

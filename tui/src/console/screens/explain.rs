@@ -29,6 +29,27 @@ const PAST: QueryKey = QueryKey::Data(View::Explain, 2);
 /// What has changed since that revision.
 const HISTORY_SINCE: QueryKey = QueryKey::Data(View::Explain, 3);
 
+const ACTIONS: fields::Choices = &[
+    ("GET", "a path"),
+    ("POST", "a path"),
+    ("PUT", "a path"),
+    ("PATCH", "a path"),
+    ("DELETE", "a path"),
+    ("view", "a module"),
+    ("create", "a module"),
+    ("edit", "a module"),
+    ("delete", "a module"),
+    ("approve", "a module"),
+    ("use", "a scope"),
+];
+
+const ACTION: FormField = FormField::choice("Action", "An HTTP method, or an action.", ACTIONS);
+const RESOURCE: FormField = FormField::new(
+    "Path or module",
+    "A path such as /v2/customers/42, or module:MODULE/SUB-MODULE.",
+    Kind::Resource,
+);
+
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
 pub struct Explain {
@@ -383,7 +404,7 @@ fn edit(model: &mut Model, _: &mut Effects) {
 
 fn open_form(model: &mut Model) {
     let CheckRequest { subject, action, resource, .. } = model.explain.question.clone();
-    let fields = [("Subject", &*subject), ("Action", &*action), ("Resource", &*resource)];
+    let fields = [(fields::SUBJECT, &*subject), (ACTION, &*action), (RESOURCE, &*resource)];
     let note = "Enter who wants to do what. For example, till:north-7/t1 may want to POST \
         /v2/customers, or user:bob to view Member Care/Customer PII, or to issue refund.";
     Form::new("Explain a request", note, &fields, submit).open(model);

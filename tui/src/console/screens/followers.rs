@@ -3,6 +3,7 @@
 pub mod copy;
 
 use bailiwick_admin::results::followers::FollowerRecord;
+use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::fleet::{FollowerRow, FollowerStatus};
 use bailiwick_rpc::api::At;
@@ -27,6 +28,26 @@ const COLUMNS: &[Column] = &[
     text("follower", 16, 28, 2),
     text("note", 12, 120, 3),
 ];
+
+const FOLLOWER_ID: FormField = FormField::parsed::<CredentialId>("Follower ID", fields::PERMANENT);
+const ENFORCEMENT_POINT: FormField =
+    FormField::text("Gateways", "The credential IDs that may call it, separated by commas.")
+        .flag("--enforcement-point");
+const OFFLINE_FOR: FormField =
+    FormField::duration("Offline period", "How long it decides without contact, such as 72h.")
+        .flag("--offline-for");
+const ORG_WIDE_USERS: FormField = FormField::choice(
+    "Head office",
+    "Whether the copy has the owners and the organisation-wide users.",
+    &[("off", "the follower denies them"), ("on", "they are included")],
+)
+.flag("--org-wide-users");
+const EMAILS: FormField = FormField::choice(
+    "Email addresses",
+    "Needed if tokens or requests name users by them.",
+    &[("off", "they are left out"), ("on", "they are included")],
+)
+.flag("--emails");
 
 pub static SCREEN: Screen = Screen {
     title: "Offline",
@@ -207,12 +228,12 @@ fn flags(
 
 fn create(model: &mut Model) {
     let lines = [
-        ("id", ""),
-        ("--place", ""),
-        ("--enforcement-point", ""),
-        ("--offline-for", "72h"),
-        ("--org-wide-users", ""),
-        ("--emails", ""),
+        (FOLLOWER_ID, ""),
+        (fields::PLACE, ""),
+        (ENFORCEMENT_POINT, ""),
+        (OFFLINE_FOR, "72h"),
+        (ORG_WIDE_USERS, ""),
+        (EMAILS, ""),
     ];
     let build = |[id, rest @ ..]: [FormEntry; 6]| {
         let (id, mut settings) = (id.required()?, flags(rest)?);
@@ -232,11 +253,11 @@ fn edit(model: &mut Model) {
     let Some(FollowerRecord { id, settings, .. }) = current(model) else { return };
     let switch = |is_on| if is_on { "on" } else { "off" };
     let lines = [
-        ("--place", settings.place.as_str()),
-        ("--enforcement-point", &settings.enforcement_points.join(",")),
-        ("--offline-for", &settings.offline_for()),
-        ("--org-wide-users", switch(settings.org_wide_users)),
-        ("--emails", switch(settings.emails)),
+        (fields::PLACE, settings.place.as_str()),
+        (ENFORCEMENT_POINT, &settings.enforcement_points.join(",")),
+        (OFFLINE_FOR, &settings.offline_for()),
+        (ORG_WIDE_USERS, switch(settings.org_wide_users)),
+        (EMAILS, switch(settings.emails)),
     ];
     let ids = vec![id.clone()];
     let build = move |entries| {

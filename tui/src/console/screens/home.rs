@@ -7,7 +7,7 @@ mod first_steps;
 mod page;
 mod pane;
 
-use bailiwick_policy::ids::Revision;
+use bailiwick_policy::ids::{OrgCode, Revision, UserId};
 use bailiwick_rpc::api::{
     Event, OverviewPart, OverviewReply, OverviewRequest, WatchReply, WatchRequest,
 };
@@ -28,6 +28,12 @@ pub const CHANGES_MAX: usize = 100;
 const SUMMARY: QueryKey = QueryKey::Data(View::Home, 0);
 const TRAFFIC: QueryKey = QueryKey::Data(View::Home, 1);
 const LINT: QueryKey = QueryKey::Data(View::Home, 2);
+
+const ORG_CODE: FormField = FormField::parsed::<OrgCode>("Code", fields::PERMANENT);
+const OWNER: FormField =
+    FormField::parsed::<UserId>("Owner's ID", "The user ID of the first owner.").flag("--owner");
+const OWNER_NAME: FormField =
+    FormField::text("Owner's name", "Optional: the name of the first owner.").flag("--owner-name");
 
 pub static SCREEN: Screen = Screen {
     title: "Home",
@@ -78,7 +84,7 @@ fn new_org(model: &mut Model) {
     let note = "The organisation starts with the built-in access groups. Its owner has full \
         access.";
     let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
-    let lines = [("code", &*code), ("--name", ""), ("--owner", "owner"), ("--owner-name", "")];
+    let lines = [(ORG_CODE, &*code), (fields::NAME, ""), (OWNER, "owner"), (OWNER_NAME, "")];
     let build = |[code, name, owner, owner_name]: [FormEntry; 4]| {
         Ok(Subcommand::Org(OrgVerb::Create {
             code: code.required()?,

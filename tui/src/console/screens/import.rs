@@ -27,17 +27,86 @@ const COLUMNS: u8 = 0;
 const ROWS: u8 = 1;
 const PREVIEW: u8 = 2;
 
+const SYNC: FormField = FormField::choice(
+    "Sync",
+    "For users: whether the file is the truth about the people in it.",
+    &[("off", "jobs are only added"), ("on", "their other jobs end")],
+)
+.extra()
+.flag("--sync");
+const SUSPEND_MISSING: FormField = FormField::text(
+    "Suspend missing",
+    "In a sync: the stores, such as zone:north, whose unlisted staff are suspended.",
+)
+.extra()
+.flag("--where");
+const KEEP_GROUP: FormField =
+    FormField::text("Keep groups", "In a sync: the user groups that nobody leaves, with commas.")
+        .extra()
+        .flag("--keep-group");
+const END_LOANS: FormField = FormField::choice(
+    "End loans",
+    "In a sync: for the loans that no row lists.",
+    &[("off", "they stay"), ("on", "they end")],
+)
+.extra()
+.flag("--end-loans");
+const MAX_LEAVERS: FormField = FormField::text(
+    "Max leavers",
+    "A sync stops if more people would leave. Empty means 5, or a tenth of the staff.",
+)
+.extra()
+.flag("--max-leavers");
+const PROVIDER: FormField = FormField::choice(
+    "Provider",
+    "Empty detects it from the header.",
+    &[("entra", ""), ("google", ""), ("okta", ""), ("none", "Bailiwick's own columns")],
+)
+.extra()
+.flag("--provider");
+const REACTIVATE: FormField = FormField::choice(
+    "Reactivate",
+    "For suspended users that the file lists as active.",
+    &[("off", "they stay suspended"), ("on", "they are resumed")],
+)
+.extra()
+.flag("--reactivate");
+const DATE_ORDER: FormField = FormField::choice(
+    "Date order",
+    "For dates such as 01/02/2027. Empty infers it from the other dates.",
+    &[("dmy", "the day comes first"), ("mdy", "the month comes first")],
+)
+.extra()
+.flag("--date-order");
+const TIME_ZONE: FormField =
+    FormField::text("Time zone", "Of the dates, such as UTC. Empty means each store's own.")
+        .extra()
+        .flag("--time-zone");
+const SHEET: FormField = FormField::text("Sheet", "For a workbook with several possible sheets.")
+    .extra()
+    .flag("--sheet");
+const FILE: FormField =
+    FormField::new("File", "The CSV file or workbook to read.", Kind::File { must_exist: true });
+const DEFAULT: FormField =
+    FormField::text("Defaults", "For blank cells, as in place=zone:north, groupName=Staff.")
+        .extra()
+        .flag("--default");
+const ENCODING: FormField =
+    FormField::text("Encoding", "For a CSV file that is not in UTF-8, such as windows-1252.")
+        .extra()
+        .flag("--encoding");
+
 /// The fields for a file of users.
-const USER_FIELDS: [&str; 9] = [
-    "--sync",
-    "--where",
-    "--keep-group",
-    "--end-loans",
-    "--max-leavers",
-    "--provider",
-    "--reactivate",
-    "--date-order",
-    "--time-zone",
+const USER_FIELDS: [FormField; 9] = [
+    SYNC,
+    SUSPEND_MISSING,
+    KEEP_GROUP,
+    END_LOANS,
+    MAX_LEAVERS,
+    PROVIDER,
+    REACTIVATE,
+    DATE_ORDER,
+    TIME_ZONE,
 ];
 
 #[derive(Clone, Debug, Default)]
@@ -115,12 +184,12 @@ const KEYS: &[Binding] = &[
 
 /// Opens the form that names the file. Without a kind, it asks for that too.
 pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
-    let mut lines = Vec::from_iter(kind.is_none().then_some(("type", "stores")));
-    lines.extend(["file", "--reason", "--default", "--encoding"].map(|label| (label, "")));
+    let mut lines = Vec::from_iter(kind.is_none().then_some((fields::IMPORT_CONTENT, "stores")));
+    lines.extend([FILE, fields::REASON, DEFAULT, ENCODING].map(|field| (field, "")));
     if kind.is_none_or(|kind| kind == ImportKind::Users) {
-        lines.extend(USER_FIELDS.map(|label| (label, "")));
+        lines.extend(USER_FIELDS.map(|field| (field, "")));
     }
-    lines.push(("--sheet", ""));
+    lines.push((SHEET, ""));
     let title = format!("Import {}", kind.map_or("a file", ImportKind::name));
     let note = "You can check the columns and the rows before anything changes.";
     let words =
@@ -129,28 +198,28 @@ pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
 }
 
 fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let line = |label| form.entry_named(label);
+    let line = |field| form.entry_for(field);
     let kinds = one_of(ImportKind::ALL.map(|kind| (kind.name(), kind)));
-    let kind = line("type")
+    let kind = line(fields::IMPORT_CONTENT)
         .parse(&kinds)?
         .or(form.words.get(1).and_then(|name| ImportKind::from_name(name)));
     let kind =
         kind.filter(|kind| *kind != ImportKind::OpenApi).ok_or("choose what the file contains")?;
     let mut args = Import {
-        file: Some(line("file").required()?.into()),
+        file: Some(line(FILE).required()?.into()),
         users: user_flags(form, kind)?,
         corrections: Some(Vec::new()),
         ..transfer::import_args(kind)
     };
-    args.layout.sheet = line("--sheet").text;
-    args.layout.encoding = line("--encoding").parse(parse_encoding)?;
-    args.layout.defaults = line("--default").parse_list(parse_default)?;
+    args.layout.sheet = line(SHEET).text;
+    args.layout.encoding = line(ENCODING).parse(parse_encoding)?;
+    args.layout.defaults = line(DEFAULT).parse_list(parse_default)?;
     let is_editing = model.view == View::Import;
     if let Some(earlier) = self::args(model).filter(|it| is_editing && it.kind == kind) {
         args.corrections.clone_from(&earlier.corrections);
     }
     model.import = Wizard {
-        command: Some(Invocation::with_reason(line("--reason").text, Subcommand::Import(args))),
+        command: Some(Invocation::with_reason(line(fields::REASON).text, Subcommand::Import(args))),
         form: Some(Box::new(form.clone())),
         origin: if is_editing { model.import.origin } else { model.view },
         ..Wizard::default()
@@ -165,23 +234,23 @@ fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> 
 }
 
 fn user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, String> {
-    let line = |label| form.entry_named(label);
+    let line = |field| form.entry_for(field);
     let is_users = kind == ImportKind::Users;
-    let selector = line("--where").parse(str::parse::<Selector>)?;
+    let selector = line(SUSPEND_MISSING).parse(str::parse::<Selector>)?;
 
     let flags = UserImportFlags {
-        provider: line("--provider").parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
-        reactivate: line("--reactivate").parse(parse_switch)?.unwrap_or_default(),
-        date_order: line("--date-order").parse(one_of(DateOrder::ALL.map(|it| (it.name(), it))))?,
+        provider: line(PROVIDER).parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
+        reactivate: line(REACTIVATE).parse(parse_switch)?.unwrap_or_default(),
+        date_order: line(DATE_ORDER).parse(one_of(DateOrder::ALL.map(|it| (it.name(), it))))?,
         // The operator sees the use of each column, and can change it.
         staff_list: is_users,
-        time_zone: line("--time-zone").parse(str::parse)?.or(is_users.then_some(Zone::Local)),
-        sync: line("--sync").parse(parse_switch)?.unwrap_or_default(),
+        time_zone: line(TIME_ZONE).parse(str::parse)?.or(is_users.then_some(Zone::Local)),
+        sync: line(SYNC).parse(parse_switch)?.unwrap_or_default(),
         missing: selector.as_ref().map(|_| Missing::Suspend),
         selector,
-        keep_group: line("--keep-group").list(),
-        end_loans: line("--end-loans").parse(parse_switch)?.unwrap_or_default(),
-        max_leavers: line("--max-leavers").parse(str::parse::<u64>)?,
+        keep_group: line(KEEP_GROUP).list(),
+        end_loans: line(END_LOANS).parse(parse_switch)?.unwrap_or_default(),
+        max_leavers: line(MAX_LEAVERS).parse(str::parse::<u64>)?,
     };
 
     let needs_sync = flags.missing.is_some()

@@ -89,5 +89,12 @@ fn open_form(model: &mut Model, _: &mut Effects) {
         let fields = Box::new(StoreFields { labels, ..StoreFields::default() });
         Ok(Subcommand::Store(StoreVerb::Edit { code, name: None, fields }))
     };
-    fill(model, "Labels", note, &["store", "edit", IT], [("--label", initial.as_str())], build);
+    fill(
+        model,
+        "Labels",
+        note,
+        &["store", "edit", IT],
+        [(fields::LABELS, initial.as_str())],
+        build,
+    );
 }

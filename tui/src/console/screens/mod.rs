@@ -70,6 +70,8 @@ mod prelude {
     pub use crate::console::widgets::command_form::{Entry as FormEntry, one_of};
     pub use crate::console::widgets::dialog::{Form, Picker};
     pub use crate::console::widgets::figures::{ago, bytes, count, micros, span_of};
+    pub use crate::console::widgets::form::field::{Day, FormField, Kind};
+    pub use crate::console::widgets::form::fields;
     pub use crate::console::widgets::table::{
         Cell, Column, FieldOf, Row, Table, absent, figure, text,
     };

@@ -15,6 +15,57 @@ use crate::parse::parse_switch;
 /// The default of `issuer set --leeway`.
 const LEEWAY: Duration = Duration::from_secs(30);
 
+const CONTACT: FormField =
+    FormField::text("Contact", "Whom users can ask for access. Empty keeps it.").flag("--contact");
+const APPROVAL: FormField = FormField::choice(
+    "Approval",
+    "Empty keeps the setting.",
+    &[("required", "a second person approves each change"), ("off", "")],
+)
+.flag("--approval");
+const LEAST_PRIVILEGE_REGISTRATION: FormField = FormField::choice(
+    "Least privilege",
+    "For applications that are registered without roles. Empty keeps the setting.",
+    &[("on", "they get no role"), ("off", "they get the default role")],
+)
+.flag("--least-privilege-registration");
+const ISSUER_ID: FormField =
+    FormField::text("Issuer ID", "A short identifier, as on the Issuers tab.");
+const ISSUER: FormField =
+    FormField::text("Issuer URL", "The `iss` value of its tokens.").flag("--issuer");
+const ISSUER_AUDIENCE: FormField =
+    FormField::text("Audiences", "The accepted `aud` values, with commas.").flag("--audience");
+const KEY_SET: FormField = FormField::new(
+    "Key set",
+    "The URL or file of its keys (JWKS). Empty uses discovery.",
+    Kind::File { must_exist: false },
+)
+.flag("--keys");
+const ISSUER_USER: FormField =
+    FormField::text("User claim", "The claim that has a user's ID, such as sub.").flag("--user");
+const ISSUER_TILL: FormField =
+    FormField::text("Till claims", "The claims that have a store and a till.").flag("--till");
+const ISSUER_APPLICATION: FormField =
+    FormField::text("Application claim", "The claim that has its ID.").flag("--application");
+const AUDIENCE_CLAIM: FormField =
+    FormField::text("Audience claim", "Optional: a claim to use instead of aud.")
+        .extra()
+        .flag("--audience-claim");
+const EMAIL_VERIFICATION: FormField = FormField::parsed::<EmailVerification>(
+    "Email verification",
+    "Optional: required, or vouched if it verifies every address.",
+)
+.extra()
+.flag("--email-verification");
+const SIGN_IN_CLIENT: FormField =
+    FormField::text("Sign-in client", "Optional: the client ID for login --sso.")
+        .extra()
+        .flag("--sign-in-client");
+const SIGN_IN_SCOPE: FormField =
+    FormField::text("Sign-in scopes", "Optional: scopes to request, with commas.")
+        .extra()
+        .flag("--sign-in-scope");
+
 pub static SCREEN: Screen = Screen {
     title: "Organisations",
     needs_org: false,
@@ -113,7 +164,7 @@ fn rename(model: &mut Model) {
         model,
         "The code does not change.",
         &["org", "edit", IT],
-        [("--name", "name")],
+        [(fields::NAME, "name")],
         |code, [name]| Ok(Subcommand::Org(OrgVerb::Edit { code, name: name.required()? })),
     );
 }
@@ -121,7 +172,7 @@ fn rename(model: &mut Model) {
 fn edit_settings(model: &mut Model) {
     let note = "Empty fields keep their value.";
     let words = ["org", "settings", "--org", IT];
-    let lines = [("--contact", ""), ("--approval", ""), ("--least-privilege-registration", "")];
+    let lines = [(CONTACT, ""), (APPROVAL, ""), (LEAST_PRIVILEGE_REGISTRATION, "")];
     fill(model, "Settings", note, &words, lines, |org, [contact, approval, least_privilege]| {
         let verb = OrgVerb::Settings {
             contact: contact.text,
@@ -135,19 +186,19 @@ fn edit_settings(model: &mut Model) {
 fn set_issuer(model: &mut Model) {
     let note = "Fill in one of the three claims: the one that identifies the subject.";
     let lines = [
-        "id",
-        "--issuer",
-        "--audience",
-        "--keys",
-        "--user",
-        "--till",
-        "--application",
-        "--audience-claim",
-        "--email-verification",
-        "--sign-in-client",
-        "--sign-in-scope",
+        ISSUER_ID,
+        ISSUER,
+        ISSUER_AUDIENCE,
+        KEY_SET,
+        ISSUER_USER,
+        ISSUER_TILL,
+        ISSUER_APPLICATION,
+        AUDIENCE_CLAIM,
+        EMAIL_VERIFICATION,
+        SIGN_IN_CLIENT,
+        SIGN_IN_SCOPE,
     ]
-    .map(|label| (label, ""));
+    .map(|field| (field, ""));
     let words = ["issuer", "set", "--org", IT];
     fill(model, "Trust an issuer", note, &words, lines, |org, entries| {
         let [
@@ -201,7 +252,7 @@ fn set_issuer(model: &mut Model) {
 
 fn remove_issuer(model: &mut Model) {
     let (title, note) = ("Remove an issuer", "Its tokens are no longer accepted.");
-    fill(model, title, note, &["issuer", "remove", "--org", IT], [("id", "")], |org, [id]| {
+    fill(model, title, note, &["issuer", "remove", "--org", IT], [(ISSUER_ID, "")], |org, [id]| {
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Remove { id: id.required()? })))
     });
 }

@@ -210,7 +210,7 @@ fn has_preview(model: &Model) -> Result<(), &'static str> {
 fn ask_for_reason(model: &mut Model, _: &mut Effects) {
     let reason = current(model).and_then(|staged| staged.reason.clone()).unwrap_or_default();
     // Every edit has a reason of its own, so no earlier text is restored.
-    Form::new("Reason for the change", "", &[("reason", &reason)], set_reason).reopen(model);
+    Form::new("Reason for the change", "", &[(fields::REASON, &reason)], set_reason).reopen(model);
 }
 
 fn set_reason(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {

@@ -5,15 +5,28 @@ use super::tills;
 use crate::cli::args::{PlaceVerb, TillVerb};
 use crate::console::filter::{STORE_COLUMNS, parse_tills};
 
+const PARENT_ZONE: FormField =
+    FormField::record("Parent zone", "Empty for a top-level zone.", || List::Zones)
+        .flag("--parent");
+const PARENT_CONCEPT: FormField =
+    FormField::record("Parent concept", "Empty for a top-level concept.", || List::Concepts)
+        .flag("--parent");
+
 /// The note of the forms for zones and concepts.
 const PARENT: &str = "Parent: the parent's code. Leave it empty for the top level.";
+
+const CODE: FormField = FormField::text("Code", fields::PERMANENT);
+const TILL_ID: FormField =
+    FormField::text("Till", "The store's code and the till's, as in north-7/t9.");
+const TO_STORE: FormField =
+    FormField::record("To store", "The store that gets the till.", fields::all_stores).flag("--to");
 
 pub static ZONES: Screen = Screen {
     title: "Zones",
     noun: "zone",
     list: |text| only(List::Zones, text),
-    new: |model| new_place(model, "zone", Subcommand::Zone),
-    edit: |model| edit_place(model, "zone", Subcommand::Zone),
+    new: |model| new_place(model, "zone", PARENT_ZONE, Subcommand::Zone),
+    edit: |model| edit_place(model, "zone", PARENT_ZONE, Subcommand::Zone),
     ..PLACES
 };
 
@@ -21,8 +34,8 @@ pub static CONCEPTS: Screen = Screen {
     title: "Concepts",
     noun: "concept",
     list: |text| only(List::Concepts, text),
-    new: |model| new_place(model, "concept", Subcommand::Concept),
-    edit: |model| edit_place(model, "concept", Subcommand::Concept),
+    new: |model| new_place(model, "concept", PARENT_CONCEPT, Subcommand::Concept),
+    edit: |model| edit_place(model, "concept", PARENT_CONCEPT, Subcommand::Concept),
     ..PLACES
 };
 
@@ -74,8 +87,13 @@ pub static TILLS: Screen = Screen {
     ..RECORDS
 };
 
-fn new_place(model: &mut Model, noun: &str, subcommand: fn(PlaceVerb) -> Subcommand) {
-    let lines = [("code", ""), ("--name", ""), ("--parent", "")];
+fn new_place(
+    model: &mut Model,
+    noun: &str,
+    parent: FormField,
+    subcommand: fn(PlaceVerb) -> Subcommand,
+) {
+    let lines = [(CODE, ""), (fields::NAME, ""), (parent, "")];
     let build = move |[code, name, parent]: [FormEntry; 3]| {
         let (code, name) = (code.required()?, name.required()?);
         Ok(subcommand(PlaceVerb::Create { code, name, parent: parent.text }))
@@ -83,9 +101,14 @@ fn new_place(model: &mut Model, noun: &str, subcommand: fn(PlaceVerb) -> Subcomm
     Form::command(format!("New {noun}"), PARENT, &[noun, "create"], lines, build).open(model);
 }
 
-fn edit_place(model: &mut Model, noun: &str, subcommand: fn(PlaceVerb) -> Subcommand) {
+fn edit_place(
+    model: &mut Model,
+    noun: &str,
+    parent: FormField,
+    subcommand: fn(PlaceVerb) -> Subcommand,
+) {
     let words = [noun, "edit", IT];
-    let lines = [("--name", "name"), ("--parent", "parent")];
+    let lines = [(fields::NAME, "name"), (parent, "parent")];
     edit(model, PARENT, &words, lines, move |code, [name, parent]| {
         Ok(subcommand(PlaceVerb::Edit { code, name: name.text, parent: parent.text }))
     });
@@ -94,7 +117,7 @@ fn edit_place(model: &mut Model, noun: &str, subcommand: fn(PlaceVerb) -> Subcom
 /// Opens the form that creates a till, with the start of its ID.
 pub fn new_till(model: &mut Model, start: &str) {
     let note = "The ID has the form STORE/TILL, as in north-7/t9.";
-    let lines = [("id", start), ("--name", "")];
+    let lines = [(TILL_ID, start), (fields::NAME, "")];
     let build = |[id, name]: [FormEntry; 2]| {
         Ok(Subcommand::Till(TillVerb::Create { id: id.required()?, name: name.text }))
     };
@@ -103,14 +126,18 @@ pub fn new_till(model: &mut Model, start: &str) {
 
 fn edit_till(model: &mut Model) {
     let words = ["till", "edit", IT];
-    edit(model, "Leave the name empty to clear it.", &words, [("--name", "name")], |id, [name]| {
-        Ok(Subcommand::Till(TillVerb::Edit { id, name: name.required()? }))
-    });
+    edit(
+        model,
+        "Leave the name empty to clear it.",
+        &words,
+        [(fields::NAME, "name")],
+        |id, [name]| Ok(Subcommand::Till(TillVerb::Edit { id, name: name.required()? })),
+    );
 }
 
 fn move_till(model: &mut Model) {
     let note = "Enter the code of the destination store.";
-    fill(model, "Move", note, &["till", "move", IT], [("--to", "")], |id, [to]| {
+    fill(model, "Move", note, &["till", "move", IT], [(TO_STORE, "")], |id, [to]| {
         Ok(Subcommand::Till(TillVerb::Move { id, to: to.required()? }))
     });
 }

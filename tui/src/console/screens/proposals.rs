@@ -228,7 +228,7 @@ fn decline(model: &mut Model) {
         "Decline",
         note,
         &["proposal", "decline", IT],
-        [("--reason", "")],
+        [(fields::REASON, "")],
         move |_, [reason]| {
             Ok(Invocation::with_reason(
                 reason.text,

@@ -21,6 +21,13 @@ const ROWS: QueryKey = QueryKey::Data(View::Reviews, 0);
 const SHARES: QueryKey = QueryKey::Data(View::Reviews, 1);
 const BAR_COLUMNS: u64 = 10;
 
+const DUE: FormField = FormField::new(
+    "Due",
+    "Optional: a day (26 March, next friday) or a duration (14d).",
+    Kind::Day(Day::Due),
+)
+.flag("--due");
+
 pub static SCREEN: Screen = Screen {
     title: "Reviews",
     keys: KEYS,
@@ -148,7 +155,7 @@ fn open(model: &mut Model, _: &mut Effects) {
 fn create_review(model: &mut Model, _: &mut Effects) {
     let note = "Each admin then reviews the rights of their people there, and owners the rest.";
     let own = abilities::own_places(model).first().map(ToString::to_string).unwrap_or_default();
-    let lines = [("id", ""), ("--place", own.as_str()), ("--due", ""), ("--name", "")];
+    let lines = [(fields::ID, ""), (fields::PLACE, own.as_str()), (DUE, ""), (fields::NAME, "")];
     let build = |[id, place, due, name]: [FormEntry; 4]| {
         Ok(Subcommand::Review(ReviewVerb::Create {
             id: id.parse_required(str::parse::<ReviewId>)?,
@@ -185,7 +192,8 @@ fn export(model: &mut Model, _: &mut Effects) {
         Ok(Subcommand::Review(ReviewVerb::Export { id: id.clone(), to }))
     };
     let words = ["review", "export", shown.as_str()];
-    Form::command("Save the review as CSV", note, &words, [("file", &file)], build).open(model);
+    Form::command("Save the review as CSV", note, &words, [(fields::NEW_FILE, &file)], build)
+        .open(model);
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {

@@ -1,5 +1,6 @@
 //! Stores: the list in which they are marked and allocated, and each store's record.
 
+use bailiwick_policy::ids::StoreCode;
 use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::Store;
 
@@ -18,6 +19,31 @@ use crate::parse::parse_lifetime;
 const TILLS_PANE: u8 = 3;
 /// All stores that a selector matches, if the list does not hold them all.
 const MATCHING: QueryKey = QueryKey::Data(View::Allocate, u8::MAX);
+
+const STORE_CODE: FormField = FormField::parsed::<StoreCode>("Code", fields::PERMANENT);
+const ZONE: FormField =
+    FormField::record("Zone", "Optional: the zone that it is in.", || List::Zones).flag("--zone");
+const CONCEPT: FormField =
+    FormField::record("Concept", "Optional: its kind of store.", || List::Concepts)
+        .flag("--concept");
+const TIME_ZONE: FormField =
+    FormField::text("Time zone", "Optional: an IANA name, such as Europe/London.")
+        .flag("--time-zone");
+const CURRENCY: FormField =
+    FormField::text("Currency", "Optional: an ISO 4217 code, such as GBP.").flag("--currency");
+const EXTERNAL_IDS: FormField =
+    FormField::text("External IDs", "IDs in other systems, with semicolons.")
+        .replacing()
+        .flag("--external-ids");
+const LANGUAGE: FormField =
+    FormField::text("Language", "Optional: a BCP 47 tag, such as en-GB.").flag("--language");
+const LATITUDE: FormField =
+    FormField::text("Latitude", "Optional: degrees north, such as 54.485.").flag("--latitude");
+const LONGITUDE: FormField =
+    FormField::text("Longitude", "Optional: degrees east, such as -0.614.").flag("--longitude");
+const DURATION: FormField =
+    FormField::duration("Duration", "How long it lasts, such as 30m or 2h. At most a week.")
+        .flag("--for");
 
 pub static SCREEN: Screen = Screen {
     title: "Stores",
@@ -300,8 +326,8 @@ fn new_store_or_till(model: &mut Model, _: &mut Effects) {
 
 fn new_store(model: &mut Model) {
     let note = "Rules that test opening hours permit nothing at a store without a time zone.";
-    let lines = ["code", "--name", "--zone", "--concept", "--time-zone", "--currency", "--label"]
-        .map(|label| (label, ""));
+    let lines = [STORE_CODE, fields::NAME, ZONE, CONCEPT, TIME_ZONE, CURRENCY, fields::LABELS]
+        .map(|field| (field, ""));
     create(model, note, lines, |[code, name, zone, concept, time_zone, currency, line]| {
         let fields = Box::new(StoreFields {
             zone: zone.text,
@@ -319,15 +345,15 @@ fn new_store(model: &mut Model) {
 fn edit_store(model: &mut Model) {
     let note = "Empty a field to clear its value.";
     let lines = [
-        ("--name", "name"),
-        ("--zone", "zone"),
-        ("--concept", "concept"),
-        ("--external-ids", "external_ids"),
-        ("--currency", "currency"),
-        ("--language", "language"),
-        ("--time-zone", "time_zone"),
-        ("--latitude", "latitude"),
-        ("--longitude", "longitude"),
+        (fields::NAME, "name"),
+        (ZONE, "zone"),
+        (CONCEPT, "concept"),
+        (EXTERNAL_IDS, "external_ids"),
+        (CURRENCY, "currency"),
+        (LANGUAGE, "language"),
+        (TIME_ZONE, "time_zone"),
+        (LATITUDE, "latitude"),
+        (LONGITUDE, "longitude"),
     ];
     edit(model, note, &["store", "edit", IT], lines, |code, entries| {
         let [name, zone, concept, external_ids, currency, language, time_zone, latitude, longitude] =
@@ -355,7 +381,7 @@ fn break_glass(model: &mut Model) {
         }
         _ => "Enter an access group, a duration (such as 2h) and a reason.",
     };
-    let lines = [("--group", ""), ("--for", "2h"), ("--reason", "")];
+    let lines = [(fields::ACCESS_GROUP, ""), (DURATION, "2h"), (fields::REASON, "")];
     fill(
         model,
         "Break-glass",

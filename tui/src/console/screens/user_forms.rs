@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bailiwick_policy::ids::{ApplicationId, ExternalId, UserId};
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::place::Place;
 use clap::ValueEnum;
@@ -19,21 +20,117 @@ use crate::console::widgets::form::fields::REVOKE_NOW;
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
 use crate::time::{parse_ahead, parse_until};
 
+const LOAN_PLACES: FormField = FormField::new(
+    "At",
+    "For a loan: stores or zones. Empty means the user's own places.",
+    Kind::Place,
+)
+.list()
+.flag("--place");
+const USER_ID: FormField = FormField::parsed::<UserId>("User ID", fields::PERMANENT);
+const EXTERNAL_ID: FormField = FormField::parsed::<ExternalId>(
+    "External ID",
+    "Optional: the ID that AuthZEN requests use, such as an identity provider's.",
+)
+.extra()
+.flag("--external-id");
+const SERVICE_ACCOUNT: FormField = FormField::choice(
+    "Service account",
+    "Optional: whether the user is automation. Only an owner can set this.",
+    &[("off", "a person"), ("on", "can propose changes, but cannot approve them")],
+)
+.extra()
+.flag("--service-account");
+const FROM_PLACE: FormField =
+    FormField::new("From", "The store, zone or concept that is left.", Kind::Place)
+        .flag("--from-place");
+const TO_PLACE: FormField =
+    FormField::new("To", "The new store, zone or concept.", Kind::Place).flag("--to-place");
+const WIDEN_PLACES: FormField = FormField::choice(
+    "Let them act there",
+    "Adds the places to the user's own, for as long as the assignment lasts.",
+    &[
+        ("auto", "if one of them lies outside the user's own"),
+        ("always", "also a zone or concept that contains the user's own"),
+        ("never", "the set applies only within the user's own"),
+    ],
+)
+.extra()
+.flag("--widen-places");
+const HELD_SET: FormField = FormField::new("Permission set", "The set to take away.", Kind::Held);
+const REMOVED_PLACES: FormField =
+    FormField::new("Places", "Leave empty to take the set away everywhere.", Kind::Place)
+        .list()
+        .flag("--place");
+const ENDED_LOAN_PLACES: FormField = FormField::new(
+    "At",
+    "Ends only the loan to these places. Empty ends the membership and all loans.",
+    Kind::Place,
+)
+.list()
+.flag("--place");
+const WIDEN_TO: FormField = FormField::new(
+    "Let them act at",
+    "Optional: places to add to the user's own, for as long as this lasts.",
+    Kind::Place,
+)
+.list()
+.extra()
+.flag("--widen-to");
+const AUDIENCE: FormField = FormField::choice(
+    "Audience",
+    "It cannot be changed later.",
+    &[("employee", ""), ("customer", "")],
+)
+.flag("--audience");
+const GROUP_PLACES: FormField = FormField::new(
+    "Places",
+    "Stores, zones or concepts, separated by commas. Empty means everywhere.",
+    Kind::Place,
+)
+.list()
+.flag("--place");
+const HELD_CONTROL: FormField = FormField::new("Access control", "The one to remove.", Kind::Held);
+const GROUP_SET: FormField =
+    FormField::new("Permission set", "The set to take away.", Kind::GroupSet);
+const APPLICATION_ID: FormField =
+    FormField::parsed::<ApplicationId>("Application ID", fields::PERMANENT);
+const APPLICATION_TYPE: FormField = FormField::choice(
+    "Type",
+    "It cannot be changed later.",
+    &[("application", ""), ("extension", "")],
+)
+.flag("--type");
+const NEW_ROLES: FormField = FormField::record(
+    "Roles",
+    "Separate roles with commas. Empty gives the default role, if there is one.",
+    || List::Roles,
+)
+.list()
+.flag("--role");
+const SOURCE: FormField =
+    FormField::text("Source", "Optional: where the application comes from.").flag("--source");
+const ROLES: FormField =
+    FormField::record("Roles", "Separate roles with commas. Empty removes all.", || List::Roles)
+        .list();
+const HELD_ROLE: FormField = FormField::new("Role", "The role to take away.", Kind::Held);
+
 /// The lines of the forms that add a member to a user group.
-const MEMBERSHIP: [(&str, &str); 3] = [("--place", ""), ("--until", ""), ("--from", "")];
+const MEMBERSHIP: [(FormField, &str); 3] =
+    [(LOAN_PLACES, ""), (fields::UNTIL, ""), (fields::FROM, "")];
 
 pub fn new_user(model: &mut Model) {
     let note = "Assign permission sets and invite the user afterwards.";
     let places: Vec<String> = abilities::own_places(model).iter().map(Place::to_string).collect();
     let places = places.join(",");
     let lines = [
-        ("id", ""),
-        ("--name", ""),
-        ("--email", ""),
-        ("--type", "standard"),
-        ("--place", &places),
-        ("--external-id", ""),
-        ("--service-account", ""),
+        (USER_ID, ""),
+        (fields::NAME, ""),
+        (fields::EMAIL, ""),
+        (fields::USER_TYPE, "standard"),
+        (fields::USER_PLACES, &places),
+        (EXTERNAL_ID, ""),
+        (SERVICE_ACCOUNT, ""),
     ];
     create(model, note, lines, |[id, name, email, user_type, places, external_id, service]| {
         Ok(Subcommand::User(UserVerb::Create {
@@ -54,12 +151,12 @@ pub fn edit_user(model: &mut Model) {
     }
     let note = "Permission sets apply only within the user's places.";
     let lines = [
-        ("--name", "name"),
-        ("--email", "email"),
-        ("--type", "type"),
-        ("--place", "places"),
-        ("--external-id", "external_id"),
-        ("--service-account", "service_account"),
+        (fields::NAME, "name"),
+        (fields::EMAIL, "email"),
+        (fields::USER_TYPE, "type"),
+        (fields::USER_PLACES, "places"),
+        (EXTERNAL_ID, "external_id"),
+        (SERVICE_ACCOUNT, "service_account"),
     ];
     edit(model, note, &["user", "edit", IT], lines, |id, entries| {
         let [name, email, user_type, places, external_id, service] = entries;
@@ -75,10 +172,10 @@ pub fn edit_user(model: &mut Model) {
 fn edit_linked_user(model: &mut Model) {
     let note = "A directory manages the name and the email address.";
     let lines = [
-        ("--type", "type"),
-        ("--place", "places"),
-        ("--external-id", "external_id"),
-        ("--service-account", "service_account"),
+        (fields::USER_TYPE, "type"),
+        (fields::USER_PLACES, "places"),
+        (EXTERNAL_ID, "external_id"),
+        (SERVICE_ACCOUNT, "service_account"),
     ];
     edit(model, note, &["user", "edit", IT], lines, |id, entries| {
         let [user_type, places, external_id, service] = entries;
@@ -94,7 +191,12 @@ fn edit_linked_user(model: &mut Model) {
 pub fn copy_user(model: &mut Model) {
     let note = "The new user gets the same permission sets, user groups and roles.";
     let places = permanent_places(model);
-    let lines = [("id", ""), ("--name", ""), ("--email", ""), ("--place", places.as_str())];
+    let lines = [
+        (USER_ID, ""),
+        (fields::NAME, ""),
+        (fields::EMAIL, ""),
+        (fields::USER_PLACES, places.as_str()),
+    ];
     let words = ["user", "create", "--like", IT];
     fill(
         model,
@@ -126,7 +228,7 @@ pub fn move_users(model: &mut Model) {
         more.sets.iter().flat_map(|set| &set.places).find(|place| !more.places.contains(place));
     let left_behind = left_behind.filter(|_| super::users::has_inactive_set(model, user));
     let from = left_behind.or(more.places.first()).map(Place::to_string).unwrap_or_default();
-    let lines = [("--from-place", from.as_str()), ("--to-place", "")];
+    let lines = [(FROM_PLACE, from.as_str()), (TO_PLACE, "")];
     fill_for_users(model, "Move", note, &["user", "move", IT], lines, |ids, [from, to]| {
         Ok(Subcommand::User(UserVerb::Move {
             ids: ids.split(',').map(str::to_owned).collect(),
@@ -145,8 +247,12 @@ pub fn give_set(model: &mut Model, set: &Item) {
             abilities::own_places(model).iter().map(Place::to_string).collect();
         ("Each user gets the set within their own places.", places.join(","), "never")
     };
-    let lines =
-        [("--place", places.as_str()), ("--until", ""), ("--widen-places", widen), ("--from", "")];
+    let lines = [
+        (fields::USER_PLACES, places.as_str()),
+        (fields::UNTIL, ""),
+        (WIDEN_PLACES, widen),
+        (fields::FROM, ""),
+    ];
     let words = ["user", "sets", "add", IT, &set.clone()];
     fill_for_users(
         model,
@@ -166,7 +272,7 @@ pub fn give_set(model: &mut Model, set: &Item) {
 pub fn take_set(model: &mut Model) {
     let Some(first) = first_held(model, "sets") else { return };
     let (title, note) = ("Remove a permission set", "");
-    let lines = [("set", first.as_str()), ("--place", "")];
+    let lines = [(HELD_SET, first.as_str()), (REMOVED_PLACES, "")];
     fill_for_users(
         model,
         title,
@@ -193,7 +299,7 @@ pub fn leave_group(model: &mut Model, group: &Item) {
     let title = format!("Remove from {}", name_of(group));
     let group = group.key();
     let words = ["user-group", "members", "remove", &group.clone(), IT];
-    fill_for_users(model, &title, "", &words, [("--place", "")], move |user, [places]| {
+    fill_for_users(model, &title, "", &words, [(ENDED_LOAN_PLACES, "")], move |user, [places]| {
         let assignment = bundle(group.clone(), &user, None)?;
         let args = MembersRemoval { assignment, places: places.parse_list(parse_place)? };
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args))))
@@ -203,7 +309,7 @@ pub fn leave_group(model: &mut Model, group: &Item) {
 pub fn give_user_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["user", "roles", "add", IT, &role.clone()];
-    let lines = [("--until", ""), ("--widen-to", "")];
+    let lines = [(fields::UNTIL, ""), (WIDEN_TO, "")];
     fill_for_users(model, "Assign a role", "", &words, lines, move |user, [until, widen_to]| {
         let assignment = bundle(user, &role, Some(&until))?;
         let args = BundlesAddition { assignment, widen_to: widen_to.parse_list(parse_place)? };
@@ -241,7 +347,8 @@ pub fn erase(model: &mut Model) {
 
 pub fn new_group(model: &mut Model) {
     let note = "Add members and rules afterwards.";
-    let lines = [("name", ""), ("--description", ""), ("--audience", "employee")];
+    let lines =
+        [(fields::NAME.positional(), ""), (fields::DESCRIPTION, ""), (AUDIENCE, "employee")];
     let build = |[name, description, audience]: [FormEntry; 3]| {
         Ok(Subcommand::UserGroup(UserGroupVerb::Create {
             name: name.required()?,
@@ -256,13 +363,13 @@ pub fn edit_group(model: &mut Model) {
     let words = ["user-group", "edit", IT];
     if is_linked(model) {
         let note = "A directory manages the name and the members.";
-        let lines = [("--description", "description")];
+        let lines = [(fields::DESCRIPTION, "description")];
         return edit(model, note, &words, lines, |group, [description]| {
             let description = description.text;
             Ok(Subcommand::UserGroup(UserGroupVerb::Edit { group, name: None, description }))
         });
     }
-    let lines = [("--name", "name"), ("--description", "description")];
+    let lines = [(fields::NAME, "name"), (fields::DESCRIPTION, "description")];
     edit(model, "The ID does not change.", &words, lines, |group, [name, description]| {
         let (name, description) = (name.text, description.text);
         Ok(Subcommand::UserGroup(UserGroupVerb::Edit { group, name, description }))
@@ -271,7 +378,7 @@ pub fn edit_group(model: &mut Model) {
 
 pub fn give_control(model: &mut Model, control: &Item) {
     let (title, note) = (format!("Assign {}", name_of(control)), "");
-    let (control, lines) = (control.key(), [("--place", ""), ("--until", "")]);
+    let (control, lines) = (control.key(), [(GROUP_PLACES, ""), (fields::UNTIL, "")]);
     let words = ["user-group", "controls", "add", IT, &control.clone()];
     fill(model, &title, note, &words, lines, move |group, [places, until]| {
         let args = placed(group, &control, Some(&places), Some(&until))?;
@@ -286,7 +393,7 @@ pub fn take_control(model: &mut Model) {
         "Members lose any scope that only this access control grants.",
     );
     let words = ["user-group", "controls", "remove", IT];
-    fill(model, title, note, &words, [("control", &first)], |group, [control]| {
+    fill(model, title, note, &words, [(HELD_CONTROL, &first)], |group, [control]| {
         let args = placed(group, &control.required()?, None, None)?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Remove(args))))
     });
@@ -295,7 +402,7 @@ pub fn take_control(model: &mut Model) {
 pub fn give_group_set(model: &mut Model, set: &Item) {
     let title = format!("Assign {}", name_of(set));
     let note = "Each member gets the set within their own places.";
-    let (set, lines) = (set.key(), [("--place", ""), ("--until", "")]);
+    let (set, lines) = (set.key(), [(fields::USER_PLACES, ""), (fields::UNTIL, "")]);
     let words = ["user-group", "sets", "add", IT, &set.clone()];
     fill(model, &title, note, &words, lines, move |group, [places, until]| {
         let args = placed(group, &set, Some(&places), Some(&until))?;
@@ -309,7 +416,7 @@ pub fn take_group_set(model: &mut Model) {
     let Some(first) = first else { return };
     let (title, note) =
         ("Remove a permission set", "Members lose any permission that only this set grants.");
-    let lines = [("set", first.as_str()), ("--place", "")];
+    let lines = [(GROUP_SET, first.as_str()), (REMOVED_PLACES, "")];
     let words = ["user-group", "sets", "remove", IT];
     fill(model, title, note, &words, lines, |group, [set, places]| {
         let args = placed(group, &set.required()?, Some(&places), None)?;
@@ -336,12 +443,12 @@ pub fn register_application(model: &mut Model) {
     let title = "Register an application";
     let note = "Without a role, the application gets the default role, which has broad access.";
     let lines = [
-        ("id", ""),
-        ("--name", ""),
-        ("--type", "application"),
-        ("--role", ""),
-        ("--key-ttl", ""),
-        ("--external-id", ""),
+        (APPLICATION_ID, ""),
+        (fields::NAME, ""),
+        (APPLICATION_TYPE, "application"),
+        (NEW_ROLES, ""),
+        (fields::KEY_TTL, ""),
+        (EXTERNAL_ID, ""),
     ];
     let build = |[id, name, kind, roles, lifetime, external_id]: [FormEntry; 6]| {
         Ok(Subcommand::Application(ApplicationVerb::Register {
@@ -365,11 +472,11 @@ pub fn register_application(model: &mut Model) {
 pub fn edit_application(model: &mut Model) {
     let note = "The ID and the type do not change.";
     let lines = [
-        ("--name", "name"),
-        ("--group", "group"),
-        ("--scope", "scopes"),
-        ("--source", "source"),
-        ("--external-id", "external_id"),
+        (fields::NAME, "name"),
+        (fields::ACCESS_GROUP, "group"),
+        (fields::SCOPES, "scopes"),
+        (SOURCE, "source"),
+        (EXTERNAL_ID, "external_id"),
     ];
     edit(model, note, &["application", "edit", IT], lines, |id, entries| {
         let [name, group, scopes, source, external_id] = entries;
@@ -389,7 +496,7 @@ pub fn edit_application(model: &mut Model) {
 pub fn give_application_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["application", "roles", "add", IT, &role.clone()];
-    fill(model, "Assign a role", "", &words, [("--until", "")], move |application, [until]| {
+    fill(model, "Assign a role", "", &words, [(fields::UNTIL, "")], move |application, [until]| {
         let args = bundle(application, &role, Some(&until))?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Add(args))))
     });
@@ -405,7 +512,7 @@ pub fn set_application_roles(model: &mut Model) {
         "Replace the roles",
         note,
         &["application", "roles", "set", IT],
-        [("roles", &roles)],
+        [(ROLES, &roles)],
         |holder, [roles]| {
             let args = Bundles { holder, bundles: roles.list(), when: When::default() };
             Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Set(args))))
@@ -418,7 +525,7 @@ pub fn take_application_role(model: &mut Model) {
     let (title, note) =
         ("Remove a role", "The application loses any access that only this role grants.");
     let words = ["application", "roles", "remove", IT];
-    fill(model, title, note, &words, [("role", &first)], |application, [role]| {
+    fill(model, title, note, &words, [(HELD_ROLE, &first)], |application, [role]| {
         let args = bundle(application, &role.required()?, None)?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Remove(args))))
     });
@@ -428,7 +535,7 @@ pub fn rotate_key(model: &mut Model) {
     let note = "The new key is shown once. Decide what happens to the old keys.";
     let words = ["application", "rotate-key", IT];
     // Neither choice is safe as a default: one keeps a leaked key, the other causes an outage.
-    let lines = [("--overlap", ""), ("--key-ttl", "")];
+    let lines = [(fields::OVERLAP, ""), (fields::NEW_KEY_TTL, "")];
     fill(model, "Rotate the key", note, &words, lines, |id, [overlap, lifetime]| {
         Ok(Subcommand::Application(ApplicationVerb::RotateKey {
             id,

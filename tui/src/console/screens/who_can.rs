@@ -376,7 +376,7 @@ fn open_save_form(model: &mut Model, _: &mut Effects) {
     let place = place.map(|(_, code)| format!("{}-", code.replace('/', "-"))).unwrap_or_default();
     let file = format!("who-can-{place}r{revision}.csv");
     let note = "The file lists every subject with place, source and end date, whatever the filter.";
-    Form::new("Save the list as CSV", note, &[("File", &file)], save).open(model);
+    Form::new("Save the list as CSV", note, &[(fields::NEW_FILE, &file)], save).open(model);
 }
 
 fn save(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {

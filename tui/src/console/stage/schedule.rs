@@ -12,6 +12,12 @@ use crate::console::model::Model;
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::Form;
+use crate::console::widgets::form::field::FormField;
+
+const WHEN: FormField =
+    FormField::text("When", "Such as 31st 24:00, 2027-01-01 08:30 or 2h. Empty means now.");
+const SCHEDULE_ZONE: FormField =
+    FormField::text("Time zone", "An IANA name, such as America/Chicago, or UTC.");
 
 /// The time of a scheduled change, and the text that it comes from.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -42,7 +48,7 @@ pub fn open_form(model: &mut Model, _: &mut Effects) {
     let zone = timing.and_then(|timing| timing.due.time_zone.as_deref().map(str::to_owned));
     let zone = zone.or_else(default_zone).unwrap_or_default();
     let note = "The change runs once, with the rights that you have at that time.";
-    let fields = [("when", when.as_str()), ("schedule zone", zone.as_str())];
+    let fields = [(WHEN, when.as_str()), (SCHEDULE_ZONE, zone.as_str())];
     Form::new("Schedule the change", note, &fields, submit).reopen(model);
 }
 

@@ -14,6 +14,7 @@ use crate::console::effect::Msg;
 use crate::console::screen::{View, go};
 use crate::console::text_input::TextInput;
 use crate::console::widgets::dialog::{Form, Overlay};
+use crate::console::widgets::form::field::Argument;
 
 /// A valid text for a line. No two labels get the same, so that swapped arguments are noticed.
 fn sample(label: &str) -> String {
@@ -51,7 +52,12 @@ fn sample(label: &str) -> String {
 
 /// Fills in and submits a form. Returns the subcommand that it requests, which is not run.
 fn submit(driver: &mut Driver, mut form: Form) -> Invocation {
-    for ((label, initial), input) in form.lines.iter().zip(&mut form.inputs) {
+    for ((field, initial), input) in form.lines.iter().zip(&mut form.inputs) {
+        let label = &match field.argument {
+            Argument::Flag(flag) | Argument::Switch(flag) => flag.to_owned(),
+            Argument::Positional if field.label.ends_with("ID") => "id".to_owned(),
+            Argument::Positional => field.label.to_lowercase().replace(' ', "-"),
+        };
         if form.only_changed && *label == "--type" {
             *input = TextInput::new(if initial == "admin" { "standard" } else { "admin" });
         } else if initial.is_empty() || form.only_changed && *label != "--class" {

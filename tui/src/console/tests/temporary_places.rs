@@ -40,6 +40,6 @@ fn the_form_widens_by_default_and_an_edit_starts_with_the_permanent_places() {
     let Some(crate::console::widgets::dialog::Overlay::Form(form)) = &driver.model.overlay else {
         panic!("no form is open: {}", driver.screen());
     };
-    let (_, places) = form.lines.iter().find(|(flag, _)| *flag == "--place").unwrap();
+    let (_, places) = form.lines.iter().find(|(field, _)| field.label == "Places").unwrap();
     assert!(!places.is_empty() && !places.contains("north-8"), "{places}");
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bailiwick_policy::report::list::Item;
 
 use super::form::Form;
+use super::form::field::{Argument, FormField, Kind};
 use super::form::fields::REVOKE_NOW;
 use crate::cli::invocation::Invocation;
 use crate::console::command_line;
@@ -16,14 +17,9 @@ use crate::console::screens::{labels, records};
 use crate::parse::parse_switch;
 use crate::show;
 
-/// The lines whose value replaces a whole list of the record.
-const LISTS: [&str; 4] = ["--place", "--scope", "--scopes", "--external-ids"];
-
 /// A line of a submitted form.
 pub struct Entry {
-    label: &'static str,
-    /// The label that the form shows.
-    name: String,
+    field: FormField,
     /// `None` if the line is empty or, in a form that edits a record, unchanged.
     pub text: Option<String>,
 }
@@ -42,13 +38,12 @@ impl Debug for Builder {
 
 impl Form {
     /// A form that runs the subcommand that `build` returns for its lines. `words` start the
-    /// equivalent command line that is shown to the user; a line whose label starts with `--` is
-    /// shown as a flag.
+    /// equivalent command line that is shown to the user.
     pub fn command<const N: usize, I: Into<Invocation>>(
         title: impl Into<String>,
         note: &'static str,
         words: &[&str],
-        lines: [(&'static str, &str); N],
+        lines: [(FormField, &str); N],
         build: impl Fn([Entry; N]) -> Result<I, String> + Send + Sync + 'static,
     ) -> Self {
         let build = move |form: &Form| build(std::array::from_fn(|at| form.entry(at))).map(I::into);
@@ -66,15 +61,16 @@ impl Form {
     }
 
     fn entry(&self, at: usize) -> Entry {
-        let (label, initial) = self.lines.get(at).map_or(("", ""), |(label, text)| (label, text));
+        let initial = self.lines.get(at).map_or("", |(_, text)| text);
         let text = self.text(at);
         let is_given = if self.only_changed { text != initial } else { !text.is_empty() };
-        Entry { label, name: self.field(at).label, text: is_given.then(|| text.to_owned()) }
+
+        Entry { field: self.field(at), text: is_given.then(|| text.to_owned()) }
     }
 
-    /// The line with this label. If the form has none, it counts as empty.
-    pub fn entry_named(&self, label: &str) -> Entry {
-        self.entry(self.lines.iter().position(|(own, _)| *own == label).unwrap_or(usize::MAX))
+    /// The line of a field. If the form has none, it counts as empty.
+    pub fn entry_for(&self, field: FormField) -> Entry {
+        self.entry(self.lines.iter().position(|(own, _)| *own == field).unwrap_or(usize::MAX))
     }
 
     fn entries(&self) -> impl Iterator<Item = Entry> {
@@ -83,31 +79,22 @@ impl Form {
 
     /// The equivalent command line.
     fn shown_words(&self) -> Vec<String> {
-        let (mut words, mut positional) = (self.words.clone(), Vec::new());
-        let noun = self.words.first().map_or("", String::as_str);
-        for (Entry { label, text, .. }, (_, initial)) in self.entries().zip(&self.lines) {
-            if label == "--label" && noun == "store" {
-                let edits = labels::edits(initial, text.as_deref().unwrap_or_default());
-                words.extend(edits.unwrap_or_default().into_iter().map(|(key, value)| {
-                    format!("{label}={key}={}", value.map(String::from).unwrap_or_default())
-                }));
-                continue;
-            }
-            let Some(text) = text else { continue };
-            if label == "--overlap" && text == REVOKE_NOW {
-                continue;
-            }
-            if label == "--with-sets" {
-                words
-                    .extend(parse_switch(&text).is_ok_and(|is_on| is_on).then(|| label.to_owned()));
-            } else if label.starts_with("--") {
-                words.push(format!("{label}={text}"));
-            } else if label == "roles" {
-                positional.extend(text.split(',').map(str::to_owned));
-            } else {
-                positional.push(text);
+        let mut words = self.words.clone();
+        let mut positional = Vec::new();
+        for (entry, (field, initial)) in self.entries().zip(&self.lines) {
+            let values = entry.shown_values(initial);
+            match field.argument {
+                Argument::Positional => positional.extend(values),
+                Argument::Flag(flag) => {
+                    words.extend(values.iter().map(|it| format!("{flag}={it}")))
+                }
+                Argument::Switch(flag) => {
+                    let is_on = values.iter().any(|it| parse_switch(it).is_ok_and(|is_on| is_on));
+                    words.extend(is_on.then(|| flag.to_owned()));
+                }
             }
         }
+
         if positional.iter().any(|text| text.starts_with('-')) {
             words.push("--".to_owned());
         }
@@ -119,7 +106,7 @@ impl Form {
 impl Entry {
     /// The text of a line that must not be empty.
     pub fn required(self) -> Result<String, String> {
-        self.text.ok_or_else(|| format!("{} is required", self.name))
+        self.text.ok_or_else(|| format!("{} is required", self.field.label))
     }
 
     /// The comma-separated parts of the line.
@@ -140,7 +127,7 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<T, String> {
-        self.parse(parse)?.ok_or_else(|| format!("{} is required", self.name))
+        self.parse(parse)?.ok_or_else(|| format!("{} is required", self.field.label))
     }
 
     /// Parses each comma-separated part of the line.
@@ -151,8 +138,22 @@ impl Entry {
         self.list().iter().map(|part| self.checked(parse(part))).collect()
     }
 
+    /// The values of the line in the equivalent command line. `initial` is its text at first.
+    fn shown_values(&self, initial: &str) -> Vec<String> {
+        match (self.field.kind, self.text.as_deref()) {
+            (Kind::Labels, text) => {
+                let edits = labels::edits(initial, text.unwrap_or_default()).unwrap_or_default();
+                let edits = edits.into_iter().map(|(key, value)| (key, value.map(String::from)));
+                edits.map(|(key, value)| format!("{key}={}", value.unwrap_or_default())).collect()
+            }
+            (_, None) | (Kind::Choice(_), Some(REVOKE_NOW)) => Vec::new(),
+            _ if self.field.is_list && self.field.argument == Argument::Positional => self.list(),
+            (_, Some(text)) => vec![text.to_owned()],
+        }
+    }
+
     fn checked<T, E: Display>(&self, parsed: Result<T, E>) -> Result<T, String> {
-        parsed.map_err(|error| format!("{}: {error}", self.name))
+        parsed.map_err(|error| format!("{}: {error}", self.field.label))
     }
 }
 
@@ -171,7 +172,7 @@ pub fn one_of<T: Clone, const N: usize>(
 fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     let Some(Builder(build)) = &form.builder else { return Ok(()) };
     let replaces_list = form.only_changed
-        && form.entries().any(|entry| entry.text.is_some() && LISTS.contains(&entry.label));
+        && form.entries().any(|entry| entry.text.is_some() && entry.field.is_replacing);
     if replaces_list && form.about.as_ref().is_some_and(|record| is_outdated(model, record)) {
         return Err(
             "this item has changed since you opened the form: press esc, then e to reload \

@@ -1,9 +1,10 @@
 //! Forms: dialogs with labelled text fields.
 //!
-//! A form names its fields by flags. `fields` derives labels and hints from these, `suggest` offers
-//! values, and `resolve` turns what was typed into what the form's handler receives.
+//! A form declares its typed fields. `suggest` offers values for them, and `resolve` turns what was
+//! typed into what the form's handler receives.
 
 mod draw;
+pub mod field;
 pub mod fields;
 mod resolve;
 pub mod suggest;
@@ -12,7 +13,7 @@ use bailiwick_policy::report::list::Item;
 use crossterm::event::{KeyCode, KeyEvent};
 
 pub(super) use self::draw::draw;
-use self::fields::{Field, Kind};
+use self::field::{FormField, Kind};
 pub use self::resolve::is_loading;
 use self::suggest::Suggestion;
 use super::command_form::Builder;
@@ -32,9 +33,8 @@ pub struct Form {
     pub note: &'static str,
     /// The start of the equivalent command line, if the form runs a subcommand.
     pub words: Vec<String>,
-    /// The label of each line, and the text that it had at first. If a label starts with two
-    /// dashes, the line is a flag of the form's command line.
-    pub lines: Vec<(&'static str, String)>,
+    /// The field of each line, and the text that it had at first.
+    pub lines: Vec<(FormField, String)>,
     pub inputs: Vec<TextInput>,
     pub focus: usize,
     /// The suggestion that Enter and Tab accept.
@@ -60,10 +60,10 @@ impl Form {
     pub fn new(
         title: impl Into<String>,
         note: &'static str,
-        fields: &[(&'static str, &str)],
+        fields: &[(FormField, &str)],
         submit: Submit,
     ) -> Self {
-        let lines = fields.iter().map(|(label, text)| (*label, (*text).to_owned())).collect();
+        let lines = fields.iter().map(|(field, text)| (*field, (*text).to_owned())).collect();
         let inputs = fields.iter().map(|(_, text)| TextInput::new(*text)).collect();
         Self {
             title: title.into(),
@@ -126,8 +126,8 @@ impl Form {
         self.inputs.get(at).map_or("", |input| input.value().trim())
     }
 
-    pub fn field(&self, at: usize) -> Field {
-        Field::from_flag(&self.words, self.lines.get(at).map_or("", |(flag, _)| flag))
+    pub fn field(&self, at: usize) -> FormField {
+        self.lines.get(at).map_or(FormField::text("", ""), |(field, _)| *field)
     }
 
     /// The focused field's text, split before its last value. A selected text is about to be
@@ -283,7 +283,7 @@ fn submit(model: &mut Model, form: &Form, fx: &mut Effects) -> Result<(), (usize
         .map_err(|(at, error)| (at, format!("{}: {error}", form.field(at).label)))?;
     (form.submit)(model, &resolved, fx).map_err(|error| {
         let is_about = |at: &usize| {
-            let rest = error.strip_prefix(&form.field(*at).label);
+            let rest = error.strip_prefix(form.field(*at).label);
             rest.is_some_and(|rest| rest.starts_with(':') || rest == " is required")
         };
         ((0..form.lines.len()).find(is_about).unwrap_or(form.focus), error)

@@ -51,7 +51,7 @@ fn export_form(model: &Model) -> Result<Form, String> {
     let note = "Saves every entry that matches the filter, such as since:90d, with its changes. \
                 A platform operator can verify the log with `bailiwick audit verify`.";
     let file = format!("audit-r{}.jsonl", model.revision);
-    let lines = [("file", file.as_str())];
+    let lines = [(fields::NEW_FILE, file.as_str())];
     let mut form = Form::command("Export the audit log", note, &["audit", "export"], lines, build);
     form.words.extend(columns.iter().map(|(name, value)| format!("--{name}={value}")));
     Ok(form)

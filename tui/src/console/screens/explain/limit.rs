@@ -36,7 +36,7 @@ const OTHER_HOLDERS: [QueryKey; 3] = [
 ];
 const HOLDERS_READ: usize = 200;
 const HOLDERS_SHOWN: usize = 4;
-const AMOUNT: &str = "Amount";
+const AMOUNT: FormField = FormField::text("Amount", "");
 
 pub(super) fn queries(model: &Model) -> Vec<Query> {
     if asked_action(model).is_none() {
@@ -237,7 +237,7 @@ fn is_owner(holder: &Holder) -> bool {
 }
 
 fn submit_amount(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let amount = form.entry_named(AMOUNT).parse_required(parse_amount)?;
+    let amount = form.entry_for(AMOUNT).parse_required(parse_amount)?;
     let (mut asked, property) =
         asked_action(model).zip(amount_property(model)).ok_or("the request has no amount")?;
 

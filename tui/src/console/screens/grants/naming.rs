@@ -25,7 +25,8 @@ pub(super) fn name_new(model: &mut Model, like: Option<Item>) {
         "You set the grants next. Nothing is created until you confirm."
     };
     let title = format!("New {}", model.view.screen().noun.replace('-', " "));
-    let mut form = Form::new(title, note, &[("name", ""), ("description", "")], stage_new);
+    let mut form =
+        Form::new(title, note, &[(fields::NAME, ""), (fields::DESCRIPTION, "")], stage_new);
     form.about = like;
     form.open(model);
 }
@@ -41,7 +42,7 @@ pub(super) fn rename(model: &mut Model) {
         .and_then(|cells| cells.description.as_ref())
         .map_or_else(|| value(&bundle.item, "description"), ToString::to_string);
     let note = if bundle.is_new { "The grants do not change." } else { "The ID does not change." };
-    let lines = [("name", name.as_str()), ("description", description.as_str())];
+    let lines = [(fields::NAME, name.as_str()), (fields::DESCRIPTION, description.as_str())];
     let mut form = Form::new("Name and description", note, &lines, stage_name);
     form.about = Some(bundle.item);
     form.open(model);

@@ -16,19 +16,41 @@ use crate::console::places;
 use crate::console::screens::prelude::*;
 use crate::limit_table::{granted_at, parse_tests};
 
-const GROUP: &str = "--user-group";
-const ALLOW: &str = "--allow";
-const UP_TO: &str = "--up-to";
-const TESTS: &str = "--if";
-const AT: &str = "--only-at";
-const EXCEPT: &str = "--except-place";
+const GROUP: FormField = fields::USER_GROUP;
+const ALLOW: FormField =
+    FormField::text("Action", "A type of resource and an action, such as refund/issue.");
+const UP_TO: FormField = FormField::text("Up to", "The highest amount, such as 50 or 49.99.");
+const TESTS: FormField =
+    FormField::text("Only if", "Optional, as in: creator != subject and store is open");
+const AT: FormField = FormField::new(
+    "Only at",
+    "Stores, zones or concepts, separated by commas. Empty means everywhere.",
+    Kind::Place,
+)
+.list()
+.extra();
+const EXCEPT: FormField = FormField::new(
+    "Except at",
+    "Optional: stores, zones or concepts, separated by commas.",
+    Kind::Place,
+)
+.list()
+.extra();
+
 /// The fields over which the tests of a table's row are spread.
 const ROW_LINES: usize = 4;
+
+const CONDITION: FormField = FormField::new(
+    "Condition",
+    "Such as resource.amount <= 50, or creator != subject. Optional.",
+    Kind::Checked(|text| bailiwick_policy::condition::parse_all(text).map(drop)),
+)
+.flag("--require");
 
 /// Opens Limits with the form for a new rule.
 pub fn new_rule(model: &mut Model) {
     go(model, View::LimitMatrix);
-    let fields = [GROUP, ALLOW, UP_TO, TESTS, AT, EXCEPT].map(|flag| (flag, ""));
+    let fields = [GROUP, ALLOW, UP_TO, TESTS, AT, EXCEPT].map(|field| (field, ""));
     let note = "Members may do this where they work. An empty amount is unlimited.";
     Form::new("New rule", note, &fields, submit_rule).open(model);
 }
@@ -84,9 +106,9 @@ pub(super) fn remove(model: &mut Model, _: &mut Effects) {
 }
 
 fn submit_rule(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let group = form.entry_named(GROUP).required()?;
-    let allow = form.entry_named(ALLOW).parse_required(str::parse::<RuleAction>)?;
-    let mut tests = Vec::from_iter(form.entry_named(UP_TO).parse(parse_range)?);
+    let group = form.entry_for(GROUP).required()?;
+    let allow = form.entry_for(ALLOW).parse_required(str::parse::<RuleAction>)?;
+    let mut tests = Vec::from_iter(form.entry_for(UP_TO).parse(parse_range)?);
     tests.extend(entered_tests(form)?);
 
     let rule = unused_id(model, &format!("{group} {allow}"))?;
@@ -110,7 +132,7 @@ fn ask_amount(model: &mut Model, selection: Selection) {
 }
 
 fn submit_amount(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let amount = form.entry_named(UP_TO).parse_required(parse_amount)?;
+    let amount = form.entry_for(UP_TO).parse_required(parse_amount)?;
     let selection = edited(model)?;
 
     let Selection { group, right, place, .. } = selection;
@@ -158,7 +180,7 @@ fn edit_row(model: &mut Model, right: &ActionRight) {
     let tests = split_tests(&right.conditions);
     let mut chunks = tests.chunks(tests.len().div_ceil(ROW_LINES).max(1));
     let texts = [(); ROW_LINES].map(|()| chunks.next().unwrap_or_default().join(" and "));
-    let lines = texts.each_ref().map(|text| ("--require", text.as_str()));
+    let lines = texts.each_ref().map(|text| (CONDITION, text.as_str()));
 
     let title = format!("Limits of {} {}", right.action, right.entity);
     let note = "All conditions must hold. They apply to everyone who has this row.";
@@ -190,11 +212,11 @@ fn as_place(item: &Item) -> Option<Place> {
 }
 
 fn entered_tests(form: &Form) -> Result<Vec<RuleTest>, String> {
-    Ok(form.entry_named(TESTS).parse(parse_tests)?.unwrap_or_default())
+    Ok(form.entry_for(TESTS).parse(parse_tests)?.unwrap_or_default())
 }
 
-fn entered_places(form: &Form, flag: &str) -> Result<Vec<Place>, String> {
-    form.entry_named(flag).parse_list(str::parse::<Place>)
+fn entered_places(form: &Form, field: FormField) -> Result<Vec<Place>, String> {
+    form.entry_for(field).parse_list(str::parse::<Place>)
 }
 
 fn in_words(tests: &[RuleTest]) -> Limit {

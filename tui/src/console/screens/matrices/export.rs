@@ -25,7 +25,14 @@ pub fn open(model: &mut Model, _: &mut Effects) {
         let flags = MatrixFlags { out: Some(file.required()?.into()), ..flags.clone() };
         Ok(Subcommand::Matrix(AnyMatrix::Grants(Box::new(MatrixVerb::new(kind, flags)))))
     };
-    Form::command("Save the matrix as CSV", note, &words, [("--out", &file)], build).open(model);
+    Form::command(
+        "Save the matrix as CSV",
+        note,
+        &words,
+        [(fields::NEW_FILE.flag("--out"), &file)],
+        build,
+    )
+    .open(model);
 }
 
 /// The options of the screen. The command can't unfold single rows, so it unfolds all instead.

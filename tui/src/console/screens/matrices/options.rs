@@ -13,6 +13,9 @@ use crate::console::screens::prelude::*;
 use crate::console::widgets::form::suggest;
 use crate::time::parse_past;
 
+const COLUMN_FILTER: FormField = FormField::text("Columns", "");
+const COMPARE_WITH: FormField = FormField::text("Compare with", "");
+
 pub fn has_variants(model: &Model) -> Result<(), &'static str> {
     if variants(model.view).len() > 1 { Ok(()) } else { Err("this matrix has no variants") }
 }
@@ -40,7 +43,7 @@ pub fn filter_columns(model: &mut Model, _: &mut Effects) {
     let note = "Enter parts of names, separated by commas, such as `POS,Kiosk`. `=NAME` matches \
                 the whole name. Leave the line empty to show all columns.";
     let filter = current(model).options.column_filter.clone();
-    Form::new(title, note, &[("Columns", &filter)], set_column_filter).reopen(model);
+    Form::new(title, note, &[(COLUMN_FILTER, &filter)], set_column_filter).reopen(model);
 }
 
 fn set_column_filter(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
@@ -94,7 +97,8 @@ pub fn open(model: &mut Model, fx: &mut Effects) {
 /// Asks for a place, or removes the limit to a place.
 pub fn limit_to_place(model: &mut Model, _: &mut Effects) {
     if current_mut(model).options.place.take().is_none() {
-        Form::new("Limit the matrix to a place", "", &[("Place", "")], set_place).reopen(model);
+        Form::new("Limit the matrix to a place", "", &[(fields::PLACE, "")], set_place)
+            .reopen(model);
     }
 }
 
@@ -118,8 +122,13 @@ pub fn has_stores(model: &Model) -> Result<(), &'static str> {
 pub fn limit_to_stores(model: &mut Model, _: &mut Effects) {
     let selector = current(model).options.stores.clone().unwrap_or_default();
     let note = "Only the access groups of these stores are shown.";
-    Form::new("Limit the matrix to some stores", note, &[("--where", &selector)], set_stores)
-        .reopen(model);
+    Form::new(
+        "Limit the matrix to some stores",
+        note,
+        &[(fields::STORE_SELECTOR, &selector)],
+        set_stores,
+    )
+    .reopen(model);
 }
 
 fn set_stores(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
@@ -149,7 +158,7 @@ pub fn compare_with_earlier(model: &mut Model, _: &mut Effects) {
     };
     let note = "Enter a revision (r42), a date (2026-05-01, last monday) or an age (7d). Leave \
                 the line empty to stop comparing.";
-    let lines = [("Compare with", &*format!("r{suggested}"))];
+    let lines = [(COMPARE_WITH, &*format!("r{suggested}"))];
     Form::new("Compare with an earlier state", note, &lines, set_earlier).reopen(model);
 }
 

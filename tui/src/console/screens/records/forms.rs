@@ -23,7 +23,7 @@ pub fn ask(model: &mut Model, words: &[&str], build: impl FnOnce(String) -> Subc
 pub fn create<const N: usize>(
     model: &mut Model,
     note: &'static str,
-    lines: [(&'static str, &str); N],
+    lines: [(FormField, &str); N],
     build: impl Fn([FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
 ) {
     let noun = model.view.screen().noun;
@@ -37,7 +37,7 @@ pub fn fill<const N: usize, I: Into<Invocation>>(
     title: &str,
     note: &'static str,
     words: &[&str],
-    lines: [(&'static str, &str); N],
+    lines: [(FormField, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
 ) {
     let Some(item) = record(model) else { return };
@@ -50,7 +50,7 @@ pub fn fill_for_users<const N: usize>(
     title: &str,
     note: &'static str,
     words: &[&str],
-    lines: [(&'static str, &str); N],
+    lines: [(FormField, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
 ) {
     let users: Vec<&Item> = crate::console::screens::marks::chosen(model).collect();
@@ -71,20 +71,20 @@ pub fn fill_for_users<const N: usize>(
     form.open(model);
 }
 
-/// Opens a form that edits the record under the cursor. Each line has a label and the name of the
-/// field that it starts with. `build` receives only the lines that were changed.
+/// Opens a form that edits the record under the cursor. Each line has a field, and the name of the
+/// record's value that it starts with. `build` receives only the lines that were changed.
 pub fn edit<const N: usize>(
     model: &mut Model,
     note: &'static str,
     words: &[&str],
-    lines: [(&'static str, &str); N],
+    lines: [(FormField, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
 ) {
     let Some(item) = record(model).or_else(|| model.item()) else { return };
-    let texts = lines.map(|(label, field)| {
-        (label, attached::typed(model, item, field).unwrap_or_else(|| typed(item, field)))
+    let texts = lines.map(|(field, name)| {
+        (field, attached::typed(model, item, name).unwrap_or_else(|| typed(item, name)))
     });
-    let lines = texts.each_ref().map(|(label, text)| (*label, text.as_str()));
+    let lines = texts.each_ref().map(|(field, text)| (*field, text.as_str()));
     Form { only_changed: true, ..form_about(item, "Edit", note, words, lines, build) }.open(model);
 }
 
@@ -93,7 +93,7 @@ fn form_about<const N: usize, I: Into<Invocation>>(
     title: &str,
     note: &'static str,
     words: &[&str],
-    lines: [(&'static str, &str); N],
+    lines: [(FormField, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
 ) -> Form {
     let (title, key) = (format!("{title}: {}", name_of(item)), item.key());

@@ -95,7 +95,8 @@ fn export(model: &mut Model, _: &mut Effects) {
         }))
     };
     let title = format!("Export {}", kind.name());
-    Form::command(title, note, &["export", kind.name()], [("file", &file)], build).open(model);
+    Form::command(title, note, &["export", kind.name()], [(fields::NEW_FILE, &file)], build)
+        .open(model);
 }
 
 fn export_users(model: &mut Model, note: &'static str, file: &str) {
@@ -104,7 +105,7 @@ fn export_users(model: &mut Model, note: &'static str, file: &str) {
         let with_sets = sets.parse(parse_switch)?.unwrap_or(false);
         Ok(Subcommand::Export(Export::Users { with_sets, to }))
     };
-    let lines = [("file", file), ("--with-sets", "")];
+    let lines = [(fields::NEW_FILE, file), (fields::EXPORT_WITH_SETS, "")];
     Form::command("Export users", note, &["export", "users"], lines, build).open(model);
 }
 
@@ -120,7 +121,9 @@ fn export_selection(model: &mut Model, kind: ImportKind, file: &str) {
             _ => Export::Stores { group: None, selector, to },
         }))
     };
-    let (title, lines) =
-        (format!("Export {}", kind.name()), [("file", file), ("--where", filter.as_str())]);
+    let (title, lines) = (
+        format!("Export {}", kind.name()),
+        [(fields::NEW_FILE, file), (fields::STORE_SELECTOR, filter.as_str())],
+    );
     Form::command(title, note, &["export", kind.name()], lines, build).open(model);
 }

@@ -23,6 +23,9 @@ const ROWS: QueryKey = QueryKey::Data(View::Review, 0);
 /// Lines below the table, for the details of the selected right.
 const FOOTER_LINES: u16 = 4;
 
+const COMMENT: FormField =
+    FormField::text("Comment", "Optional: it appears in the report.").flag("--comment");
+
 /// The review that the screen shows.
 #[derive(Clone, Debug, Default)]
 pub struct OpenReview {
@@ -316,7 +319,7 @@ fn decide(model: &mut Model, verdict: Verdict, what: &str, rights: RightsFlags) 
             Verdict::Revoked => ReviewVerb::Revoke(args),
         }))
     };
-    Form::command(format!("{title} {what}"), note, &words, [("--comment", "")], build).open(model);
+    Form::command(format!("{title} {what}"), note, &words, [(COMMENT, "")], build).open(model);
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {

@@ -2,7 +2,7 @@
 
 use ratatui::layout::{Constraint, Layout, Rect};
 
-use super::fields::Kind;
+use super::field::Kind;
 use super::suggest::{self, Suggestion};
 use super::{Form, resolve};
 use crate::console::model::Model;
@@ -53,7 +53,7 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, form: &Form) {
 }
 
 fn has_suggestions(kind: &Kind) -> bool {
-    !matches!(kind, Kind::Text | Kind::Checked(_) | Kind::Day)
+    !matches!(kind, Kind::Text | Kind::Checked(_) | Kind::Day(_) | Kind::Labels)
 }
 
 /// The error of the last submission, or else a problem or the hint of the focused field.
@@ -98,7 +98,7 @@ fn draw_fields(
     problems: &[Option<String>],
 ) {
     let theme = &model.theme;
-    let labels: Vec<String> = (0..form.lines.len()).map(|at| form.field(at).label).collect();
+    let labels: Vec<&str> = (0..form.lines.len()).map(|at| form.field(at).label).collect();
     let indent = (labels.iter().map(|label| width(label)).max().unwrap_or(0) + 4).min(area.width);
     let top = (form.focus + 1).saturating_sub(usize::from(area.height));
     let fields = labels.iter().zip(&form.inputs).zip(problems).enumerate().skip(top);

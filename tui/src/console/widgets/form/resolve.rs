@@ -3,7 +3,7 @@
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::list::Anchor;
 
-use super::fields::Kind;
+use super::field::{Day, Kind};
 use super::{Form, suggest};
 use crate::console::model::Model;
 use crate::console::query::{Query, QueryKey};
@@ -100,7 +100,7 @@ pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String
     let kind = form.field(at).kind;
     let value = |value: &str| match &kind {
         _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
-        Kind::Day => day(model, value, form.lines.get(at).is_some_and(|it| it.0 != "--due")),
+        Kind::Day(meaning) => day(model, value, *meaning != Day::Due),
         Kind::Choice(choices) => {
             let mut names = choices.iter().map(|(name, _)| *name);
             // `DELETE` and `delete` are different actions.
@@ -157,9 +157,8 @@ pub fn problems(model: &Model, form: &Form) -> Vec<Option<String>> {
 /// How the text of a field is understood, if that isn't obvious.
 pub fn meaning(model: &Model, form: &Form, at: usize) -> Option<String> {
     let text = canonical(model, form, at).ok().filter(|text| !text.is_empty())?;
-    let is_start = form.lines.get(at).is_some_and(|(flag, _)| *flag == "--from");
     match form.field(at).kind {
-        Kind::Day => describe_limit(&text, is_start, Tick(model.wall_ms)),
+        Kind::Day(day) => describe_limit(&text, day == Day::First, Tick(model.wall_ms)),
         _ => (text != values(form, at).join(",")).then(|| text.replace(',', ", ")),
     }
 }

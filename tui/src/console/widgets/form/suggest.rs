@@ -7,7 +7,8 @@ use bailiwick_policy::name::fold;
 use bailiwick_policy::report::list::{Item, List};
 
 use super::Form;
-use super::fields::{Kind, USER_TYPES, all_stores};
+use super::field::Kind;
+use super::fields::{USER_TYPES, all_stores};
 use crate::console::abilities;
 use crate::console::effect::{Read, Response};
 use crate::console::model::Model;
@@ -48,7 +49,7 @@ impl Suggestion {
 /// The lists in which the values of a field are found, each with the prefix of its values.
 pub fn lists(kind: &Kind) -> Vec<(&'static str, List)> {
     match kind {
-        Kind::Record(list) => vec![("", list.clone())],
+        Kind::Record(list) => vec![("", list())],
         Kind::Place => {
             vec![("zone:", List::Zones), ("concept:", List::Concepts), ("store:", all_stores())]
         }
