@@ -100,7 +100,8 @@ pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String
     let kind = form.field(at).kind;
     let value = |value: &str| match &kind {
         _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
-        Kind::Day(meaning) => day(model, value, *meaning != Day::Due),
+        Kind::Day(Day::Last) => check_order(model, form, value).and(day(model, value, true)),
+        Kind::Day(meaning) => day(model, value, *meaning == Day::First),
         Kind::Choice(choices) => {
             let mut names = choices.iter().map(|(name, _)| *name);
             // `DELETE` and `delete` are different actions.
@@ -112,6 +113,22 @@ pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String
     };
     let values: Result<Vec<String>, String> = values(form, at).into_iter().map(value).collect();
     Ok(values?.join(","))
+}
+
+/// Refuses a last day that is not after the form's first day.
+fn check_order(model: &Model, form: &Form, last: &str) -> Result<(), String> {
+    let now = Tick(model.wall_ms);
+    let is_first = |at: &usize| matches!(form.field(*at).kind, Kind::Day(Day::First));
+    let first = (0..form.lines.len()).find(is_first).map_or("", |at| form.text(at));
+
+    let start = parse_ahead(without_local(first)).ok().and_then(|it| it.in_utc(now).ok());
+    let end = parse_until(without_local(last))?.in_utc(now).ok();
+    match start.zip(end) {
+        Some((start, end)) if end <= start => {
+            Err(format!("{last} is not after the start, {first}"))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Access starts and ends by the store's clock, unless the text names a time zone.
