@@ -72,6 +72,11 @@ pub fn allows(model: &Model, view: View, action: &str) -> bool {
     needed.is_empty() || needed.iter().any(|ability| has(model, *ability))
 }
 
+/// Whether the user can make no change at all, such as a cashier or an auditor.
+pub fn changes_nothing(model: &Model) -> bool {
+    reported(model).is_some_and(|it| Ability::ALL.iter().all(|ability| !it.has(*ability)))
+}
+
 pub fn has(model: &Model, ability: Ability) -> bool {
     reported(model).is_none_or(|abilities| abilities.has(ability))
 }

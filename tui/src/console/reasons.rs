@@ -2,6 +2,7 @@
 
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Reason;
+use bailiwick_rpc::api::RejectionBody;
 
 /// Describes a reason code. Returns `None` for an unknown code, which a newer node may send.
 pub fn describe(code: &str) -> Option<&'static str> {
@@ -50,6 +51,13 @@ pub fn describe(code: &str) -> Option<&'static str> {
         Reason::PlaceUnknown => "unknown place",
         Reason::ModuleUnknown => "unknown sub-module",
     })
+}
+
+/// Why a change was rejected, without the code that programs read.
+pub fn refusal(body: &RejectionBody) -> String {
+    let text = body.to_string();
+
+    text.strip_prefix(&format!("{}: ", body.code)).unwrap_or(&text).to_owned()
 }
 
 /// Formats a reason as `description (code)`, or as the code alone if it is unknown.

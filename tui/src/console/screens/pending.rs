@@ -9,10 +9,12 @@ use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
 use super::prelude::*;
+use crate::cli::AccessRequest;
 use crate::console::effect::Effects;
 use crate::console::model::Cursor;
+use crate::console::reasons;
 use crate::console::stage::pipeline::{PREVIEW, current, current_mut, gone};
-use crate::console::stage::{Phase, Previewed, Risk, schedule, summary, together};
+use crate::console::stage::{Phase, Previewed, Risk, request, schedule, summary, together};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::width;
 use crate::console::widgets::dialog::{Act, Confirm};
@@ -56,7 +58,7 @@ const KEYS: &[Binding] = &[
         "commit",
         "enter",
         "Apply",
-        "Apply the change, or list the stores that block it",
+        "Apply the change, request a refused one, or list the stores that block it",
         apply,
     )
     .when(can_apply),
@@ -149,6 +151,7 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
 fn apply(model: &mut Model, _: &mut Effects) {
     match allocated_group(model) {
         _ if is_dependent(model) => together::confirm(model),
+        _ if can_request(model) => request::make(model),
         // Show the stores that prevent the change.
         Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
         None => pipeline::confirm(model),
@@ -160,12 +163,19 @@ fn can_apply(model: &Model) -> Result<(), &'static str> {
         _ if model.stage.run.is_some() => Err(IN_PROGRESS),
         _ if is_dependent(model) => has_several(model),
         Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
-        Some(Phase::Refused(_)) if allocated_group(model).is_none() => {
+        Some(Phase::Refused(_)) if allocated_group(model).is_none() && !can_request(model) => {
             Err("the change was rejected; press d to discard it")
         }
         Some(Phase::Failed(_)) => Err("press R to preview the change again"),
         _ => not_sent(model),
     }
+}
+
+fn can_request(model: &Model) -> bool {
+    let is_new =
+        |staged: &Staged, found: AccessRequest| !staged.propose || found.creation.is_some();
+
+    current(model).is_some_and(|it| request::find(it).is_some_and(|found| is_new(it, found)))
 }
 
 fn has_several(model: &Model) -> Result<(), &'static str> {
@@ -339,7 +349,8 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             out.extend(conflict_lines(model, message, sent, theirs.as_ref()))
         }
         Phase::Refused(body) => {
-            out.push((format!("✗ rejected: {body}"), theme.bad));
+            out.push((format!("✗ rejected: {}", reasons::refusal(body)), theme.bad));
+            out.extend(request::advice(staged, body).map(|it| (format!("  {it}"), theme.accent)));
             out.extend(
                 allocated_group(model)
                     .map(|_| ("  Press enter to list these stores.".to_owned(), theme.accent)),

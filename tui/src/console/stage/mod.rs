@@ -8,6 +8,7 @@
 mod baseline;
 pub mod draft;
 pub mod pipeline;
+pub mod request;
 mod risk;
 pub mod schedule;
 pub mod summary;

@@ -11,7 +11,6 @@ use bailiwick_policy::ids::{RequestId, StoreCode, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
-use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::stored::Stored;
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::{
@@ -19,15 +18,17 @@ use bailiwick_rpc::api::{
 };
 
 use super::together::{self, TOGETHER};
-use super::{Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, schedule, summary};
+use super::{
+    Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
+};
 use crate::api::{CallError, SubmitOutcome};
 use crate::console::effect::{Effect, Effects, Read, Response};
 use crate::console::model::{Model, Tone};
-use crate::console::names;
 use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::screen::{View, travel};
 use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::{Act, Confirm, Overlay};
+use crate::console::{abilities, names, reasons};
 use crate::show::object_of;
 use crate::show::warnings::grouped;
 
@@ -181,6 +182,7 @@ pub fn on_preview(
 ) {
     let Some(command) = request.commands.first() else { return };
     let is_busy = model.overlay.is_some();
+    let changes_nothing = abilities::changes_nothing(model);
     let confirming =
         if let Some(Overlay::Confirm(confirm)) = &model.overlay { confirm.staged() } else { None };
     let is_it = |staged: &&mut Staged| {
@@ -217,7 +219,9 @@ pub fn on_preview(
     }
     staged.phase = match &reply.rejected {
         // The edit becomes a proposal, which is previewed next; the same key then sends it.
-        Some((_, body)) if needs_proposal(&body.code, &staged.command) && !staged.propose => {
+        Some((_, body))
+            if !staged.propose && request::is_implied(body, staged, changes_nothing) =>
+        {
             staged.propose = true;
             Phase::Staged
         }
@@ -418,7 +422,7 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             model.notify(Tone::Bad, "conflict: the change was not applied and is still pending");
         }
         SubmitOutcome::Rejected(body) => {
-            let text = body.to_string();
+            let text = reasons::refusal(&body);
             staged.phase = Phase::Refused(body);
             model.notify(Tone::Bad, text);
         }
@@ -473,13 +477,4 @@ pub fn on_outcome(
         Err(error) => format!("a check of the outcome failed: {error}"),
     });
     fx.push(Effect::AskOutcome { id: request, delay_ms });
-}
-
-/// Whether a change that is rejected with this code can still be proposed. An admin who lacks some of
-/// a user's rights can request that user's move.
-pub(super) fn needs_proposal(code: &str, command: &Command) -> bool {
-    let is_move =
-        || matches!(command.into(), Mutation::Reassign { request: Reassignment::Move { .. }, .. });
-    code == RejectionCode::ApprovalRequired.as_str()
-        || (code == RejectionCode::DelegationExceedsOwn.as_str() && is_move())
 }

@@ -15,14 +15,16 @@ use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{PREVIEW_COMMANDS_MAX, PreviewReply, PreviewRequest};
 use serde_bytes::ByteBuf;
 
-use super::{Confirming, Phase, Previewed, Risk, Staged, StagedId, pipeline, schedule, summary};
+use super::{
+    Confirming, Phase, Previewed, Risk, Staged, StagedId, pipeline, request, schedule, summary,
+};
 use crate::console::effect::{Effects, Read, Response};
 use crate::console::model::{Model, Tone};
-use crate::console::names;
 use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::screen::View;
 use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::{Act, Confirm};
+use crate::console::{abilities, names, reasons};
 
 /// The preview of all edits as one change.
 pub const TOGETHER: QueryKey = QueryKey::Data(View::Pending, 1);
@@ -140,8 +142,9 @@ pub fn confirm(model: &mut Model) {
     let Some(id) = edits.get(*position).map(|staged| staged.id) else { return };
     let follows_deferred = edits.iter().take(*position).any(|staged| is_deferred(staged));
     let rejection = rejection.clone();
+    let changes_nothing = abilities::changes_nothing(model);
     let Some(staged) = model.stage.get_mut(id) else { return };
-    if !staged.propose && pipeline::needs_proposal(&rejection.code, &staged.command) {
+    if !staged.propose && request::is_implied(&rejection, staged, changes_nothing) {
         staged.propose = true;
         staged.phase = Phase::Staged;
         model.confirming = Some(Confirming::All);
@@ -152,7 +155,8 @@ pub fn confirm(model: &mut Model) {
         } else {
             "would be rejected"
         };
-        model.notify(Tone::Bad, format!("the selected change {problem}: {rejection}"));
+        let refusal = reasons::refusal(&rejection);
+        model.notify(Tone::Bad, format!("the selected change {problem}: {refusal}"));
     }
 }
 
