@@ -122,7 +122,10 @@ pub fn assignable(model: &Model) -> Option<&Assignable> {
 fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
     use Ability::*;
     match (view, action) {
-        (_, "undo" | "commit" | "commit-all" | "reason" | "schedule" | "cancel-schedule") => &[],
+        (
+            _,
+            "undo" | "commit" | "commit-all" | "reopen" | "reason" | "schedule" | "cancel-schedule",
+        ) => &[],
         (_, "new-org" | "new-operator") | (View::Cluster, _) => &[OperatePlatform],
         (_, "suspend-or-resume-org") | (View::Orgs, _) => &[EditOrg],
         (_, "set-default" | "clear-default") => &[EditAccessGroup],

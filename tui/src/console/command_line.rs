@@ -20,7 +20,7 @@ use crate::api::CallError;
 use crate::cli::answer::{Answer, Change, Request};
 use crate::cli::args::{AuditVerb, Subcommand};
 use crate::cli::exit::Exit;
-use crate::cli::invocation::Invocation;
+use crate::cli::invocation::{Invocation, Parsed};
 use crate::cli::periods::has_times;
 pub(crate) use crate::cli::quoted;
 use crate::sentence;
@@ -67,6 +67,14 @@ pub fn ask(
     }
     answers::forget_tried(model, &command);
     ask_as(model, key, command, about, form);
+}
+
+/// Like [`ask`], for the command line that a form has built.
+pub fn ask_in_words(model: &mut Model, words: Vec<String>, form: &Form) -> Result<(), String> {
+    if let Parsed::Command(command) = Invocation::parse(words).map_err(|it| it.to_string())? {
+        ask(model, command, None, Some(Box::new(form.clone())));
+    }
+    Ok(())
 }
 
 /// Sends a request under the given query key, replacing any earlier one.
@@ -177,21 +185,20 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
 
 fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked, change: Change) {
     let Change { commands, names, warnings, reason, mut secret } = change;
+    let corrects = form.as_ref().and_then(|form| form.corrects);
+    let corrected = corrects.and_then(|id| model.stage.get_mut(id)).cloned();
     if commands.is_empty() {
         model.notify(Tone::Plain, "nothing to change");
-    } else if let Some(refused) = form.as_ref().and_then(|form| form.corrects)
-        && model
-            .stage
-            .get_mut(refused)
-            .is_some_and(|staged| matches!(staged.phase, Phase::Refused(_)))
-    {
-        pipeline::keeping_cursor(model, |stage| stage.remove(refused));
+    } else if let Some(form) = &form {
+        pipeline::remove_corrected(model, form);
     }
+
     let now = Tick(model.wall_ms);
     // The operator saw the record as it was when the form was opened.
     let mut baseline = Baseline::default();
-    if let Some(object) = form.as_ref().and_then(|form| object_of(form.about.clone()?)) {
-        baseline.record(object);
+    for form in form.iter() {
+        let about = form.about.clone().and_then(object_of);
+        about.into_iter().chain(form.seen.clone()).for_each(|object| baseline.record(object));
     }
     let ready = commands.into_iter().enumerate().map(|(position, command)| {
         let title = title.clone().unwrap_or_else(|| sentence::describe(&command, &names, now));
@@ -207,6 +214,10 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
         if let Some(staged) = model.stage.get_mut(id) {
             staged.reason.clone_from(&reason);
             staged.secret = secret.take();
+            if let Some(corrected) = &corrected {
+                staged.reason = staged.reason.take().or(corrected.reason.clone());
+                staged.propose = corrected.propose;
+            }
         }
         model.forms.extend(form.take().map(|form| (id, form)));
         if !warnings.is_empty() {

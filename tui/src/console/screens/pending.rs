@@ -80,6 +80,7 @@ const KEYS: &[Binding] = &[
         pipeline::discard(model)
     })
     .when(not_sent),
+    Binding::change("reopen", "E", "Edit", "Edit the change in its form", reopen).when(has_form),
     Binding::new(
         "preview-details",
         "T",
@@ -204,6 +205,30 @@ fn ask_to_discard_all(model: &mut Model, _: &mut Effects) {
 fn keep(model: &mut Model, _: &mut Effects) {
     model.notify(Tone::Plain, "the change is still pending; press p to return to it");
     go(model, model.last_view.unwrap_or_default());
+}
+
+fn has_form(model: &Model) -> Result<(), &'static str> {
+    not_sent(model)?;
+
+    // Replacing one part of a change would leave the others as they were.
+    let staged = current(model).ok_or("no pending changes")?;
+    let is_sibling = |it: &&Staged| it.words.is_some() && it.words == staged.words;
+    if model.stage.edits.iter().filter(is_sibling).count() > 1 {
+        return Err("the change has several parts: discard them, and enter it again");
+    }
+
+    if staged.timing.is_some() {
+        return Err("the change is scheduled: clear its time first");
+    }
+
+    model.forms.get(&staged.id).map(drop).ok_or("the change has no form: edit it on its screen")
+}
+
+fn reopen(model: &mut Model, _: &mut Effects) {
+    let Some(id) = current(model).map(|staged| staged.id) else { return };
+    let Some(form) = model.forms.get(&id).cloned() else { return };
+
+    Form { corrects: Some(id), focus: 0, ..*form }.reopen(model);
 }
 
 fn toggle_details(model: &mut Model, _: &mut Effects) {

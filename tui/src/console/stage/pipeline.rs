@@ -27,7 +27,7 @@ use crate::console::model::{Model, Tone};
 use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::screen::{View, travel};
 use crate::console::widgets::canvas::TextLine;
-use crate::console::widgets::dialog::{Act, Confirm, Overlay};
+use crate::console::widgets::dialog::{Act, Confirm, Form, Overlay};
 use crate::console::{abilities, names, reasons};
 use crate::show::object_of;
 use crate::show::warnings::grouped;
@@ -53,6 +53,14 @@ pub fn keeping_cursor(model: &mut Model, change: impl FnOnce(&mut Stage)) {
     change(&mut model.stage);
     if let Some(at) = model.stage.edits.iter().position(|staged| Some(staged.id) == here) {
         model.cursors.entry(View::Pending).or_default().at = at;
+    }
+}
+
+/// Removes the edit that a form replaces, unless it has been sent.
+pub fn remove_corrected(model: &mut Model, form: &Form) {
+    if let Some(id) = form.corrects.filter(|id| unsent(model).any(|staged| staged.id == *id)) {
+        keeping_cursor(model, |stage| stage.remove(id));
+        model.forms.remove(&id);
     }
 }
 

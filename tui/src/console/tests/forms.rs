@@ -64,7 +64,7 @@ fn submit(driver: &mut Driver, mut form: Form) -> Invocation {
             *input = TextInput::new(sample(label));
         }
     }
-    let submitted = (form.submit)(&mut driver.model, &form, &mut Vec::new());
+    let submitted = (form.submit.0)(&mut driver.model, &form, &mut Vec::new());
     assert_eq!(submitted, Ok(()), "{}", form.title);
     let mut asked = std::mem::take(&mut driver.model.asked).into_iter();
     asked.next().expect("a request").1.request.command

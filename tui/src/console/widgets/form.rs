@@ -9,7 +9,11 @@ pub mod fields;
 mod resolve;
 pub mod suggest;
 
+use std::fmt;
+use std::sync::Arc;
+
 use bailiwick_policy::report::list::Item;
+use bailiwick_policy::stored::Stored;
 use crossterm::event::{KeyCode, KeyEvent};
 
 pub(super) use self::draw::draw;
@@ -24,8 +28,17 @@ use crate::console::query::Query;
 use crate::console::stage::{Phase, StagedId};
 use crate::console::text_input::TextInput;
 
+type Handler = dyn Fn(&mut Model, &Form, &mut Effects) -> Result<(), String> + Send + Sync;
+
 /// Called with a form that was filled in. An error is shown in the form.
-pub type Submit = fn(&mut Model, &Form, &mut Effects) -> Result<(), String>;
+#[derive(Clone)]
+pub struct Submit(pub Arc<Handler>);
+
+impl fmt::Debug for Submit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Submit")
+    }
+}
 
 #[derive(Clone, Debug)]
 pub struct Form {
@@ -41,12 +54,14 @@ pub struct Form {
     pub highlighted: Option<usize>,
     pub error: Option<String>,
     pub about: Option<Item>,
+    /// The other objects as they were when the form was opened. A later edit of them conflicts.
+    pub seen: Vec<Stored>,
     pub submit: Submit,
     pub builder: Option<Builder>,
     /// Whether lines that weren't changed are left out of the command line. A line that was emptied
     /// is kept.
     pub only_changed: bool,
-    /// The refused edit that it corrects.
+    /// The staged edit that it replaces.
     pub corrects: Option<StagedId>,
 }
 
@@ -61,7 +76,7 @@ impl Form {
         title: impl Into<String>,
         note: &'static str,
         fields: &[(FormField, &str)],
-        submit: Submit,
+        submit: impl Fn(&mut Model, &Self, &mut Effects) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
         let lines = fields.iter().map(|(field, text)| (*field, (*text).to_owned())).collect();
         let inputs = fields.iter().map(|(_, text)| TextInput::new(*text)).collect();
@@ -75,7 +90,8 @@ impl Form {
             highlighted: None,
             error: None,
             about: None,
-            submit,
+            seen: Vec::new(),
+            submit: Submit(Arc::new(submit)),
             builder: None,
             only_changed: false,
             corrects: None,
@@ -281,7 +297,7 @@ fn completion<'a>(
 fn submit(model: &mut Model, form: &Form, fx: &mut Effects) -> Result<(), (usize, String)> {
     let resolved = resolve::resolved(model, form)
         .map_err(|(at, error)| (at, format!("{}: {error}", form.field(at).label)))?;
-    (form.submit)(model, &resolved, fx).map_err(|error| {
+    (form.submit.0)(model, &resolved, fx).map_err(|error| {
         let is_about = |at: &usize| {
             let rest = error.strip_prefix(form.field(*at).label);
             rest.is_some_and(|rest| rest.starts_with(':') || rest == " is required")
