@@ -139,7 +139,8 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
         (View::Reviews, "remove") | (View::LimitMatrix | View::Exclusions, _) => &[EditOrg],
         (View::Reviews | View::Review, _) => &[ManageUser],
         (View::Users, "new" | "new-like") => &[CreateUser],
-        (View::Users, "edit") => &[EditUser],
+        // An admin can request a corrected name.
+        (View::Users, "edit") => &[EditUser, ManageUser],
         (View::Users, "join-group") | (View::UserGroups, "add-member") => &[AssignMembers],
         (View::Users | View::UserMatrix, _) => &[ManageUser],
         (View::UserGroups, "give-control" | "take-control") => &[AssignControls],

@@ -124,6 +124,8 @@ pub struct Model {
     pub cluster: cluster::Cluster,
     /// The pane of a screen of records that has the focus: 0 is its list, the others are its tabs.
     pub panes: BTreeMap<View, u8>,
+    /// A new record, which gets the cursor when its list is next read.
+    pub select_when_listed: Option<(View, String, Revision)>,
     pub open_tab: records::OpenTab,
     pub till_stores: tills::TillStores,
     pub marks: BTreeMap<View, marks::Marks>,

@@ -463,6 +463,8 @@ pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallEr
         *list = Listing::new(list.query.clone());
     }
 
+    let revision = result.as_ref().map(|response| response.state().0).unwrap_or_default();
+
     // Only a list that arrived whole can be sorted here.
     let mut window = if let Ok(Response::List(reply)) = result { Some(reply.window) } else { None };
     if let Some(whole) = window.as_mut().filter(|window| !window.more_before && !window.more_after)
@@ -476,6 +478,20 @@ pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallEr
 
     if let Some(list) = model.lists.get_mut(&key) {
         list.on_page(window);
+    }
+    select_new_record(model, key, revision);
+}
+
+/// Moves the cursor to a new record. If the loaded rows lack it, the list is filtered by its ID.
+fn select_new_record(model: &mut Model, key: QueryKey, revision: Revision) {
+    let is_listed = |(view, _, created): &mut (View, String, Revision)| {
+        key == QueryKey::Rows(*view, 0) && revision >= *created
+    };
+    let Some((view, id, _)) = model.select_when_listed.take_if(is_listed) else { return };
+
+    match model.lists.get_mut(&key).filter(|list| list.rows.iter().any(|row| row.key() == id)) {
+        Some(list) => list.go_to(&id),
+        None => model.set_filter(view, &id),
     }
 }
 

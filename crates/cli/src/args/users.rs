@@ -244,7 +244,7 @@ fn select_place(text: &str) -> Result<UserSelector, String> {
 #[command(next_help_heading = "Assignments")]
 pub struct Job {
     /// Add the user to this user group, at their own places (repeatable)
-    #[arg(long = "group", visible_alias = "user-group", value_name = "GROUP")]
+    #[arg(long = "group", alias = "user-group", value_name = "GROUP", value_delimiter = ',')]
     pub groups: Vec<String>,
     /// Assign this permission set, at the user's own places (repeatable)
     #[arg(long = "set", value_name = "SET")]

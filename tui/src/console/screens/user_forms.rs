@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use bailiwick_policy::ids::{ApplicationId, ExternalId, UserId};
-use bailiwick_policy::object::ApplicationType;
+use bailiwick_policy::object::{ApplicationType, UserType};
 use bailiwick_policy::place::Place;
+use bailiwick_policy::report::abilities::Ability;
 use clap::ValueEnum;
 
 use super::prelude::*;
 use super::records::{group_sets, permanent_places};
 use crate::cli::args::{
-    ApplicationRoles, ApplicationVerb, Bundles, BundlesAddition, ControlsVerb, GroupSetsVerb,
+    ApplicationRoles, ApplicationVerb, Bundles, BundlesAddition, ControlsVerb, GroupSetsVerb, Job,
     KeyFlags, MembersAddition, MembersRemoval, MembersVerb, Placed, Places, RolesVerb,
     SetsAddition, SetsVerb, UserFields, UserGroupVerb, UserVerb, When, WidenWhen,
 };
@@ -115,37 +116,62 @@ const ROLES: FormField =
         .list();
 const HELD_ROLE: FormField = FormField::new("Role", "The role to take away.", Kind::Held);
 
+const JOB_GROUPS: FormField =
+    FormField::record("User groups", "Optional: their job, such as Cashiers.", || List::UserGroups)
+        .flag("--group")
+        .list();
+
 /// The lines of the forms that add a member to a user group.
 const MEMBERSHIP: [(FormField, &str); 3] =
     [(LOAN_PLACES, ""), (fields::UNTIL, ""), (fields::FROM, "")];
 
+/// Hires someone: the user and their job are one change.
 pub fn new_user(model: &mut Model) {
-    let note = "Assign permission sets and invite the user afterwards.";
-    let places: Vec<String> = abilities::own_places(model).iter().map(Place::to_string).collect();
-    let places = places.join(",");
+    let note = "The user works at these places, as a member of these groups.";
+    let store = match abilities::own_places(model) {
+        [store @ Place::Store(_)] => store.to_string(),
+        _several_stores => String::new(),
+    };
     let lines = [
         (USER_ID, ""),
         (fields::NAME, ""),
-        (fields::EMAIL, ""),
-        (fields::USER_TYPE, "standard"),
-        (fields::USER_PLACES, &places),
+        (fields::USER_PLACES, &store),
+        (JOB_GROUPS, ""),
+        (fields::UNTIL, ""),
+        (fields::FROM, ""),
+        (fields::EMAIL.extra(), ""),
+        (fields::USER_TYPE.extra(), "standard"),
         (EXTERNAL_ID, ""),
         (SERVICE_ACCOUNT, ""),
     ];
-    create(model, note, lines, |[id, name, email, user_type, places, external_id, service]| {
+
+    create(model, note, lines, |entries| {
+        let [id, name, places, groups, until, from, email, user_type, external_id, service] =
+            entries;
+        let when = When { from: from.parse(parse_ahead)?, until: until.parse(parse_until)? };
+
+        let id = id.required()?;
+        let user_type = user_type.parse(parse_user_type)?;
+        if places.text.is_none() && user_type != Some(UserType::Owner) {
+            return Err("Places is required: enter a store, a zone, or org".to_owned());
+        }
+
         Ok(Subcommand::User(UserVerb::Create {
-            id: id.required()?,
+            id,
             name: name.text,
-            user_type: user_type.parse(parse_user_type)?,
+            user_type,
             audience: None,
             like: None,
-            job: Box::default(),
             fields: user_fields(email.text, &places, external_id, &service)?,
+            job: Box::new(Job { groups: groups.list(), sets: Vec::new(), when }),
         }))
     });
 }
 
 pub fn edit_user(model: &mut Model) {
+    if !abilities::has(model, Ability::EditUser) {
+        return correct_name(model);
+    }
     if is_linked(model) {
         return edit_linked_user(model);
     }
@@ -166,6 +192,16 @@ pub fn edit_user(model: &mut Model) {
             user_type: user_type.parse(parse_user_type)?,
             fields: user_fields(email.text, &places, external_id, &service)?,
         }))
+    });
+}
+
+/// The only edit of a user that can be requested.
+fn correct_name(model: &mut Model) {
+    let note = "Only an owner can change a name. You can request it in the preview.";
+
+    edit(model, note, &["user", "edit", IT], [(fields::NAME, "name")], |id, [name]| {
+        let name = Some(name.required()?);
+        Ok(Subcommand::User(UserVerb::Edit { id, name, user_type: None, fields: Box::default() }))
     });
 }
 

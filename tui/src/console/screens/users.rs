@@ -31,7 +31,7 @@ pub static USERS: Screen = Screen {
             "new",
             "n",
             "Create",
-            "Create a user (then assign permission sets and invite them)",
+            "Create a user: hire them for a store, a user group and a period",
             NEW.run,
         ),
         Binding::change(

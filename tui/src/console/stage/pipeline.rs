@@ -6,11 +6,12 @@
 //! `resend` repeats a write under its old id.
 
 use bailiwick_policy::codec;
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{RequestId, StoreCode, Tick};
+use bailiwick_policy::command::{Command, PutMode};
+use bailiwick_policy::ids::{RequestId, StoreCode, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
+use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::stored::Stored;
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::{
@@ -388,9 +389,14 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             );
             let (id, title, proposed) = (staged.id, staged.title(), staged.propose);
             let due = staged.timing.as_ref().map(|timing| timing.due.clone());
+            let hired = created_user(&staged.command).filter(|_| !proposed && due.is_none());
             model.secrets.extend(staged.secret.take());
             remove(model, id);
             model.forms.remove(&id);
+            if let Some(user) = hired {
+                model.select_when_listed = Some((View::Users, user.to_string(), revision));
+            }
+
             // The outcome of an earlier change may be known later.
             let is_last = model.last_commit.as_ref().is_none_or(|(last, _)| *last < revision);
             if changed && is_last {
@@ -449,6 +455,21 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.0 });
             model.notify(Tone::Warn, "outcome unknown, checking…");
         }
+    }
+}
+
+fn created_user(command: &Command) -> Option<UserId> {
+    let first = match Mutation::from(command) {
+        Mutation::Compound { parts, .. } => parts.into_iter().next()?,
+        single => single,
+    };
+
+    match first {
+        Mutation::Basic(Command::PutUsers { mode: PutMode::Create, rows, .. }) => {
+            rows.into_iter().next().map(|row| row.id)
+        }
+        Mutation::Reassign { request: Reassignment::Copy { row, .. }, .. } => Some(row.id),
+        _other => None,
     }
 }
 
