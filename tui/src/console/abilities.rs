@@ -14,6 +14,14 @@ use super::model::Model;
 use super::query::{Fresh, Query, QueryKey};
 use super::screen::View;
 
+/// What a user who administers nothing can open. Their own rights take the place of Home.
+const STAFF_VIEWS: [View; 6] =
+    [View::Rights, View::Denies, View::Explain, View::Proposals, View::Pending, View::Answers];
+
+/// The actions that need no right: they lead to a request, or end the user's own.
+const REQUEST_ACTIONS: [&str; 7] =
+    ["request", "withdraw", "stage-fix", "commit", "commit-all", "reopen", "reason"];
+
 /// The queries for the user's abilities. They are sent on every screen.
 pub fn queries(model: &Model) -> Vec<Query> {
     match &model.who {
@@ -29,9 +37,14 @@ pub fn queries(model: &Model) -> Vec<Query> {
 /// Whether a view has anything to show to the user.
 pub fn may_open(model: &Model, view: View) -> bool {
     let views = |module| reported(model).is_none_or(|abilities| abilities.views(module));
+    if is_staff(model) {
+        return STAFF_VIEWS.contains(&view);
+    }
+
     match view {
         View::Cluster => may_operate(model),
         View::Orgs | View::Lint | View::Directories => model.sees_all(),
+        View::Jobs => !changes_nothing(model),
         View::Allocate | View::Tills | View::Followers | View::ZoneMatrix => {
             views(AdminModule::Stores)
         }
@@ -52,6 +65,13 @@ pub fn may_open(model: &Model, view: View) -> bool {
     }
 }
 
+/// Whether the user administers nothing, in their own organisation.
+pub fn is_staff(model: &Model) -> bool {
+    model.who.as_ref().is_some_and(|who| {
+        who.kind == "user" && who.administers == Some(false) && who.org == model.org
+    })
+}
+
 /// Whether the caller is a platform operator, or is not known yet.
 pub fn may_operate(model: &Model) -> bool {
     model.who.as_ref().is_none_or(|who| who.kind == "operator")
@@ -59,6 +79,9 @@ pub fn may_operate(model: &Model) -> bool {
 
 /// Whether the user may perform an action of a view that changes something.
 pub fn allows(model: &Model, view: View, action: &str) -> bool {
+    if is_staff(model) || changes_nothing(model) {
+        return REQUEST_ACTIONS.contains(&action);
+    }
     if model.who.as_ref().and_then(|who| who.administers) == Some(false) {
         return false;
     }
@@ -126,6 +149,7 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
             _,
             "undo" | "commit" | "commit-all" | "reopen" | "reason" | "schedule" | "cancel-schedule",
         ) => &[],
+        (_, "request") => &[],
         (_, "new-org" | "new-operator") | (View::Cluster, _) => &[OperatePlatform],
         (_, "suspend-or-resume-org") | (View::Orgs, _) => &[EditOrg],
         (_, "set-default" | "clear-default") => &[EditAccessGroup],

@@ -202,7 +202,9 @@ impl Binding {
     /// actions are left out of the key bar, the help and the palette.
     pub fn is_offered(&self, model: &Model, view: View) -> bool {
         if self.writes {
-            !model.read_only && abilities::allows(model, view, self.name)
+            !model.read_only
+                && (self.is_permitted)(model)
+                && abilities::allows(model, view, self.name)
         } else {
             (self.is_permitted)(model)
         }
@@ -313,7 +315,8 @@ pub static EVERYWHERE: &[Binding] = &[
         "",
         "Open the grants of the selection's effective access group",
         |model, _| grants::open_in_force(model),
-    ),
+    )
+    .offered_if(|model| abilities::may_open(model, View::Groups)),
     Binding::new("explain", "x", "", "Explain why a request is permitted or denied", |model, _| {
         explain::open(model, View::Explain)
     }),
@@ -323,11 +326,13 @@ pub static EVERYWHERE: &[Binding] = &[
         "",
         "List who can access the selected endpoint, scope or place",
         |model, _| who_can::open(model),
-    ),
+    )
+    .offered_if(|model| abilities::may_open(model, View::WhoCan)),
     Binding::new("what-can", "Q", "", "Show the rights of the selected subject", rights::open),
     Binding::new("compare", "c", "", "Compare the access of two subjects", |model, _| {
         answers::compare(model)
-    }),
+    })
+    .offered_if(|model| !abilities::is_staff(model)),
     Binding::new("command", "!", "", "Run a bailiwick command", |model, _| answers::any(model))
         .rowless(),
     Binding::change(

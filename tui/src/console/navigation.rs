@@ -74,6 +74,7 @@ fn has_tab(model: &Model, view: View) -> bool {
     match view {
         // An owner has only one organisation, and opens its settings from the palette.
         View::Orgs => abilities::may_operate(model),
+        View::Home => true,
         _ => abilities::may_open(model, view),
     }
 }

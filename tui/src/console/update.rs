@@ -14,14 +14,14 @@ use super::keys::{Binding, name_of};
 use super::model::{Model, SMALLEST, Tone};
 use super::navigation::{awaited, is_expected, is_late, list_with_keys};
 use super::query::{Load, QueryKey, on_list, sync};
-use super::screen::{BLANK, Focus, View};
+use super::screen::{BLANK, Focus};
 use super::screens::home::{is_operator, on_watch};
 use super::screens::{answers, cluster, matrices, rights};
 use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
 use super::widgets::dialog::{self, Overlay};
 use super::widgets::table::first_shown;
-use super::{command_line, mouse, signed_out, tour};
+use super::{abilities, command_line, mouse, signed_out, tour};
 use crate::api::{CallError, Health};
 
 /// Maximum number of keys and pastes that wait for a list.
@@ -94,6 +94,9 @@ fn is_receipt_refused(read: &Read, error: &CallError) -> bool {
 fn settle(model: &mut Model, fx: &mut Effects) {
     matrices::restage(model);
     pipeline::settle(model, fx);
+    if abilities::is_staff(model) && !abilities::may_open(model, model.view) {
+        rights::show_own(model);
+    }
     (model.view.screen().refresh_derived)(model);
     keep_cursor(model);
     sync(model, fx);
@@ -165,15 +168,7 @@ pub fn on_response(
             if error.code() == ApiError::NOT_FOUND
                 || error.code() == ApiError::FORBIDDEN && is_operator(model).is_err() =>
         {
-            // A user who has never seen the org is shown their own rights instead. A later refusal
-            // may be a suspension, after which the console continues where it was.
-            if !std::mem::replace(&mut model.no_org, true)
-                && model.org_record.is_none()
-                && model.who.as_ref().is_some_and(|who| who.kind == "user")
-                && model.view == View::Home
-            {
-                rights::show_own(model);
-            }
+            model.no_org = !abilities::is_staff(model);
         }
         (QueryKey::Status, Ok(Response::Status(status))) => cluster::on_status(model, status),
         (QueryKey::Watch, Ok(Response::Watch(reply))) => on_watch(model, read, reply),

@@ -21,8 +21,8 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                     )
                 }
                 _ => format!(
-                    "{} has no permission to view this screen.\n\nPress Q to see your \
-                     rights and whom to contact.",
+                    "{} cannot view the organisation now.\n\nPress Q to see your rights and whom \
+                     to contact.",
                     who.label
                 ),
             },

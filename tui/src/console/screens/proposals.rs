@@ -9,17 +9,32 @@ use bailiwick_rpc::api::{PreviewReply, PreviewRequest};
 use super::prelude::*;
 use super::{home, pending};
 use crate::cli::args::{Approve, ProposalVerb};
+use crate::console::effect::Effects;
 use crate::console::stage::summary;
+use crate::console::{abilities, reasons};
 use crate::sentence::{self, Names, capitalised};
 
 /// The query of the Preview tab, whose answer is also shown below the list.
 const PREVIEW: QueryKey = QueryKey::Data(View::Proposals, 1);
+
+const COVER_USER: FormField = FormField::text("User", "The ID of the person who is to work there.");
+const COVER_GROUP: FormField = FormField::text("User group", "Their job, such as Cashiers.");
+const COVER_PLACE: FormField =
+    FormField::text("At", "Such as store:north-7. Empty means their own places.").flag("--place");
 
 pub static SCREEN: Screen = Screen {
     title: "Proposals",
     noun: "proposal",
     keys: &[
         OPEN,
+        Binding::create(
+            "request",
+            "n",
+            "Request",
+            "Request cover: a user's membership of a group, at a place and for a period",
+            |model, _| request_cover(model),
+        )
+        .offered_if(abilities::is_limited),
         Binding::change_record(
             "approve",
             "a",
@@ -174,8 +189,11 @@ fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLin
     let mut lines = vec![(title, theme.title)];
     lines.extend(proposal.reason.as_ref().map(|reason| (format!("“{reason}”"), theme.text)));
     lines.push((String::new(), theme.text));
-    if let Some((_, rejection)) = &reply.rejected {
-        lines.push((format!("✗ An approval would be rejected: {rejection}"), theme.bad));
+    if reply.rejected.is_some() && abilities::changes_nothing(model) {
+        lines.push(("Its effect is shown to those who can approve it.".to_owned(), theme.dim));
+    } else if let Some((_, rejection)) = &reply.rejected {
+        let refusal = reasons::refusal(rejection);
+        lines.push((format!("✗ An approval would be rejected: {refusal}"), theme.bad));
     } else {
         lines.extend(summary::outcome(theme, &proposal.command, reply));
         lines.extend(summary::warnings(theme, &reply.warnings));
@@ -211,6 +229,32 @@ fn is_own(model: &Model) -> Result<bool, &'static str> {
 
 fn proposal_id(item: &Item) -> Option<RequestId> {
     if let Item::Proposal { proposal } = item { Some(proposal.id) } else { None }
+}
+
+/// The user may not see the person or the group, so the request names them by ID.
+fn request_cover(model: &mut Model) {
+    let note = "Someone who may make the change decides. Add a reason in the preview.";
+    let place = abilities::own_places(model).first().map(ToString::to_string).unwrap_or_default();
+    let lines = [
+        (COVER_USER, ""),
+        (COVER_GROUP, ""),
+        (COVER_PLACE, place.as_str()),
+        (fields::UNTIL, ""),
+        (fields::FROM, ""),
+    ];
+
+    let submit = |model: &mut Model, form: &Form, _: &mut Effects| {
+        let mut words = ["user-group", "members", "add"].map(str::to_owned).to_vec();
+        words.extend(
+            [COVER_PLACE, fields::UNTIL, fields::FROM].iter().flat_map(|it| form.flag(*it)),
+        );
+        words.push("--".to_owned());
+        words.push(form.entry_for(COVER_GROUP).required()?);
+        words.push(form.entry_for(COVER_USER).required()?);
+
+        command_line::ask_in_words(model, words, form)
+    };
+    Form::new("Request cover", note, &lines, submit).open(model);
 }
 
 fn approve(model: &mut Model) {

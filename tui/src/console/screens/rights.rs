@@ -16,6 +16,7 @@ use self::outline::{Line, Options, Outline};
 use super::answers;
 use super::explain::question_here;
 use super::prelude::*;
+use crate::console::abilities;
 use crate::console::effect::Effects;
 
 const RIGHTS: QueryKey = QueryKey::Data(View::Rights, 0);
@@ -149,7 +150,11 @@ fn show(model: &mut Model, subject: String) {
 }
 
 fn can_pick(model: &Model) -> Result<(), &'static str> {
-    if model.no_org { Err("no other subjects are visible to you") } else { Ok(()) }
+    if model.no_org || abilities::is_staff(model) {
+        Err("no other subjects are visible to you")
+    } else {
+        Ok(())
+    }
 }
 
 fn pick(model: &mut Model, _: &mut Effects) {

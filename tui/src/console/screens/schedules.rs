@@ -17,6 +17,7 @@ use crate::cli::schedules::details;
 use crate::console::effect::Effects;
 use crate::console::stage::summary;
 use crate::console::theme::Theme;
+use crate::console::{abilities, reasons};
 
 const ROWS: QueryKey = QueryKey::Data(View::Schedules, 0);
 /// The command of the pending schedule under the cursor.
@@ -237,8 +238,14 @@ fn preview_lines(model: &Model) -> Vec<TextLine> {
             None => ("◌ Loading the preview…".to_owned(), theme.dim),
         }];
     };
+    if reply.rejected.is_some() && abilities::changes_nothing(model) {
+        return vec![("Its effect is shown to those who could make it.".to_owned(), theme.dim)];
+    }
     if let Some((_, rejection)) = &reply.rejected {
-        return vec![(format!("✗ It would be rejected: {rejection}"), theme.bad)];
+        return vec![(
+            format!("✗ It would be rejected: {}", reasons::refusal(rejection)),
+            theme.bad,
+        )];
     }
     let mut lines = summary::headline(theme, &reply.impact);
     lines.extend(summary::details(theme, &reply.impact, false));

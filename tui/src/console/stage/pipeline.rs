@@ -7,7 +7,7 @@
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, PutMode};
-use bailiwick_policy::ids::{RequestId, StoreCode, Tick, UserId};
+use bailiwick_policy::ids::{ObjectId, RequestId, StoreCode, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
@@ -377,6 +377,7 @@ fn remind_of_offline_shops(model: &mut Model) {
 
 /// Handles the outcome of a write, or the news that it isn't known yet.
 pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome, fx: &mut Effects) {
+    let is_limited = abilities::is_limited(model);
     let Some(staged) = model.stage.sent_mut(request) else { return };
     let Phase::Sent { sent, unknown, asked, .. } = &mut staged.phase else { return };
     match written {
@@ -384,6 +385,7 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             // No undo is promised if the preview left some changes out. It can be tried.
             let (can_undo, is_whole) = (
                 staged.timing.is_none()
+                    && !(is_limited && suspends_user(&staged.command))
                     && is_undoable(&staged.command, &codec::deltas(&sent.reply.changes)),
                 sent.reply.changes_total <= sent.reply.changes.len() as u64,
             );
@@ -456,6 +458,11 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             model.notify(Tone::Warn, "outcome unknown, checking…");
         }
     }
+}
+
+/// Only an owner can take such a change back.
+fn suspends_user(command: &Command) -> bool {
+    Mutation::from(command).suspended().iter().any(|target| matches!(target, ObjectId::User(..)))
 }
 
 fn created_user(command: &Command) -> Option<UserId> {

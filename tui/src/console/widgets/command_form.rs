@@ -73,6 +73,13 @@ impl Form {
         self.entry(self.lines.iter().position(|(own, _)| *own == field).unwrap_or(usize::MAX))
     }
 
+    /// A field with its flag, as in `--until=30d`, unless it is empty or has no flag.
+    pub fn flag(&self, field: FormField) -> Option<String> {
+        let Argument::Flag(flag) = field.argument else { return None };
+
+        self.entry_for(field).text.map(|text| format!("{flag}={text}"))
+    }
+
     fn entries(&self) -> impl Iterator<Item = Entry> {
         (0..self.lines.len()).map(|at| self.entry(at))
     }

@@ -85,6 +85,7 @@ pub fn queries(model: &Model, text: &str) -> Vec<Query> {
         return Vec::new();
     }
     searched()
+        .filter(|(_, view, _)| may_open(model, *view))
         .filter_map(|(key, view, _)| Some((key, (view.screen().list)("").ok()?.0)))
         .map(|(key, list)| Query::rows(model, key, list, text).with(|list| list.limit = FOUND_MAX))
         .collect()

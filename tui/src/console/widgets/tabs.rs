@@ -6,6 +6,7 @@ use ratatui::text::Span;
 
 use super::canvas::{Canvas, width};
 use super::dialog::typed;
+use crate::console::abilities::is_staff;
 use crate::console::model::Model;
 use crate::console::mouse::Target;
 use crate::console::navigation::tabs_of;
@@ -69,7 +70,7 @@ fn current_section(model: &Model) -> Option<&'static Section> {
         .view
         .section()
         .or_else(parent)
-        .filter(|_| !matches!(model.view, View::Pending | View::Rights))
+        .filter(|_| model.view != View::Pending && (model.view != View::Rights || is_staff(model)))
 }
 
 /// Draws the views of the section, or the path to a screen below one, and the filter.

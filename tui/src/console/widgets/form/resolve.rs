@@ -5,6 +5,7 @@ use bailiwick_policy::report::list::Anchor;
 
 use super::field::{Day, Kind};
 use super::{Form, suggest};
+use crate::console::abilities;
 use crate::console::model::Model;
 use crate::console::query::{Query, QueryKey};
 use crate::console::text_input::TextInput;
@@ -137,7 +138,9 @@ fn day(model: &Model, text: &str, limits_access: bool) -> Result<String, String>
     if end.has_passed(Tick(model.wall_ms)) {
         return Err(format!("{text} is in the past"));
     }
-    Ok(if limits_access && end.lacks_zone() { format!("{text} {LOCAL}") } else { text.to_owned() })
+    // A user who administers nothing cannot read a store's time zone.
+    let is_local = limits_access && !abilities::is_staff(model);
+    Ok(if is_local && end.lacks_zone() { format!("{text} {LOCAL}") } else { text.to_owned() })
 }
 
 /// A copy of the form with canonical texts, or the first invalid field and its error.
