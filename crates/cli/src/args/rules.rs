@@ -40,7 +40,9 @@ Examples:
     Edit(EditRule),
     /// Give one place its own highest amount, and keep the rule's other tests
     ///
-    /// The place gets its own rule. If the amount is lower, it is also excepted from the wider one.
+    /// The place gets its own rule. If the amount is lower, it is also excepted from the wider one,
+    /// and --until schedules the removal of both. Editing the wider rule cancels that schedule, so
+    /// the lower limit then stays.
     #[command(
         after_help = "Example:\n  bailiwick --dev rule limit desk-refund --place store:north-7 --up-to 20"
     )]
@@ -53,6 +55,12 @@ Examples:
         /// Highest amount at that place
         #[arg(long, value_name = "AMOUNT", value_parser = parse_amount)]
         up_to: Decimal,
+        /// Start of a higher limit: a day, a day with a time, or a duration from now
+        #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
+        from: Option<TimeSpec>,
+        /// End of the limit, in the same formats as --from; a date includes that whole day
+        #[arg(long, value_name = "TIME", value_parser = parse_until)]
+        until: Option<TimeSpec>,
     },
     /// List rules, including those that have expired or start later
     #[command(

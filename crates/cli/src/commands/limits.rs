@@ -4,12 +4,17 @@
 //! the place from each rule that permits more.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::condition::{Comparison, Decimal, Property, RuleTest, Test};
-use bailiwick_policy::ids::RuleId;
-use bailiwick_policy::model::access_rule::{RuleCommand, RuleEdit, RuleTerms};
+use bailiwick_policy::ids::{OrgCode, RuleId};
+use bailiwick_policy::model::access_rule::{AccessRule, RuleCommand, RuleEdit, RuleTerms};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, LimitPlace};
+use bailiwick_policy::scopes::tighter;
 
 use crate::output::limit_table::{applies_at, find_place, granted_at, parse_tests};
 
@@ -79,22 +84,112 @@ pub fn plan(
             except: inherited_exceptions(matrix, selection, &variants),
             bounds: Bounds { not_before: None, ..right.bounds },
         };
-        let words = format!("{} {group} {}", place.place.code(), right.entity);
-        rules.push((unused_id(matrix, reserved, &words)?, RuleCommand::Create(terms)));
+        rules.push((local_id(matrix, selection, reserved)?, RuleCommand::Create(terms)));
     }
     Ok(AmountChange { before, rules })
 }
 
-/// Makes an ID from some words. The cluster refuses the new rule if someone takes the ID meanwhile.
-pub fn unused_id(
+/// Plans a higher amount for a period: one more rule, which leaves the others as they are.
+pub(super) fn raise_during(
     matrix: &ActionMatrix,
+    selection: &Selection<'_>,
+    amount: Decimal,
+    period: Bounds,
+) -> Result<(RuleId, RuleCommand), String> {
+    let Selection { group, right, place } = selection;
+    let ceiling = Ceiling::of(right).ok_or("this limit has no highest amount")?;
+    let variants = find_variants(matrix, selection, &ceiling);
+
+    let terms = RuleTerms {
+        group: (*group).into(),
+        allow: right.rule_action(),
+        tests: ceiling.tests_up_to(amount)?,
+        at: vec![place.place.clone()],
+        except: inherited_exceptions(matrix, selection, &variants),
+        bounds: tighter(period, Bounds { not_before: None, ..right.bounds }),
+    };
+    Ok((local_id(matrix, selection, BTreeSet::new())?, RuleCommand::Create(terms)))
+}
+
+/// The commands that take back those of [`plan`]. `before` are the rules that it changes.
+pub(super) fn reverse(
+    commands: &[(RuleId, RuleCommand)],
+    before: &[Arc<AccessRule>],
+) -> Vec<(RuleId, RuleCommand)> {
+    let reverse_one = |id: &RuleId, command: &RuleCommand| {
+        let old = before.iter().find(|rule| rule.id == *id).map(|rule| rule.terms.clone());
+        let (RuleCommand::Edit(edit), Some(old)) = (command, old) else {
+            return RuleCommand::Remove;
+        };
+
+        RuleCommand::Edit(RuleEdit {
+            tests: edit.tests.as_ref().map(|_| old.tests),
+            at: edit.at.as_ref().map(|_| old.at),
+            except: edit.except.as_ref().map(|_| old.except),
+            ..RuleEdit::default()
+        })
+    };
+
+    commands.iter().map(|(id, command)| (id.clone(), reverse_one(id, command))).collect()
+}
+
+/// The edits that let wider limits apply again where a local one is removed.
+pub struct Restoration {
+    /// The highest of those limits.
+    pub amount: Decimal,
+    pub rules: Vec<(RuleId, RuleCommand)>,
+}
+
+/// Plans the restoration for the removal of a rule. `None` if no wider limit excepts its places.
+pub fn restore(local: &AccessRule, all: &[Arc<AccessRule>]) -> Option<Restoration> {
+    let ceiling = Ceiling::of_tests(local.terms.tests.clone())?;
+    let amount_of = |other: &AccessRule| {
+        let is_related = other.id != local.id
+            && (&other.terms.group, &other.terms.allow) == (&local.terms.group, &local.terms.allow);
+        let own = Ceiling::of_tests(other.terms.tests.clone()).filter(|_| is_related)?;
+        own.is_variant_of(&ceiling).then_some(own.amount)
+    };
+    let variants = Vec::from_iter(all.iter().filter_map(|it| Some((it, amount_of(it)?))));
+
+    // A place that has another lasting limit of its own keeps its exception.
+    let is_kept = |place: &Place| {
+        let mut lasting = variants.iter().filter(|(it, _)| it.terms.bounds.not_after.is_none());
+        lasting.any(|(it, _)| it.terms.at == std::slice::from_ref(place))
+    };
+    let freed = Vec::from_iter(local.terms.at.iter().filter(|place| !is_kept(place)));
+
+    let mut rules = Vec::new();
+    let mut highest = None;
+    for (wider, amount) in &variants {
+        let mut except = wider.terms.except.clone();
+        except.retain(|place| !freed.contains(&place));
+        if except.len() == wider.terms.except.len() {
+            continue;
+        }
+
+        // The parts of the place that have lower limits must not get the wider one.
+        except.extend(local.terms.except.iter().cloned());
+        let edit = RuleEdit { except: Some(except), ..RuleEdit::default() };
+        rules.push((wider.id.clone(), RuleCommand::Edit(edit)));
+        highest = highest.max(Some(*amount));
+    }
+    Some(Restoration { amount: highest?, rules })
+}
+
+fn local_id(
+    matrix: &ActionMatrix,
+    Selection { group, right, place }: &Selection<'_>,
     mut taken: BTreeSet<RuleId>,
-    words: &str,
 ) -> Result<RuleId, String> {
     let rights = matrix.groups.iter().flat_map(|group| &group.rights);
     taken.extend(rights.filter_map(|right| right.rule.clone()));
     taken.extend(matrix.dormant_rules.iter().cloned());
 
+    unused_id(&taken, &format!("{} {group} {}", place.place.code(), right.entity))
+}
+
+/// Makes an ID from some words. The cluster refuses the new rule if someone takes the ID meanwhile.
+pub fn unused_id(taken: &BTreeSet<RuleId>, words: &str) -> Result<RuleId, String> {
     let parts = words.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
     let mut stem = Vec::from_iter(parts).join("-").to_ascii_lowercase();
     stem.truncate(STEM_CHARS_MAX);
@@ -115,7 +210,11 @@ impl Ceiling {
         Self::of_tests(parse_tests(&right.conditions).ok()?)
     }
 
-    pub(super) fn of_tests(written: Vec<RuleTest>) -> Option<Self> {
+    fn is_variant_of(&self, other: &Self) -> bool {
+        self.property == other.property && self.others == other.others
+    }
+
+    pub fn of_tests(written: Vec<RuleTest>) -> Option<Self> {
         let (bounds, others): (Vec<Test>, Vec<Test>) =
             written.iter().flat_map(RuleTest::lowered).cloned().partition(is_upper_bound);
         let [Test::Compare(property, comparison, amount)] = bounds.as_slice() else { return None };
@@ -166,8 +265,7 @@ fn find_variants<'a>(
         if other.rule_action() == right.rule_action()
             && !outlasts(other, right)
             && let Some(own) = Ceiling::of(other)
-            && own.property == ceiling.property
-            && own.others == ceiling.others
+            && own.is_variant_of(ceiling)
         {
             variants.push((other, own.amount));
         }
@@ -216,4 +314,12 @@ fn is_part_of(matrix: &ActionMatrix, part: &Place, whole: &Place) -> bool {
         (Place::Zone(_), Place::Concept(_)) | (Place::Concept(_), Place::Zone(_)) => true,
         _same_tree => find_place(matrix, part).within.contains(whole),
     }
+}
+
+/// Makes one change of the commands of several rules.
+pub fn combine(org: &OrgCode, rules: Vec<(RuleId, RuleCommand)>) -> Command {
+    let command = |(id, request)| Mutation::Rule { org: org.clone(), id, request }.into_command();
+    let commands = rules.into_iter().map(command).collect();
+
+    Compound { org: org.clone(), commands, attachments: Vec::new() }.into_command()
 }

@@ -6,23 +6,23 @@ use std::sync::Arc;
 use bailiwick_admin::results::attachments::AttachedFields;
 use bailiwick_admin::results::item::{ItemRecord, ItemView};
 use bailiwick_admin::results::rules::{RuleList, RuleRecord};
-use bailiwick_policy::codec::Compound;
+use bailiwick_admin::schedule::Due;
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::condition::{Decimal, RuleTest};
-use bailiwick_policy::ids::{ObjectId, Revision, RuleId, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, RuleId, Tick};
 use bailiwick_policy::model::access_rule::{
     AccessRule, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
 };
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Object;
-use bailiwick_policy::place::Place;
+use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::actions::LimitPlace;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
 use bailiwick_rpc::call::ActionMatrixRequest;
 
-use super::limits::{self, Ceiling, Selection};
+use super::limits::{self, Ceiling, Selection, combine};
 use super::users::user_id;
 use super::{bundle, nothing_to_change};
 use crate::api::CallError;
@@ -44,7 +44,11 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action
             command(context, &args.id, RuleCommand::Set(terms(context, args).await?)).await
         }),
         RuleVerb::Edit(args) => Action::plan(edit(context, args)),
-        RuleVerb::Limit { id, place, up_to } => Action::plan(limit(context, id, place, *up_to)),
+        RuleVerb::Limit { id, place, up_to, from, until } => Action::plan(async {
+            let when = When { from: from.clone(), until: until.clone() };
+            let period = context.bounds(&when, &Concerned::at(std::slice::from_ref(place))).await?;
+            limit(context, id, place, *up_to, period).await
+        }),
         RuleVerb::Remove { id } => Action::command(command(context, id, RuleCommand::Remove)),
         RuleVerb::List(args) => Action::query(list(context, args)),
         RuleVerb::Show { id } => Action::query(show(context, id)),
@@ -140,6 +144,7 @@ async fn limit(
     id: &RuleId,
     place: &Place,
     amount: Decimal,
+    period: Bounds,
 ) -> Result<Plan, CliError> {
     let org = context.org().await?;
     let (rule, revision) = get(context, id, context.at_for_change()).await?;
@@ -165,20 +170,42 @@ async fn limit(
         )));
     }
 
-    let mut commands = Vec::new();
-    for (id, request) in change.rules {
-        commands.push(Mutation::Rule { org: org.clone(), id, request }.into_command());
-    }
     let filter = RuleFilter {
         allow: Some(rule.terms.allow.to_string()),
         group: Some(rule.terms.group.clone()),
         ..RuleFilter::default()
     };
     let related = rows::read_all(context.api, &org, filter, at).await?.rows;
-    let reads = related.into_iter().filter_map(as_rule).map(|rule| guard(&rule)).collect();
+    let related = Vec::from_iter(related.into_iter().filter_map(as_rule));
 
-    let command = Compound { org, commands, attachments: Vec::new() }.into_command();
-    Ok(Plan { reads, ..Plan::from(vec![command]) })
+    let commands = if period == Bounds::ALWAYS {
+        vec![combine(&org, change.rules)]
+    } else if change.before < Some(amount) {
+        let raised = limits::raise_during(&matrix, &selection, amount, period);
+        vec![combine(&org, vec![raised.map_err(CliError::Local)?])]
+    } else {
+        lower_until(&org, change.rules, &related, period)?
+    };
+    Ok(Plan { reads: related.iter().map(guard).collect(), ..Plan::from(commands) })
+}
+
+/// An exception cannot expire, and a local rule that did would leave the place without any limit.
+/// Both therefore last until a schedule removes them.
+fn lower_until(
+    org: &OrgCode,
+    rules: Vec<(RuleId, RuleCommand)>,
+    before: &[Arc<AccessRule>],
+    period: Bounds,
+) -> Result<Vec<Command>, CliError> {
+    let Bounds { not_before: None, not_after: Some(end) } = period else {
+        let message = "a lower limit cannot have a start: set it on the day, or schedule it \
+                       without an end";
+        return Err(CliError::Usage(message.to_owned()));
+    };
+
+    let due = Due { at: Tick(end.0.next_multiple_of(1_000)), time_zone: None, note: None };
+    let removal = due.schedule(org, combine(org, limits::reverse(&rules, before)));
+    Ok(vec![combine(org, rules), removal])
 }
 
 /// Finds the zones and concepts in which a place lies.

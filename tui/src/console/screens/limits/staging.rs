@@ -44,7 +44,9 @@ pub(super) fn stage(
 }
 
 pub(super) fn unused_id(model: &Model, words: &str) -> Result<RuleId, String> {
-    limits::unused_id(loaded(model)?, pending_rules(model), words)
+    let rights = loaded(model)?.groups.iter().flat_map(|group| &group.rights);
+    let taken = rights.filter_map(|right| right.rule.clone()).chain(pending_rules(model));
+    limits::unused_id(&taken.collect(), words)
 }
 
 pub(super) fn pending_rules(model: &Model) -> BTreeSet<RuleId> {
