@@ -45,12 +45,12 @@ pub fn may_open(model: &Model, view: View) -> bool {
         View::Cluster => may_operate(model),
         View::Orgs | View::Lint | View::Directories => model.sees_all(),
         View::Jobs => !changes_nothing(model),
-        View::Allocate | View::Tills | View::Followers | View::ZoneMatrix => {
+        View::Allocate | View::Tills | View::Hours | View::Followers | View::ZoneMatrix => {
             views(AdminModule::Stores)
         }
         View::Tree => views(AdminModule::Places) || views(AdminModule::Stores),
         View::Zones | View::Concepts => views(AdminModule::Places),
-        View::UserGroups | View::LimitMatrix => views(AdminModule::UserGroups),
+        View::UserGroups | View::Rules | View::LimitMatrix => views(AdminModule::UserGroups),
         View::Applications => views(AdminModule::Applications),
         View::Groups | View::GroupMatrix => views(AdminModule::AccessGroups),
         View::Sets | View::SetMatrix | View::Exclusions => views(AdminModule::PermissionSets),
@@ -160,7 +160,9 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
         (View::Allocate, "observe") => &[Allocate],
         (View::Groups, "suspend-or-resume") => &[EditAccessGroup, EditStore],
         (View::Tree, "suspend-or-resume") => &[EditPlace, EditStore],
-        (View::Reviews, "remove") | (View::LimitMatrix | View::Exclusions, _) => &[EditOrg],
+        (View::Reviews, "remove") | (View::Exclusions, _) => &[EditOrg],
+        // An admin can request these.
+        (View::LimitMatrix | View::Rules | View::Hours, _) => &[EditOrg, ManageUser],
         (View::Reviews | View::Review, _) => &[ManageUser],
         (View::Users, "new" | "new-like") => &[CreateUser],
         // An admin can request a corrected name.

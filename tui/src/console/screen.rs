@@ -72,6 +72,7 @@ views! {
     "2" "Stores":
         Allocate => stores::SCREEN,
         Tree => tree::SCREEN,
+        Hours => hours::SCREEN,
         Followers => followers::SCREEN,
         [
             Tills => places::TILLS,
@@ -91,6 +92,7 @@ views! {
         Sets => bundles::SETS,
         Controls => bundles::CONTROLS,
         Roles => bundles::ROLES,
+        Rules => rules::SCREEN,
         [
             Resources => catalogue::RESOURCES,
             Scopes => catalogue::SCOPES,

@@ -2,17 +2,16 @@
 
 mod draw;
 mod forms;
-mod staging;
 
 use bailiwick_policy::action_resource::ActionResource;
+use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, LimitPlace};
-use bailiwick_rpc::api::{RowsRequest, RuleFilter};
 use bailiwick_rpc::call::ActionMatrixRequest;
 
 pub use self::forms::new_rule;
 use super::prelude::*;
-use super::{matrices, who_can};
+use super::{matrices, rules, who_can};
 use crate::cli::limits::Ceiling;
 use crate::console::effect::Effects;
 use crate::console::places;
@@ -20,8 +19,7 @@ use crate::console::widgets::grid::{Extent, Point, Viewport};
 use crate::limit_table::{self, Line};
 
 const MATRIX: QueryKey = QueryKey::Data(View::LimitMatrix, 0);
-/// The stored rules, by which a preview notices edits by others.
-const RULES: QueryKey = QueryKey::Data(View::LimitMatrix, 1);
+
 const NOT_GRANTED: &str = "the group has no limit here: select one, or create a rule";
 
 /// The state of the screen.
@@ -30,7 +28,9 @@ pub struct Limits {
     lines: Vec<Line>,
     extent: Extent,
     viewport: Viewport,
-    /// The cell that the open dialog is about. The lines may change meanwhile.
+    /// The filter that the lines were built for; `None` if they must be built again.
+    filter: Option<String>,
+    /// The cell that the open picker is about. The lines may change meanwhile.
     edited: Option<Selection>,
 }
 
@@ -49,14 +49,15 @@ pub static SCREEN: Screen = Screen {
     age_query: Some(MATRIX),
     queries,
     respond,
-    refresh_derived: |model| model.limits.viewport = draw::follow_cursor(model),
+    filter: Some("text in an action or a place"),
+    refresh_derived,
     focus: |model| Focus::Rows(model.limits.lines.len()),
     sideways: |model, right| {
         let column = &mut model.limits.viewport.cursor.column;
         *column = column.saturating_add_signed(if right { 1 } else { -1 });
     },
     draw: draw::draw,
-    command_line: |model| Some(of_org(model.org.as_ref(), &["matrix", "actions"])),
+    command_line: |model| Some(of_org(model.org.as_ref(), &["policy", "matrix", "actions"])),
     ..BLANK
 };
 
@@ -105,21 +106,38 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut rights =
         matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups).flat_map(|it| &it.rights);
     if rights.any(|right| right.rule.is_some()) {
-        let request = RowsRequest::new(model.org.clone(), RuleFilter::default(), model.at());
-        queries.push(Query::read(RULES, Read::Rules(request), Fresh::OnChange));
+        queries.push(rules::query(model));
     }
     Ok(queries)
 }
 
-/// Arranges a new matrix. The first one opens on a cell that has a limit.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     (BLANK.respond)(model, key, read, result);
-    if key != MATRIX {
-        return;
+    model.limits.filter = None;
+}
+
+fn refresh_derived(model: &mut Model) {
+    let filter = search_form(model.filter_text(View::LimitMatrix));
+    if model.limits.filter.as_ref() != Some(&filter) {
+        arrange(model, &filter);
+        model.limits.filter = Some(filter);
     }
 
+    model.limits.viewport = draw::follow_cursor(model);
+}
+
+/// Builds the lines. The first ones open on a cell that has a limit.
+fn arrange(model: &mut Model, filter: &str) {
     let granted = matrix(model, MATRIX).filter(|it| !it.groups.is_empty());
-    let lines = granted.map(limit_table::lines).unwrap_or_default();
+    let mut lines = granted.map(limit_table::lines).unwrap_or_default();
+
+    // A place's line means nothing without that of its action.
+    let passes = |Line { action: (entity, action), place, .. }: &Line| {
+        has_words(&format!("{entity}/{action} {} {}", place.name, place.place), filter)
+    };
+    let actions = Vec::from_iter(lines.iter().filter(|it| passes(it)).map(|it| it.action.clone()));
+    lines.retain(|it| passes(it) || (it.place.place == Place::Org && actions.contains(&it.action)));
+
     if model.limits.lines.is_empty() {
         let filled = lines.first().and_then(|line| line.cells.iter().position(Option::is_some));
         model.limits.viewport.cursor.column = filled.unwrap_or(0);

@@ -1,7 +1,10 @@
 //! The palette: finds every screen, every action of any screen, and objects by name or ID.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use bailiwick_policy::model::access_rule::AccessRule;
+use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::report::list::Item;
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
@@ -16,8 +19,8 @@ use crate::console::model::{Model, Tone};
 use crate::console::mouse::Target;
 use crate::console::query::{Query, QueryKey};
 use crate::console::screen::{View, open_tab};
-use crate::console::screens::grants;
 use crate::console::screens::records::{name_of, show_filtered};
+use crate::console::screens::{grants, rules};
 use crate::console::text_input::TextInput;
 
 /// The lists that the cluster searches: the view that shows each, and the name of its objects.
@@ -39,7 +42,12 @@ const SEARCHED: [(View, &str); 15] = [
     (View::Scopes, "scope"),
 ];
 /// Other names by which screens are found, such as their titles in earlier releases.
-const SYNONYMS: [(&str, View); 2] = [("Followers", View::Followers), ("Allocate", View::Allocate)];
+const SYNONYMS: [(&str, View); 4] = [
+    ("Followers", View::Followers),
+    ("Allocate", View::Allocate),
+    ("Opening hours", View::Hours),
+    ("May-assign", View::UserGroups),
+];
 /// Maximum number of rows that are found in each list.
 const FOUND_MAX: usize = 8;
 
@@ -88,6 +96,7 @@ pub fn queries(model: &Model, text: &str) -> Vec<Query> {
         .filter(|(_, view, _)| may_open(model, *view))
         .filter_map(|(key, view, _)| Some((key, (view.screen().list)("").ok()?.0)))
         .map(|(key, list)| Query::rows(model, key, list, text).with(|list| list.limit = FOUND_MAX))
+        .chain(may_open(model, View::Rules).then(|| rules::query(model)))
         .collect()
 }
 
@@ -220,6 +229,20 @@ fn objects(model: &Model, text: &str) -> Vec<Entry> {
                 .push(Entry::new(label, "more", move |model, _| show_filtered(model, view, &text)));
         }
     }
+    let matches = |rule: &Arc<AccessRule>| {
+        !text.is_empty()
+            && has_words(&format!("{} {}", rule.id, rule.terms.allow), &search_form(text))
+    };
+    for rule in rules::all(model).into_iter().filter(matches).take(FOUND_MAX) {
+        let is_exact = rule.id.as_str().eq_ignore_ascii_case(text);
+        let entry =
+            Entry::new(format!("{} {}", rule.id, rule.terms.allow), "rule", move |model, _| {
+                show_filtered(model, View::Rules, rule.id.as_str());
+                model.cursors.remove(&View::Rules);
+            });
+        if is_exact { exact.push(entry) } else { others.push(entry) }
+    }
+
     exact.append(&mut others);
     exact
 }
@@ -234,7 +257,8 @@ fn entries(model: &Model, text: &str) -> Vec<Entry> {
 /// Whether the entry under the cursor may still change, because the cluster is being searched.
 pub fn is_expected(model: &Model, text: &str, cursor: usize) -> bool {
     let is_searching =
-        searched().filter_map(|(key, ..)| model.lists.get(&key)).any(Listing::is_expected);
+        searched().filter_map(|(key, ..)| model.lists.get(&key)).any(Listing::is_expected)
+            || model.requests.since(rules::RULES).is_some();
     !text.is_empty() && is_searching && cursor >= actions(model, text).0.len()
 }
 

@@ -34,7 +34,14 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         } else {
             "No user group has a rule that is in force."
         };
-        return absent(canvas, grid, &model.load(MATRIX), false, model.none(("No limits", hint)));
+        let is_filtered = !model.filter_text(View::LimitMatrix).is_empty();
+        return absent(
+            canvas,
+            grid,
+            &model.load(MATRIX),
+            is_filtered,
+            model.none(("No limits", hint)),
+        );
     };
 
     // The details follow a short matrix directly.

@@ -99,7 +99,10 @@ fn with_kind(model: &Model, form: &Form, kind: &Kind, id: &str) -> Result<String
 /// The text of a field as its command takes it.
 pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String> {
     let kind = form.field(at).kind;
+    let initial = form.lines.get(at).map_or("", |(_, text)| text);
     let value = |value: &str| match &kind {
+        // A stored date may have passed.
+        Kind::Day(_) if value == initial => Ok(value.to_owned()),
         _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
         Kind::Day(Day::Last) => check_order(model, form, value).and(day(model, value, true)),
         Kind::Day(meaning) => day(model, value, *meaning == Day::First),
