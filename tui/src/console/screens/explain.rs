@@ -10,9 +10,10 @@ use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::explain::Remedy;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::permission::Action;
+use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::{
     At, CheckContext, CheckRequest, DecisionHistoryReply, DecisionHistoryRequest, Denial,
-    ExplainReply, WhoCanRequest, encode_command,
+    ExplainReply, GetReply, WhoCanRequest, encode_command,
 };
 
 use super::prelude::*;
@@ -50,6 +51,9 @@ const RESOURCE: FormField = FormField::new(
     Kind::Resource,
 );
 
+/// The user of a new request, whose only store becomes its place.
+const USER: QueryKey = QueryKey::Data(View::Explain, 10);
+
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
 pub struct Explain {
@@ -59,6 +63,8 @@ pub struct Explain {
     denial: Option<Denial>,
     /// Whether the answer assumes that all staged edits are applied.
     as_if: bool,
+    /// Whether the request waits for its user's store.
+    seeks_store: bool,
 }
 
 impl Explain {
@@ -86,6 +92,7 @@ pub static SCREEN: Screen = Screen {
     title: "Explain",
     keys: KEYS,
     queries,
+    respond,
     awaits,
     focus: |model| Focus::RowsOverText(remedies(model).len()),
     open,
@@ -208,7 +215,8 @@ pub fn open(model: &mut Model, _: View) {
     };
     let subject = model.item().and_then(subject);
     let access = model.item().and_then(access_of);
-    if subject.is_some() || access.is_some() {
+    let is_new = subject.is_some() || access.is_some();
+    if is_new {
         let (action, resource) = access.unwrap_or((question.action, question.resource));
         let subject = subject.unwrap_or(question.subject);
         question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
@@ -216,6 +224,7 @@ pub fn open(model: &mut Model, _: View) {
     }
     ask(model, question);
     model.explain.denial = denial;
+    model.explain.seeks_store = is_new;
     go(model, View::Explain);
     // A user who sees no organisation is shown whom to ask instead.
     if !model.no_org && (!model.explain.is_asked() || came_from == View::Endpoints) {
@@ -227,6 +236,10 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if !model.explain.is_asked() {
         return Ok(Vec::new());
     }
+    if let Some(user) = user_without_store(model) {
+        return Ok(vec![Query::read(USER, Read::Get(user, model.at()), Fresh::Once)]);
+    }
+
     let request = request(model);
     let others = WhoCanRequest {
         org: model.org.clone(),
@@ -249,14 +262,43 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     Ok(queries)
 }
 
+/// The user whose store must be read before the request is sent.
+fn user_without_store(model: &Model) -> Option<ObjectId> {
+    let Explain { question, seeks_store, .. } = &model.explain;
+    let user = question.subject.strip_prefix("user:")?.parse().ok()?;
+
+    (*seeks_store && question.context.place.is_none())
+        .then_some(ObjectId::User(model.org.clone()?, user))
+}
+
+/// Asks about someone who works at one store at that store.
+fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    if key != USER {
+        return (BLANK.respond)(model, key, read, result);
+    }
+
+    let is_awaited =
+        matches!(read, Read::Get(id, _) if user_without_store(model).as_ref() == Some(id));
+    if is_awaited
+        && let Ok(Response::Get(GetReply { item: Item::User { user }, .. })) = result
+        && let [store @ Place::Store(_)] = user.more().places.as_slice()
+    {
+        model.explain.question.context.place = Some(store.to_string());
+    }
+    model.explain.seeks_store &= !is_awaited;
+}
+
 fn awaits(model: &Model) -> Option<QueryKey> {
     if !model.explain.is_asked() {
         return None;
     }
+    if user_without_store(model).is_some() {
+        return Some(USER);
+    }
     if reply(model).is_none() {
         return Some(ANSWER);
     }
-    is_loading_past(model).then_some(PAST)
+    is_loading_past(model).then_some(PAST).or_else(|| limit::awaited(model))
 }
 
 fn is_loading_past(model: &Model) -> bool {
@@ -306,7 +348,7 @@ fn history(model: &Model) -> Option<&DecisionHistoryReply> {
 
 fn remedies(model: &Model) -> &[Remedy] {
     // A fix for the request without its values would grant far more than the failed test withheld.
-    if limit::failure(model).is_some() {
+    if limit::failure(model).is_some() || !limit::open_conditions(model).is_empty() {
         return &[];
     }
     let explanation = reply(model).and_then(|reply| reply.explanation.as_ref());
@@ -416,6 +458,12 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     let is_till = subject.contains('/') && !subject.contains(':');
     let subject = if is_till { format!("till:{subject}") } else { subject.to_owned() };
     Subject::parse(&subject)?;
+
+    // An action may be spelt as in its rule.
+    let (action, resource) = match action.split_once('/') {
+        Some((entity, action)) if resource.is_empty() => (action, entity),
+        _ => (action, resource),
+    };
     if action.is_empty() || resource.is_empty() {
         let example = "such as `GET` and `/v2/customers/42`";
         return Err(format!("an action and a resource are required, {example}"));
@@ -430,18 +478,21 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
         (action.to_owned(), resource.to_owned())
     };
     let mut question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
-    if question.subject == model.explain.question.subject {
+    let is_new = question.subject != model.explain.question.subject || model.explain.seeks_store;
+    if !is_new {
         question.context = model.explain.question.context.clone();
     }
     ask(model, question);
+    model.explain.seeks_store = is_new;
     Ok(())
 }
 
 fn ask(model: &mut Model, question: CheckRequest) {
-    for key in [ANSWER, HISTORY_SINCE] {
+    for key in [USER, ANSWER, HISTORY_SINCE] {
         model.requests.forget(key);
     }
     model.cursors.remove(&View::Explain);
     model.explain.question = question;
     model.explain.denial = None;
+    model.explain.seeks_store = false;
 }

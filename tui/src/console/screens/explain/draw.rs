@@ -8,8 +8,8 @@ use bailiwick_rpc::api::{CheckReply, CheckRequest, ExplainReply};
 use ratatui::style::Style;
 
 use super::{
-    ANSWER, HISTORY_SINCE, OTHERS, PAST, describe_access, history, is_loading_past, limit,
-    past_reply, remedies, reply,
+    ANSWER, HISTORY_SINCE, OTHERS, PAST, describe_access, history, limit, past_reply, remedies,
+    reply,
 };
 use crate::cli::check::freshness;
 use crate::console::reasons;
@@ -29,7 +29,7 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         (Some(error), _) => {
             canvas.centered(inner, &format!("✗ {error}"), theme.bad, "Press e to edit the request.")
         }
-        (None, Some(current)) if !is_loading_past(model) => {
+        (None, Some(current)) if super::awaits(model).is_none() => {
             draw_answer(model, canvas, padded(inner, 2), current)
         }
         _ if model.explain.is_asked() => canvas.centered(inner, "Loading…", theme.dim, ""),
@@ -58,6 +58,13 @@ fn draw_answer(model: &Model, canvas: &mut Canvas<'_>, area: Rect, current: &Exp
     let mut sheet = Sheet::new(area.width);
     if limit::failure(model).is_some() {
         limit::add_failure(model, &mut sheet);
+        limit::add_limits(model, &mut sheet);
+        return sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
+    }
+
+    let conditions = limit::open_conditions(model);
+    if !conditions.is_empty() {
+        limit::add_conditions(model, &mut sheet, &conditions);
         limit::add_limits(model, &mut sheet);
         return sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
     }

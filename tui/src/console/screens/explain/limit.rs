@@ -8,14 +8,17 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::action_resource::{ActionResource, failed_rule, failed_test};
 use bailiwick_policy::condition::{Property, RuleTest, Test, Value, split_tests};
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::model::access_rule::RuleAction;
 use bailiwick_policy::report::actions::ActionRight;
 use bailiwick_policy::report::holders::Holder;
 use bailiwick_policy::report::limit::Limit;
-use bailiwick_rpc::api::{CheckRequest, Denial, HoldersReply, HoldersRequest};
+use bailiwick_rpc::api::{CheckReply, CheckRequest, Denial, HoldersReply, HoldersRequest};
 use bailiwick_rpc::call::ActionsRequest;
 
 use crate::cli::args::parse_amount;
+use crate::console::abilities;
 use crate::console::effect::Effects;
 use crate::console::screens::answers::sheet::Sheet;
 use crate::console::screens::limits;
@@ -69,6 +72,13 @@ pub(super) fn queries(model: &Model) -> Vec<Query> {
     queries
 }
 
+/// A denial is not shown before the limits are known, since they may turn it into "Yes, if".
+pub(super) fn awaited(model: &Model) -> Option<QueryKey> {
+    let is_known = loaded_rights(model).is_some() || model.requests.error(LIMITS).is_some();
+
+    (asked_action(model).is_some() && !is_known).then_some(LIMITS)
+}
+
 /// The recorded denial that is being explained, if a test caused it, and that test.
 pub(super) fn failure(model: &Model) -> Option<(&Denial, &str)> {
     let denial = model.explain.denial.as_ref().filter(|_| !model.explain.as_if)?;
@@ -88,6 +98,45 @@ pub(super) fn prose(model: &Model) -> Vec<TextLine> {
     let denied = format!("✗ {} could not {action} {entity}{place}", denial.subject);
     let cause = format!("  The request failed \"{}\"{rule}, {age}.", Limit::of_conditions(test));
     vec![(denied, model.theme.bad), (cause, model.theme.text)]
+}
+
+/// If the request was denied only for lack of values: what each of the subject's limits still
+/// requires. The subject's other limits are exceeded by the values that it has.
+pub(super) fn open_conditions(model: &Model) -> Vec<Limit> {
+    let explain = &model.explain;
+    let is_present = !explain.as_if && explain.past_revision().is_none();
+    let reply = super::reply(model).filter(|it| is_present && depends_on_values(&it.reply));
+    let Some((_, asked)) = reply.zip(asked_action(model)) else { return Vec::new() };
+
+    let clauses = own_rights(model).into_iter().filter_map(clause);
+    let open = clauses.filter_map(|clause| clause.narrow(|test| test.result(&asked.properties)));
+    open.filter(|it| !it.tests.is_empty()).map(|it| Limit::of_tests(&it.tests)).collect()
+}
+
+/// A suspended user or a closed store is denied whatever the values are.
+fn depends_on_values(reply: &CheckReply) -> bool {
+    matches!(
+        DecisionReason::from_code(reply.reason_and_detail().0),
+        Some(
+            DecisionReason::ConditionFailed
+                | DecisionReason::Access(
+                    Reason::ScopeMissing | Reason::OutOfScope | Reason::NotOwner
+                )
+        )
+    )
+}
+
+/// Answers with the conditions under which the subject may act.
+pub(super) fn add_conditions(model: &Model, sheet: &mut Sheet, conditions: &[Limit]) {
+    let theme = &model.theme;
+    for (at, limit) in conditions.iter().enumerate() {
+        let start = if at == 0 { "✓ Yes, if" } else { "   or if" };
+        sheet.line(format!("{start}: {limit}"), theme.good);
+    }
+
+    if has_amount(model).is_ok() {
+        sheet.line("  Press enter to try an amount.", theme.dim);
+    }
 }
 
 pub(super) fn has_amount(model: &Model) -> Result<(), &'static str> {
@@ -128,12 +177,17 @@ pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
         sheet.line(line, style);
     }
 
+    if abilities::is_staff(model) {
+        return;
+    }
+
     sheet.heading(theme, &format!("Who else can do it{of_amount}{here}"));
     add_holders(model, sheet, HOLDERS, &model.explain.question.resource, amount.is_some());
 
     let others = other_actions(model);
     for (key, other) in OTHER_HOLDERS.into_iter().zip(&others) {
         let ActionResource { entity, action, .. } = other;
+        let of_amount = if other.properties.iter().next().is_some() { &of_amount } else { "" };
         sheet.heading(theme, &format!("Who can do {entity}/{action}{of_amount}{here}"));
         add_holders(model, sheet, key, &other.to_string(), amount.is_some());
     }
@@ -146,7 +200,8 @@ pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
 /// as an override, so those that the subject lacks come first.
 fn other_actions(model: &Model) -> Vec<ActionResource> {
     let is_denied = failure(model).is_some()
-        || super::reply(model).is_some_and(|it| it.reply.decision == "deny");
+        || (super::reply(model).is_some_and(|it| it.reply.decision == "deny")
+            && open_conditions(model).is_empty());
     let Some(asked) = asked_action(model).filter(|_| is_denied) else { return Vec::new() };
 
     let groups = limits::matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups);
@@ -155,9 +210,22 @@ fn other_actions(model: &Model) -> Vec<ActionResource> {
     others.retain(|it| *it.entity == *asked.entity && *it.action != *asked.action);
     others.sort_by_key(|other| all_rights(model).iter().any(|own| own.rule_action() == *other));
 
-    let request =
-        |it: RuleAction| ActionResource { action: it.action.to_string(), ..asked.clone() };
-    others.into_iter().map(request).collect()
+    others.iter().map(|other| with_tested_values(model, &asked, other)).collect()
+}
+
+/// A request for another action. It is refused if it has a value that no limit of that one tests.
+fn with_tested_values(model: &Model, asked: &ActionResource, other: &RuleAction) -> ActionResource {
+    let groups = limits::matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups);
+    let rights = groups.flat_map(|it| &it.rights).filter(|it| it.rule_action() == *other);
+    let tests = Vec::from_iter(rights.filter_map(clause).flat_map(|it| it.tests));
+
+    let mut request = ActionResource::new(asked.entity.as_str(), &other.action);
+    for (property, value) in asked.properties.iter() {
+        if tests.iter().any(|test| test.property() == Some(&property)) {
+            request.properties.insert(property, value.clone());
+        }
+    }
+    request
 }
 
 /// Words a limit, and says whether the tried amount is within it.
@@ -277,14 +345,18 @@ fn own_rights(model: &Model) -> Vec<&ActionRight> {
 
 /// The subject's rules and rows at the request's place.
 fn all_rights(model: &Model) -> &[ActionRight] {
+    loaded_rights(model).unwrap_or_default()
+}
+
+fn loaded_rights(model: &Model) -> Option<&[ActionRight]> {
     let question = &model.explain.question;
     match model.requests.reply(LIMITS) {
         Some((Read::Actions(request), Response::Actions(rights)))
             if request.subject == question.subject && request.place == question.context.place =>
         {
-            rights
+            Some(rights)
         }
-        _other => &[],
+        _other => None,
     }
 }
 
