@@ -25,7 +25,7 @@ pub fn try_list(
     if *inner == List::Users {
         let selector: UserSelector = text.parse()?;
         let Some(org) = org else { return Ok(Window::default()) };
-        let matcher = UserMatcher::new(&sight.state, org, &selector);
+        let matcher = UserMatcher::new(&sight, org, &selector);
         return Ok(list_users(&sight, org, query, limit, |user| matcher.matches(user)));
     }
     let selector: Selector = text.parse()?;

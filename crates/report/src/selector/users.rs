@@ -1,19 +1,24 @@
 //! Selectors of users, such as `zone:north set:"Store manager" !status:suspended`.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
 use bailiwick_decide::authority::out_of_reach::inactive_sets;
+use bailiwick_decide::authority::visibility::Sight;
 use bailiwick_model::codec::encode_selector;
+use bailiwick_model::ids::{SetId, UserGroupId};
 use bailiwick_model::name::{abbreviate, fold, has_words, search_form};
-use bailiwick_model::object::{User, UserType};
+use bailiwick_model::object::{Membership, SetGrant, User, UserType};
 use bailiwick_model::place::{Place, PlaceLevel};
 use bailiwick_model::report::list::List;
 use bailiwick_model::selector::parse::Grammar;
 use bailiwick_model::selector::pattern::Pattern;
 use bailiwick_model::selector::{SelectorError, Term, parse};
 use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::temporary_places::has_time_left;
 
 /// Conditions that a user must all meet. There is at least one.
 #[derive(Clone, Debug)]
@@ -25,8 +30,8 @@ pub struct UserSelector {
 
 #[derive(Clone, Debug)]
 enum Condition {
-    /// Text that the user's ID, name, address, places or sets contain, or the user's status. Has
-    /// the user type that the text names, if any.
+    /// Text that the user's ID, name, address, places, groups or sets contain, or the user's
+    /// status. Has the user type that the text names, if any.
     Text(String, Option<UserType>),
     Status(Vec<bool>),
     /// One of the user's places lies in a matching place, of one level or any.
@@ -136,40 +141,85 @@ impl Grammar for Condition {
 pub(crate) struct UserMatcher<'a> {
     state: &'a State,
     org: &'a OrgState,
-    /// Each term, with the zones and concepts that it matches.
-    terms: Vec<(&'a Term<Condition>, Vec<Place>)>,
+    sight: &'a Sight<'a>,
+    terms: Vec<(&'a Term<Condition>, Resolved)>,
+}
+
+/// What a term matches among the objects that many users share.
+#[derive(Default)]
+struct Resolved {
+    /// The zones and concepts that a place key matches.
+    trees: Vec<Place>,
+    /// The permission sets and the user groups whose IDs or names contain a text.
+    sets: BTreeSet<SetId>,
+    groups: BTreeSet<UserGroupId>,
+    /// Whether a user group has one of `sets`.
+    is_inherited: bool,
+    /// Whether the code or the name of a place contains the text, for those tested so far.
+    #[expect(clippy::disallowed_types, reason = "it is never iterated")]
+    places: RefCell<std::collections::HashMap<Place, bool>>,
 }
 
 impl<'a> UserMatcher<'a> {
-    pub fn new(state: &'a State, org: &'a OrgState, selector: &'a UserSelector) -> Self {
-        let trees = |term: &'a Term<Condition>| {
-            let Condition::Within(level, patterns) = &term.condition else {
-                return (term, Vec::new());
-            };
-            let zones = org.zones.keys().cloned().map(Place::Zone);
-            let all = zones.chain(org.concepts.keys().cloned().map(Place::Concept));
-            (term, all.filter(|place| is_named(place, *level, patterns)).collect())
+    pub fn new(sight: &'a Sight<'a>, org: &'a OrgState, selector: &'a UserSelector) -> Self {
+        let mut matcher = Self { state: &sight.state, org, sight, terms: Vec::new() };
+
+        let resolved = selector.terms.iter().map(|term| (term, matcher.resolve(&term.condition)));
+        matcher.terms = resolved.collect();
+        matcher
+    }
+
+    fn resolve(&self, condition: &Condition) -> Resolved {
+        match condition {
+            Condition::Within(level, patterns) => {
+                let zones = self.org.zones.keys().cloned().map(Place::Zone);
+                let all = zones.chain(self.org.concepts.keys().cloned().map(Place::Concept));
+                let trees = all.filter(|place| is_named(place, *level, patterns)).collect();
+                Resolved { trees, ..Resolved::default() }
+            }
+            Condition::Text(text, _) => self.resolve_text(text),
+            Condition::Status(_) | Condition::Field(..) => Resolved::default(),
+        }
+    }
+
+    fn resolve_text(&self, text: &str) -> Resolved {
+        let org = self.org;
+        let is_found = |field, id: &str| {
+            contains(id, text) || self.name(field, id).is_some_and(|name| contains(name, text))
         };
-        Self { state, org, terms: selector.terms.iter().map(trees).collect() }
+
+        let inherited = org.attachments.all_group_sets().flat_map(|(_, grants)| grants);
+        let inherited = Vec::from_iter(inherited.map(|grant| &grant.set));
+        let assigned = org.set_users.keys().chain(inherited.iter().copied());
+        let sets =
+            BTreeSet::from_iter(assigned.filter(|id| is_found(Field::Set, id.as_str())).cloned());
+        let groups = org.user_groups.keys().filter(|id| is_found(Field::Group, id.as_str()));
+
+        Resolved {
+            is_inherited: inherited.iter().any(|set| sets.contains(*set)),
+            sets,
+            groups: groups.cloned().collect(),
+            ..Resolved::default()
+        }
     }
 
     pub fn matches(&self, user: &User) -> bool {
         self.terms
             .iter()
-            .all(|(term, trees)| self.passes(&term.condition, trees, user) != term.is_negated)
+            .all(|(term, resolved)| self.passes(&term.condition, resolved, user) != term.is_negated)
     }
 
-    fn passes(&self, condition: &Condition, trees: &[Place], user: &User) -> bool {
+    fn passes(&self, condition: &Condition, resolved: &Resolved, user: &User) -> bool {
         match condition {
             Condition::Text(text, user_type) => {
-                self.has_text(user, text)
+                self.has_text(user, text, resolved)
                     || *user_type == Some(user.user_type)
                     || text == if user.active { "active" } else { "suspended" }
             }
             Condition::Status(all) => all.contains(&user.active),
             Condition::Within(level, patterns) => user.more().places.iter().any(|own| {
                 is_named(own, *level, patterns)
-                    || trees.iter().any(|tree| tree.covers(self.org, own))
+                    || resolved.trees.iter().any(|tree| tree.covers(self.org, own))
             }),
             Condition::Field(field, patterns) => {
                 let values = self.values(*field, user);
@@ -197,16 +247,41 @@ impl<'a> UserMatcher<'a> {
     }
 
     /// Copies no values, because a search tests every user after each typed character.
-    fn has_text(&self, user: &User, text: &str) -> bool {
+    fn has_text(&self, user: &User, text: &str, resolved: &Resolved) -> bool {
         let more = user.more();
-        let has = |value: &str| has_words(value, text) && search_form(value).contains(text);
-        let set_has = |id: &str| has(id) || self.name(Field::Set, id).is_some_and(has);
+        let is_set = |grant: &SetGrant| resolved.sets.contains(&grant.set);
+        let is_group = |it: &Membership| {
+            resolved.groups.contains(&it.group) && has_time_left(it.bounds, self.state.clock)
+        };
 
-        has(user.id.as_str())
-            || has(user.name.as_str())
-            || more.email.as_deref().is_some_and(has)
-            || more.places.iter().any(|place| has(place.code()))
-            || self.org.sets_of(user).any(|held| set_has(held.grant.set.as_str()))
+        contains(user.id.as_str(), text)
+            || contains(user.name.as_str(), text)
+            || more.email.as_deref().is_some_and(|email| contains(email, text))
+            || more.places.iter().any(|place| self.place_has_text(place, text, resolved))
+            || more.groups.iter().any(is_group)
+            || more.sets.iter().any(is_set)
+            || (resolved.is_inherited && self.org.sets_of(user).any(|held| is_set(held.grant)))
+    }
+
+    fn place_has_text(&self, place: &Place, text: &str, resolved: &Resolved) -> bool {
+        if let Some(is_found) = resolved.places.borrow().get(place) {
+            return *is_found;
+        }
+
+        let org = self.org;
+        let name = match place {
+            Place::Org => None,
+            Place::Zone(code) => org.zones.get(code).map(|it| &it.name),
+            Place::Concept(code) => org.concepts.get(code).map(|it| &it.name),
+            Place::Store(code) => {
+                org.stores.get(code).filter(|_| self.sight.sees_store(code)).map(|it| &it.name)
+            }
+        };
+        let is_found =
+            contains(place.code(), text) || name.is_some_and(|name| contains(name.as_str(), text));
+
+        resolved.places.borrow_mut().insert(place.clone(), is_found);
+        is_found
     }
 
     /// The values of a field, each with its display name if it has one.
@@ -249,6 +324,10 @@ impl<'a> UserMatcher<'a> {
         };
         name.map(|name| name.as_str())
     }
+}
+
+fn contains(value: &str, text: &str) -> bool {
+    has_words(value, text) && search_form(value).contains(text)
 }
 
 /// Whether a pattern matches a place's code, or its full form such as `zone:north`.
