@@ -35,16 +35,17 @@ pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
     warnings
 }
 
-/// The query for the selected follower, unless it is current or has no copy.
+/// The query for the selected follower, if it has a copy. One that has just been cut off still
+/// counts as reachable, so only its copy shows a missed change.
 pub(super) fn query(model: &Model, row: &FollowerRow) -> Option<Query> {
-    (!row.is_reachable() && row.contact.is_some())
-        .then(|| Query::read(SELECTED, read(model, row), Fresh::OnChange))
+    row.contact.is_some().then(|| Query::read(SELECTED, read(model, row), Fresh::Every(REFRESH_MS)))
 }
 
 /// Describes the copy of the selected follower.
 pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
     let theme = &model.theme;
-    if row.is_reachable() {
+    let copy = reply(model, row).and_then(|it| it.copy.as_ref());
+    if row.is_reachable() && copy.is_some_and(|copy| copy.missed_total == 0) {
         return vec![("✓ The shop receives changes at once.".to_owned(), theme.good)];
     }
     if row.contact.is_none() && silent_nodes(model).is_empty() {
