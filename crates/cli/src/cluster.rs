@@ -9,9 +9,12 @@ pub(crate) mod upgrade;
 use std::collections::BTreeSet;
 
 use bailiwick_admin::results::cluster::NodeBuild;
+use bailiwick_admin::results::time::Timestamp;
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::moment::moment;
 use bailiwick_rpc::api::{ClusterStatus, ClusterVersion, NodeStatus, VersionReport};
-use bailiwick_rpc::call::{StatusRequest, VersionsRequest};
-use futures::future::try_join;
+use bailiwick_rpc::call::{LastBackupRequest, StatusRequest, VersionsRequest};
+use futures::future::try_join3;
 use indicatif::HumanCount;
 use serde::Serialize;
 
@@ -73,6 +76,9 @@ pub(crate) struct StatusView {
     /// Older nodes do not offer this report, and the status is useful without it.
     #[serde(skip)]
     versions: Result<VersionReport, CallError>,
+    /// `None` unless the node tells the caller.
+    #[serde(skip)]
+    last_backup: Option<Option<Tick>>,
     #[serde(skip)]
     show_hashes: bool,
 }
@@ -84,6 +90,8 @@ struct StatusRecord {
     cluster_version: Option<ClusterVersion>,
     nodes: Vec<NodeRecord>,
     quorum: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_backup: Option<Timestamp>,
 }
 
 #[derive(Serialize)]
@@ -111,15 +119,21 @@ impl From<StatusView> for StatusRecord {
             NodeRecord { name, status, build }
         };
         let nodes = nodes.into_iter().map(record).collect();
-        Self { answered_by, cluster_version: versions::cluster_version(report), nodes, quorum }
+        let last_backup = view.last_backup.flatten().map(Timestamp::from);
+        let cluster_version = versions::cluster_version(report);
+        Self { answered_by, cluster_version, nodes, quorum, last_backup }
     }
 }
 
 /// Reads the status and the build of every node.
 pub(crate) async fn status(context: &Context<'_>, hashes: bool) -> Result<StatusView, CliError> {
     let versions = async { Ok(context.api.call(VersionsRequest::new()).await) };
-    match try_join(context.api.call(StatusRequest::new(hashes)), versions).await {
-        Ok((status, versions)) => Ok(StatusView { status, versions, show_hashes: hashes }),
+    let backup = async { Ok(context.api.call(LastBackupRequest::new()).await.ok()) };
+
+    match try_join3(context.api.call(StatusRequest::new(hashes)), versions, backup).await {
+        Ok((status, versions, last_backup)) => {
+            Ok(StatusView { status, versions, last_backup, show_hashes: hashes })
+        }
         Err(error) if error.is_temporary() => Err(CliError::Local(format!(
             "{error}: check that the nodes are running and that the addresses in --nodes or the \
              profile are correct"
@@ -153,6 +167,10 @@ impl Render for StatusView {
         text.table(&columns, self.status.nodes.iter().map(named_row));
         text.lines(lines(&self.status, self.show_hashes));
         text.lines(versions::status_lines(self.versions.as_ref()));
+        text.lines(self.last_backup.map(|time| match time {
+            Some(time) => format!("last backup: {}", moment(time)),
+            None => "last backup: none".to_owned(),
+        }));
         text.line(format!("answered by node {}", self.status.answered_by));
     }
 

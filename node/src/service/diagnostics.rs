@@ -1,8 +1,9 @@
-//! Collects the settings and the metrics of the members, for `cluster report`.
+//! Collects the settings and the metrics of the members, and the time of the last backup.
 
 use std::time::Duration;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::ids::Tick;
 use bailiwick_rpc::call::NodeDiagnostics;
 use bailiwick_rpc::identity::CallerIdentity;
 
@@ -19,6 +20,15 @@ impl Service {
     /// Records the settings in force. They name the files of keys, and hold no secret themselves.
     pub fn set_settings(&self, toml: String) {
         *self.0.settings.lock() = toml;
+    }
+
+    /// When the last backup succeeded, as this member was told.
+    pub async fn last_backup(&self, caller: &CallerIdentity) -> Result<Option<Tick>, Error> {
+        let access = Access::Operator("read the time of the last backup");
+        let cx = self.admit(caller, access, 0).await?;
+
+        let seconds = cx.service.cluster.counters().last_backup_seconds;
+        Ok((seconds > 0).then(|| Tick(seconds.saturating_mul(1_000))))
     }
 
     /// The diagnostics of every member that answers, also without a quorum.

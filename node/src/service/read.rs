@@ -104,6 +104,7 @@ impl Service {
         serve!(CheckRequest, |request| self.check(caller, request, deadline));
         serve!(DiagnosticsRequest, |_| self.diagnostics(caller));
         serve!(ExplainRequest, |request| self.explain(caller, request.check, deadline));
+        serve!(LastBackupRequest, |_| self.last_backup(caller));
         serve!(MemberRef, |member| self.member(caller, member));
         serve!(StatusRequest, |request| self.cluster_status(caller, request.hashes));
         serve!(VerifyAuditRequest, |_| self.verify_audit(caller));

@@ -85,6 +85,9 @@ requests! {
     LintRequest { org: Option<OrgCode> }
     /// Counts the permitted users at the caller's places whom the caller does not see.
     HiddenHoldersRequest { holders: HoldersRequest }
+    /// Returns when a client last confirmed that it had stored a complete backup.
+    #[derive(Default)]
+    LastBackupRequest {}
     /// Reads a window of a list.
     ListRequest { query: ListQuery, at: At }
     /// Lists what awaits people's attention, including what is due or expires within `ahead_ms`.

@@ -21,6 +21,7 @@ use crate::console::widgets::chart::{Frame, traffic_charts};
 
 const TRAFFIC: QueryKey = QueryKey::Data(View::Cluster, 0);
 const VERSIONS: QueryKey = QueryKey::Data(View::Cluster, 1);
+const LAST_BACKUP: QueryKey = QueryKey::Data(View::Cluster, 2);
 /// Milliseconds between reads of the builds, which change only when a node restarts.
 const VERSIONS_EVERY_MS: u64 = 5_000;
 /// Milliseconds between reads of the traffic.
@@ -212,7 +213,8 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
         return Ok(Vec::new());
     }
     let versions = Query::read(VERSIONS, Read::Versions, Fresh::Every(VERSIONS_EVERY_MS));
-    Ok(vec![traffic_query(TRAFFIC, None), versions])
+    let backup = Query::read(LAST_BACKUP, Read::LastBackup, Fresh::Every(VERSIONS_EVERY_MS));
+    Ok(vec![traffic_query(TRAFFIC, None), versions, backup])
 }
 
 /// The query for the traffic of an org, or of all orgs.
@@ -369,6 +371,15 @@ fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
         (true, text) => lines.push((format!("✗ {text}"), theme.bad)),
         (false, text) if !text.is_empty() => lines.push((text, theme.dim)),
         (false, _) => {}
+    }
+    if let Some((_, Response::LastBackup(time))) = model.requests.reply(LAST_BACKUP) {
+        lines.push(match time {
+            Some(time) => (format!("Last backup: {}", ago(model.wall_ms, time.0)), theme.dim),
+            None => (
+                "▲ No backup is recorded: see `bailiwick cluster backup --help`".to_owned(),
+                theme.warn,
+            ),
+        });
     }
     if let Some(report) = report(model) {
         lines.extend(versions::advice(report).map(|advice| (format!("▲ {advice}"), theme.warn)));
