@@ -46,8 +46,11 @@ pub const MOVE: Binding = Binding::change(
     "move-stores",
     "m",
     "Move",
-    "Move the marked or selected stores to another zone",
-    |model, _| Picker::open_for_row(model, "Select the destination zone", View::Zones, move_to),
+    "Move the marked or selected stores to another zone, or the till to another store",
+    |model, _| match model.item() {
+        Some(Item::Till { .. }) => super::places::move_till(model),
+        _ => Picker::open_for_row(model, "Select the destination zone", View::Zones, move_to),
+    },
 )
 .when(has_stores);
 

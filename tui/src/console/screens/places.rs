@@ -124,20 +124,24 @@ pub fn new_till(model: &mut Model, start: &str) {
     Form::command("New till", note, &["till", "create"], lines, build).open(model);
 }
 
-fn edit_till(model: &mut Model) {
-    let words = ["till", "edit", IT];
-    edit(
-        model,
-        "Leave the name empty to clear it.",
-        &words,
-        [(fields::NAME, "name")],
-        |id, [name]| Ok(Subcommand::Till(TillVerb::Edit { id, name: name.required()? })),
-    );
+pub fn edit_till(model: &mut Model) {
+    let Some(till) = model.item() else { return };
+    let name = typed(till, "name");
+    let build = |id, [name]: [FormEntry; 1]| {
+        Ok(Subcommand::Till(TillVerb::Edit { id, name: name.required()? }))
+    };
+
+    let note = "Leave the name empty to clear it.";
+    let form =
+        form_about(till, "Edit", note, &["till", "edit", IT], [(fields::NAME, &name)], build);
+    Form { only_changed: true, ..form }.open(model);
 }
 
-fn move_till(model: &mut Model) {
+pub fn move_till(model: &mut Model) {
+    let Some(till) = model.item() else { return };
+    let build =
+        |id, [to]: [FormEntry; 1]| Ok(Subcommand::Till(TillVerb::Move { id, to: to.required()? }));
+
     let note = "Enter the code of the destination store.";
-    fill(model, "Move", note, &["till", "move", IT], [(TO_STORE, "")], |id, [to]| {
-        Ok(Subcommand::Till(TillVerb::Move { id, to: to.required()? }))
-    });
+    form_about(till, "Move", note, &["till", "move", IT], [(TO_STORE, "")], build).open(model);
 }

@@ -7,7 +7,7 @@ use bailiwick_policy::object::Store;
 use super::allocate::{ALLOCATE, INHERIT, MOVE, OBSERVE, group_cells};
 use super::labels;
 use super::marks::{self, MARK, MARK_ALL, MARKS_MAX, RANGE, UNMARK};
-use super::places::new_till;
+use super::places::{edit_till, new_till};
 use super::prelude::*;
 use crate::cli::args::{BreakGlass, StoreFields, StoreVerb};
 use crate::console::effect::Effects;
@@ -118,7 +118,7 @@ const KEYS: &[Binding] = &[
         "edit",
         "e",
         "Edit",
-        "Edit name, places, IDs, currency, language and time zone",
+        "Edit name, places, IDs, currency and time zone (on the Tills tab: the till)",
         EDIT.run,
     ),
     MARK_ALL,
@@ -343,6 +343,10 @@ fn new_store(model: &mut Model) {
 }
 
 fn edit_store(model: &mut Model) {
+    if pane(model) == TILLS_PANE {
+        return edit_till(model);
+    }
+
     let note = "Empty a field to clear its value.";
     let lines = [
         (fields::NAME, "name"),

@@ -88,7 +88,8 @@ pub fn edit<const N: usize>(
     Form { only_changed: true, ..form_about(item, "Edit", note, words, lines, build) }.open(model);
 }
 
-fn form_about<const N: usize, I: Into<Invocation>>(
+/// A form about a record. `build` also receives the record's key.
+pub fn form_about<const N: usize, I: Into<Invocation>>(
     item: &Item,
     title: &str,
     note: &'static str,
