@@ -1,6 +1,9 @@
 //! Stores: the list in which they are marked and allocated, and each store's record.
 
+use std::collections::BTreeSet;
+
 use bailiwick_policy::ids::StoreCode;
+use bailiwick_policy::impact::among;
 use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::Store;
 
@@ -244,6 +247,7 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let marks = model.marks(View::Allocate).len();
     let hidden = marks_hidden(model);
+    let unknown = unknown_codes(model);
     let staged: usize = model
         .stage
         .commands()
@@ -258,9 +262,11 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             format!("● {} marked", count(marks as u64))
         }),
         (hidden > 0).then(|| format!("{} hidden by the filter", count(hidden as u64))),
+        (!unknown.is_empty())
+            .then(|| format!("▲ no store: {}", among(&unknown, unknown.len() as u64))),
         (staged > 0).then(|| format!("{} staged", count(staged as u64))),
     ];
-    let style = if hidden > 0 {
+    let style = if hidden > 0 || !unknown.is_empty() {
         theme.warn
     } else if marks > 0 {
         theme.marked
@@ -269,6 +275,19 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     };
     let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
     canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
+}
+
+/// The codes of a pasted column that match no store.
+fn unknown_codes(model: &Model) -> Vec<&str> {
+    let codes = model.filter_text(View::Allocate).strip_prefix("store:").unwrap_or_default();
+    let is_plain = |code: &str| code.parse::<StoreCode>().is_ok() && !code.contains("..");
+    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0)).filter(|list| list.is_whole());
+    let Some(list) = list.filter(|_| codes.contains(',') && codes.split(',').all(is_plain)) else {
+        return Vec::new();
+    };
+
+    let listed = BTreeSet::from_iter(list.rows.iter().map(|row| search_form(&row.key())));
+    codes.split(',').filter(|code| !listed.contains(&search_form(code))).collect()
 }
 
 /// Marks a closed store, because a narrow terminal has no room for the status.
