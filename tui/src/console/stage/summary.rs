@@ -1,5 +1,7 @@
 //! The text of a preview: who gains and loses access, the warnings, and the changed objects.
 
+use std::collections::BTreeSet;
+
 use bailiwick_policy::access::{Class, Levels};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::entitlements::What;
@@ -169,15 +171,19 @@ fn affected(
     let rows = || impact.rows.iter().filter(|row| endpoints(row) > 0);
     let (stores, tills) = (rows().map(|row| row.stores).sum(), rows().map(|row| row.tills).sum());
     let people = || impact.people.iter().filter(|row| rights(row) > 0);
-    let count: u64 = people().map(|row| row.subjects).sum();
+
+    // Someone whose access changes both now and later is in two rows.
+    let examples = Vec::from_iter(people().flat_map(|row| &row.examples));
+    let distinct = BTreeSet::from_iter(&examples);
+    let repeated = (examples.len() - distinct.len()) as u64;
+    let count = people().map(|row| row.subjects).sum::<u64>().saturating_sub(repeated);
     let mut subjects = Vec::new();
     if stores + tills > 0 {
         subjects.push(stores_and_tills(stores, tills));
     }
     if count > 0 {
-        let examples = || people().flat_map(|row| &row.examples);
         let are_all =
-            |kind| examples().count() as u64 == count && examples().all(|id| id.starts_with(kind));
+            |kind| distinct.len() as u64 == count && distinct.iter().all(|id| id.starts_with(kind));
         subjects.push(if are_all("user:") {
             counted(count, "user")
         } else if are_all("application:") {
