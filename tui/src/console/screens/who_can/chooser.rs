@@ -276,6 +276,10 @@ fn accesses(model: &Model) -> Vec<Entry> {
             if module.offered.has(action) { entries.push(entry) } else { unusual.push(entry) }
         }
     }
+    for (entity, action) in limits::matrix(model, ACTIONS).iter().flat_map(|it| &it.actions) {
+        let resource = ActionResource::new(entity.as_str(), action).to_string();
+        entries.push(access_entry(action.to_string(), resource, "action"));
+    }
     for item in loaded(ENDPOINTS).iter().chain(loaded(SCOPES)) {
         let detail = match item {
             Item::Endpoint { endpoint } => match &endpoint.resource {
@@ -286,10 +290,6 @@ fn accesses(model: &Model) -> Vec<Entry> {
         };
         let access = access_of(item);
         entries.extend(access.map(|(action, resource)| access_entry(action, resource, &detail)));
-    }
-    for (entity, action) in limits::matrix(model, ACTIONS).iter().flat_map(|it| &it.actions) {
-        let resource = ActionResource::new(entity.as_str(), action).to_string();
-        entries.push(access_entry(action.to_string(), resource, "action"));
     }
     entries.extend(unusual);
     entries
