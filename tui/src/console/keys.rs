@@ -313,7 +313,7 @@ pub static EVERYWHERE: &[Binding] = &[
         "matrix",
         "g",
         "",
-        "Open the grants of the selection's effective access group",
+        "Open the grants of the selected store or bundle; elsewhere, go to the first row",
         |model, _| grants::open_in_force(model),
     )
     .offered_if(|model| abilities::may_open(model, View::Groups)),

@@ -27,6 +27,7 @@ use super::prelude::*;
 use super::{access_groups, endpoints};
 use crate::console::effect::Effects;
 use crate::console::keys::Run;
+use crate::console::navigation::edge;
 use crate::console::stage::{Bundle, CellEdit, Cells};
 
 pub const ROWS: QueryKey = QueryKey::Rows(View::Grants, 0);
@@ -345,6 +346,10 @@ pub fn open_in_force(model: &mut Model) {
             open_id(model, ObjectId::Store(till.org.clone(), till.store.clone()))
         }
         Some(item) if bundle_of(&item).is_some() => open_item(model, &item),
+        // Other rows have no grants, so the key is the counterpart of `G`.
+        _ if model.view != View::Home && (model.view.screen().focus)(model) != Focus::Text => {
+            edge(model, true);
+        }
         _ => {
             go(model, View::Grants);
             if model.grants.open.is_none() {
