@@ -101,6 +101,7 @@ fn script(org: &OrgCode, now: Tick) -> Result<Script, BoxError> {
     let staff = staff::generate()?;
     staff::add(&mut script, &staff)?;
     refunds::add(&mut script, &staff)?;
+    staff::add_manager_and_auditor(&mut script)?;
     history::add(&mut script, &staff)?;
     let register = Command::RegisterApplication {
         org: org.clone(),

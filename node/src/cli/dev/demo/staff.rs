@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_policy::authority::rights::AdminModule;
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::UserId;
 use bailiwick_policy::model::memberships::EditMayAssign;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Audience, UserType};
+use bailiwick_policy::permission::{Action, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 
 use super::files;
@@ -172,12 +175,47 @@ fn add_admins(script: &mut Script) -> Result<(), BoxError> {
     Ok(())
 }
 
+/// Adds a store's manager who hires its cashiers, and an auditor.
+pub(super) fn add_manager_and_auditor(script: &mut Script) -> Result<(), BoxError> {
+    let org = script.org.clone();
+    let manager: UserId = "mona.hart".parse()?;
+    let auditor: UserId = "aldo.kemp".parse()?;
+    let store: Place = "store:north-7".parse()?;
+
+    let rows = vec![
+        row(&manager, "Mona Hart", UserType::Admin, &store)?,
+        row(&auditor, "Aldo Kemp", UserType::Standard, &Place::Org)?,
+    ];
+    let view = |it: AdminModule| {
+        Ok(ModuleGrant { module: it.module().parse()?, actions: Action::View.into() })
+    };
+    let read_everything = Command::CreateSet {
+        org: org.clone(),
+        name: "Auditor".parse()?,
+        description: "Reads everything, and changes nothing".into(),
+        grants: AdminModule::ALL.into_iter().map(view).collect::<Result<_, BoxError>>()?,
+        clone_of: None,
+    };
+
+    let commands = vec![
+        Command::PutUsers { org: org.clone(), mode: PutMode::Import, rows },
+        script.assign_sets(&manager, Verb::Add, at(&[STORE_MANAGER, SHOP_FLOOR], &store)),
+        script.add_members("store-managers", vec![manager.clone()], Bounds::ALWAYS),
+        script.add_members("zone-admins", vec![manager], Bounds::ALWAYS),
+        read_everything,
+        script.assign_sets(&auditor, Verb::Add, at(&["auditor"], &Place::Org)),
+    ];
+    let both = Compound { org, commands, attachments: Vec::new() }.into_command();
+    script.push(OWNER, "a manager who hires, and the external auditor", both);
+    Ok(())
+}
+
 fn let_admins_hire(script: &mut Script) -> Result<(), BoxError> {
     let org = script.org.clone();
     let create = Command::CreateUserGroup {
         org: org.clone(),
         name: "Zone admins".parse()?,
-        description: "Hire the cashiers of their zones".into(),
+        description: "Hire the cashiers of their own places".into(),
         audience: Audience::Employee,
     };
 

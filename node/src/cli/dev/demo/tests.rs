@@ -74,7 +74,7 @@ fn demo() -> State {
 fn the_demo_has_the_size_that_its_readme_states() {
     let state = demo();
     let org = &state.orgs[ORG];
-    assert_eq!((org.stores.len(), org.tills.len(), org.users.len()), (215, 674, 213));
+    assert_eq!((org.stores.len(), org.tills.len(), org.users.len()), (215, 674, 215));
     assert_eq!((org.applications.len(), org.proposals.len()), (5, 3));
     assert_eq!((org.rules.len(), org.hours.len()), (5, 2));
     assert_eq!(org.attachments.all_placed_memberships().count(), 1);
