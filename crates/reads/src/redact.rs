@@ -51,8 +51,14 @@ pub(super) fn impact(viewer: &Viewer, state: &State, impact: &mut Impact) {
         Ok(Place::Org) => true,
         Ok(Place::Store(_)) | Err(_) => sees(name),
     };
+    // A new user comes from the caller's own command.
+    let is_new_user = |name: &str| {
+        let id = name.strip_prefix("user:").and_then(|id| id.parse().ok());
+        id.is_some_and(|id| state.get(&ObjectId::User(org.clone(), id)).is_none())
+    };
+
     for row in &mut impact.people {
-        row.examples.retain(|name| sees(name));
+        row.examples.retain(|name| sees(name) || is_new_user(name));
     }
     for row in &mut impact.rows {
         row.examples.retain(|store| sees(&format!("store:{store}")));
