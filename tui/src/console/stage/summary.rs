@@ -1,6 +1,6 @@
 //! The text of a preview: who gains and loses access, the warnings, and the changed objects.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::access::{Class, Levels};
 use bailiwick_policy::command::Command;
@@ -219,14 +219,18 @@ pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
     }
     let mut people: Vec<&PeopleRow> = impact.people.iter().collect();
     people.sort_by_key(|row| row.lost == 0);
-    for row in people.iter().take(most) {
-        lines.extend(people_lines(theme, row, is_full));
+    let people =
+        if is_full { people.into_iter().map(|row| vec![row]).collect() } else { alike(people) };
+    for rows in people.iter().take(most) {
+        let Some((first, others)) = rows.split_first() else { continue };
+        lines.extend(people_lines(theme, first, is_full));
+        lines.extend(likewise(others).map(|line| (line, theme.text)));
     }
     let rest = rows.iter().skip(most).map(|row| row.stores).sum::<u64>();
     if rest > 0 {
         lines.push((format!("and {}", counted(rest, "more store")), theme.dim));
     }
-    let rest = people.iter().skip(most).map(|row| row.subjects).sum::<u64>();
+    let rest = people.iter().skip(most).flatten().map(|row| row.subjects).sum::<u64>();
     if rest > 0 {
         lines.push((format!("and {rest} more among users and applications"), theme.dim));
     }
@@ -237,6 +241,32 @@ pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
         lines.extend(only.lines().into_iter().map(|line| (line, style)));
     }
     lines
+}
+
+/// Groups the rows that gain and lose the same rights, at whatever places.
+fn alike(rows: Vec<&PeopleRow>) -> Vec<Vec<&PeopleRow>> {
+    let mut groups: Vec<Vec<&PeopleRow>> = Vec::new();
+    let mut positions = BTreeMap::new();
+
+    for row in rows {
+        let rights = [&row.lost_examples, &row.gained_examples]
+            .map(|all| Vec::from_iter(all.iter().map(|right| &right.what)));
+        let key = (&row.org, row.later, row.lost, row.gained, rights);
+
+        let position = *positions.entry(key).or_insert(groups.len());
+        match groups.get_mut(position) {
+            Some(group) => group.push(row),
+            None => groups.push(vec![row]),
+        }
+    }
+    groups
+}
+
+fn likewise(rows: &[&PeopleRow]) -> Option<String> {
+    let examples = Vec::from_iter(rows.iter().flat_map(|row| &row.examples).take(2));
+    let count = rows.iter().map(|row| row.subjects).sum();
+
+    (count > 0).then(|| format!("  likewise, at their own places: {}", among(&examples, count)))
 }
 
 fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
