@@ -288,6 +288,11 @@ impl Grid<'_> {
             let top = area.y + geometry.name_lines - lines(name.len());
             for (line, y) in name.iter().zip(top..) {
                 centre(canvas, Rect { y, ..whole }, line, style);
+
+                // A single space would join the name to that of the next column.
+                if width(line) + 1 == geometry.column && column + 1 < geometry.total.column {
+                    canvas.text((whole.right() - 1, y), 1, "╎", theme.dim);
+                }
             }
             if geometry.has_notes {
                 centre(canvas, Rect { y: whole.bottom() - 1, ..whole }, &header.note, theme.dim);
