@@ -17,7 +17,11 @@ pub enum AnyMatrix {
     Grants(Box<MatrixVerb>),
     /// Show the limits that each user group has through rules and action tables
     #[command(after_help = "Example:\n  bailiwick --dev policy matrix actions")]
-    Actions,
+    Actions {
+        /// Write CSV to a new file; an existing file is never overwritten
+        #[arg(long, value_name = "FILE")]
+        out: Option<PathBuf>,
+    },
 }
 
 /// The subcommands of `matrix` that have filters.

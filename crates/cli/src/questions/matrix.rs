@@ -84,11 +84,7 @@ pub(crate) async fn matrix(
     };
     let content = match file {
         Some(path) => {
-            let mut text = if json { safe_json(&json!(matrix)) + "\n" } else { csv()? };
-            // Without a byte order mark, some spreadsheets assume a legacy encoding.
-            if is_csv && !text.is_ascii() {
-                text.insert(0, '\u{feff}');
-            }
+            let text = if json { safe_json(&json!(matrix)) + "\n" } else { marked(csv()?) };
             create(path, &text).map_err(|error| write_error(path, &error))?;
             Content::Saved {
                 file: path.display().to_string(),
@@ -131,6 +127,11 @@ async fn read(
         reader.add(reply.window);
     }
     Ok(reader.finish(revision, compare_with))
+}
+
+/// Adds a byte order mark if needed. Without one, some spreadsheets assume a legacy encoding.
+fn marked(csv: String) -> String {
+    if csv.is_ascii() { csv } else { format!("\u{feff}{csv}") }
 }
 
 /// Writes a file that does not exist yet, and leaves none behind on failure.

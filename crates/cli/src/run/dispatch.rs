@@ -20,6 +20,7 @@ use crate::context::{Context, read};
 use crate::exit::CliError;
 use crate::files::policy_tests::{Assumed, TestResult};
 use crate::files::{diff, jobs, lint, policy_tests};
+use crate::output::new_file;
 use crate::questions::check::CheckResult;
 use crate::questions::{check, compare, holders, matrix, tenures, who_can, whoami, words};
 use crate::reports::{audit, denies, usage};
@@ -40,7 +41,10 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -
         }),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
-        Subcommand::Matrix(AnyMatrix::Actions) => Action::query(matrix::actions::read(context)),
+        Subcommand::Matrix(AnyMatrix::Actions { out }) => match new_file::named(out.as_deref()) {
+            Some(path) => Action::query(matrix::actions::save(context, path)),
+            None => Action::query(matrix::actions::read(context)),
+        },
         Subcommand::Matrix(AnyMatrix::Grants(verb)) => Action::query(matrix::matrix(context, verb)),
         Subcommand::Test(args) => Action::query(test(context, args)),
         Subcommand::Whoami => Action::query(whoami::whoami(context)),

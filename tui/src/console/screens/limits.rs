@@ -85,6 +85,7 @@ const KEYS: &[Binding] = &[
     .when(is_editable),
     Binding::change("remove", "d", "Delete", "Delete the rule, wherever it applies", forms::remove)
         .when(is_rule),
+    Binding::new("export", "X", "Save", "Save all limits to a CSV file", forms::export).rowless(),
     matrices::MORE,
 ];
 

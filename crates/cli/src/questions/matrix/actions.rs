@@ -1,10 +1,14 @@
 //! `matrix actions`: the limits of each user group.
 
+use std::path::Path;
+
+use bailiwick_admin::export::rows_to_csv;
 use bailiwick_admin::results::actions::GroupActionReport;
 use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use serde::Serialize;
 
+use super::{Content, MatrixOutput, create, marked, write_error};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::limit_table::{self, Line};
@@ -24,6 +28,28 @@ pub(crate) async fn read(context: &Context<'_>) -> Result<ActionMatrixView, CliE
     Ok(ActionMatrixView { report: (&reply).into(), matrix: reply.matrix })
 }
 
+/// Saves a row for each action and place, and a column for each group.
+pub(crate) async fn save(context: &Context<'_>, path: &Path) -> Result<MatrixOutput, CliError> {
+    let request = ActionMatrixRequest::new(Some(context.org().await?), context.at()).with_rules();
+    let reply = context.api.call(request).await?;
+    let lines = limit_table::lines(&reply.matrix);
+
+    let content = Content::Saved {
+        file: path.display().to_string(),
+        rows: lines.len(),
+        columns: reply.matrix.groups.len(),
+        revision: reply.revision,
+    };
+
+    let mut rows = vec![header(&reply.matrix).into_iter().map(str::to_owned).collect()];
+    rows.extend(lines.into_iter().map(matrix_row));
+    let csv = rows_to_csv(&rows).map_err(|error| CliError::Local(error.to_string()))?;
+    let text = marked(String::from_utf8_lossy(&csv).into_owned());
+
+    create(path, &text).map_err(|error| write_error(path, &error))?;
+    Ok(MatrixOutput { content, remarks: Vec::new() })
+}
+
 impl Render for ActionMatrixView {
     fn render(&self, text: &mut Text) {
         let groups = &self.matrix.groups;
@@ -31,13 +57,17 @@ impl Render for ActionMatrixView {
             return text.note("no user group has a limit: create one with `bailiwick rule create`");
         }
 
-        let mut header = vec!["action", "place"];
-        header.extend(groups.iter().map(|group| group.name.as_str()));
-        text.table(&header, limit_table::lines(&self.matrix).into_iter().map(matrix_row));
+        let lines = limit_table::lines(&self.matrix);
+        text.table(&header(&self.matrix), lines.into_iter().map(matrix_row));
 
         text.line("");
         text.table(&["group", "action", "from", "limit"], groups.iter().flat_map(limit_rows));
     }
+}
+
+fn header(matrix: &ActionMatrix) -> Vec<&str> {
+    let groups = matrix.groups.iter().map(|group| group.name.as_str());
+    ["action", "place"].into_iter().chain(groups).collect()
 }
 
 fn matrix_row(line: Line) -> Vec<String> {

@@ -6,7 +6,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::actions::{ActionRight, LimitPlace};
 
 use super::{MATRIX, Selection, matrix, selected};
-use crate::cli::args::{ActionsVerb, EntityVerb, parse_amount};
+use crate::cli::args::{ActionsVerb, AnyMatrix, EntityVerb, parse_amount};
 use crate::cli::limits::{self, Ceiling};
 use crate::console::effect::Effects;
 use crate::console::places;
@@ -70,6 +70,16 @@ pub(super) fn remove(model: &mut Model, _: &mut Effects) {
     if let Some(Selection { right, .. }) = selected(model) {
         with_rule(model, &right, rules::forms::remove);
     }
+}
+
+pub(super) fn export(model: &mut Model, _: &mut Effects) {
+    let note = "The file has all actions and places. An existing file is never overwritten.";
+    let lines = [(fields::NEW_FILE.flag("--out"), "limits.csv")];
+    let build = |[file]: [FormEntry; 1]| {
+        Ok(Subcommand::Matrix(AnyMatrix::Actions { out: Some(file.required()?.into()) }))
+    };
+
+    Form::command("Save the limits as CSV", note, &["matrix", "actions"], lines, build).open(model);
 }
 
 fn with_rule(model: &mut Model, right: &ActionRight, open: fn(&mut Model, &AccessRule)) {
