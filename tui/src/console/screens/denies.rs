@@ -50,7 +50,7 @@ const COLUMNS: &[Column] = &[
     figure("rev", 5, 3),
     text("subject", 14, 30, 0),
     text("request", 20, 64, 0),
-    text("reason", 22, 40, 1),
+    text("reason", 30, 40, 1),
     figure("count", 5, 2),
     text("place", 12, 24, 3),
     // Wider than its text, so that it appears only if the request and the place have room.

@@ -117,7 +117,8 @@ pub const USER_FIELDS: &[Field] = &[
     field("type", 8, 8, 5),
     own(text("status", 9, 9, 3), super::allocate::status),
     field("id", 16, 24, 5),
-    field("email", 40, 40, 6),
+    // Wider than its text, so that it appears only if the places have room.
+    field("email", 56, 56, 6),
 ];
 
 /// The view, the pane and the record that the cursor and the scroll position belong to.
