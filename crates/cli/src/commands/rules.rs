@@ -16,7 +16,7 @@ use bailiwick_policy::model::access_rule::{
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Object;
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::report::actions::LimitPlace;
+use bailiwick_policy::report::actions::{ActionMatrix, LimitPlace};
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
@@ -31,6 +31,7 @@ use crate::context::instants::Concerned;
 use crate::context::rows::{self, RowsView};
 use crate::context::{Context, versions};
 use crate::exit::CliError;
+use crate::output::limit_table::find_place;
 use crate::output::render::{Render, Text};
 use crate::time::TimeSpec;
 use crate::write::action::{Action, Plan};
@@ -156,7 +157,7 @@ async fn limit(
     let right = rights.find(|right| right.rule.as_ref() == Some(id)).ok_or_else(|| {
         CliError::Local(format!("rule `{id}` is not in force: name the one that applies now"))
     })?;
-    let place = locate(context, place).await?;
+    let place = locate(context, &matrix, place).await?;
     let selection = Selection { group: rule.terms.group.as_str(), right, place: &place };
     let change =
         limits::plan(&matrix, &selection, amount, BTreeSet::new()).map_err(CliError::Local)?;
@@ -209,14 +210,26 @@ fn lower_until(
 }
 
 /// Finds the zones and concepts in which a place lies.
-async fn locate(context: &Context<'_>, place: &Place) -> Result<LimitPlace, CliError> {
+async fn locate(
+    context: &Context<'_>,
+    matrix: &ActionMatrix,
+    place: &Place,
+) -> Result<LimitPlace, CliError> {
     let org = context.org().await?;
 
     let mut within = Vec::new();
     let mut pending = vec![place.clone()];
     while let Some(inner) = pending.pop() {
-        let (zone, concept) = match context.get_at(inner.id(&org), context.at_for_change()).await?.0
-        {
+        let item = match context.get_at(inner.id(&org), context.at_for_change()).await {
+            // A store's admin does not see its zone.
+            Err(error) if inner != *place && error.code() == ApiError::NOT_FOUND => {
+                within.extend(find_place(matrix, &inner).within);
+                continue;
+            }
+            found => found?.0,
+        };
+
+        let (zone, concept) = match item {
             Item::Store { store, .. } => (store.zone.clone(), store.concept.clone()),
             Item::Zone { zone, .. } => (zone.parent.clone(), None),
             Item::Concept { concept, .. } => (None, concept.parent.clone()),

@@ -160,10 +160,15 @@ fn locate(model: &Model, item: &Item) -> Option<LimitPlace> {
         Item::Store { store, .. } => (store.zone.as_ref(), store.concept.as_ref()),
         _other => return None,
     };
+
+    // A store's admin sees neither its zone nor its concept.
+    let parents =
+        zone.cloned().map(Place::Zone).into_iter().chain(concept.cloned().map(Place::Concept));
+    let mut within = Vec::from_iter(parents);
+
     let zone = zone.map(|code| (QueryKey::Zones, code.as_str()));
     let concept = concept.map(|code| (QueryKey::Concepts, code.as_str()));
 
-    let mut within = Vec::new();
     for (tree, parent) in zone.into_iter().chain(concept) {
         let all = places::loaded(model, tree)?.iter().filter_map(as_place);
         within.extend(all.filter(|it| places::is_within(model, tree, parent, it.code())));
