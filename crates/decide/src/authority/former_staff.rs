@@ -16,11 +16,18 @@ pub struct FormerStaff<'a> {
     rights: &'a AdminRights<'a>,
     revision: Revision,
     is_own_entry: bool,
+    /// A sale may replace only the admin, and leave the store as it is.
+    predates_viewer: bool,
 }
 
 impl<'a> FormerStaff<'a> {
     pub fn new(rights: &'a AdminRights<'a>, row: &AuditRow) -> Self {
-        Self { rights, revision: row.revision, is_own_entry: is_author(rights, &row.actor) }
+        Self {
+            rights,
+            revision: row.revision,
+            is_own_entry: is_author(rights, &row.actor),
+            predates_viewer: row.at < rights.user.meta.created_at,
+        }
     }
 
     /// Whether a change is about a user who is now elsewhere, or who was removed from a place that
@@ -34,7 +41,10 @@ impl<'a> FormerStaff<'a> {
     fn hides_user(&self, then: &User) -> bool {
         match self.rights.org.users.get(&then.id) {
             Some(now) => !now.more().places.iter().all(|place| self.rights.reaches(place)),
-            None => !self.is_own_entry && then.more().places.iter().any(|it| self.has_changed(it)),
+            None if self.is_own_entry => false,
+            None => {
+                self.predates_viewer || then.more().places.iter().any(|it| self.has_changed(it))
+            }
         }
     }
 
