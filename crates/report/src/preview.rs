@@ -125,6 +125,11 @@ pub fn preview(
 
     if with_impact && result.rejected.is_none() {
         result.add_impact(state, &after);
+
+        // A proposal or a schedule may reverse the earlier commands, which still take effect.
+        if result.impact.is_none() && settled.revision != after.revision {
+            result.add_impact(state, &settled);
+        }
     }
     result
 }
