@@ -41,8 +41,8 @@ Examples:
     /// Give one place its own highest amount, and keep the rule's other tests
     ///
     /// The place gets its own rule. If the amount is lower, it is also excepted from the wider one,
-    /// and --until schedules the removal of both. Editing the wider rule cancels that schedule, so
-    /// the lower limit then stays.
+    /// and --until schedules the removal of both. That schedule fails if the wider rule is
+    /// edited first, and the lower limit stays: repeat the command to schedule it again.
     #[command(
         after_help = "Example:\n  bailiwick --dev rule limit desk-refund --place store:north-7 --up-to 20"
     )]

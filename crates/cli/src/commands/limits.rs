@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::condition::{Comparison, Decimal, Property, RuleTest, Test};
-use bailiwick_policy::ids::{OrgCode, RuleId};
+use bailiwick_policy::ids::{OrgCode, RuleId, Tick};
 use bailiwick_policy::model::access_rule::{AccessRule, RuleCommand, RuleEdit, RuleTerms};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::{Bounds, Place};
@@ -89,6 +89,31 @@ pub fn plan(
     Ok(AmountChange { before, rules })
 }
 
+/// Excepts the place from the higher limits of wider places that start later, which the matrix omits.
+pub fn except_from_later(
+    all: &[Arc<AccessRule>],
+    Selection { group, right, place }: &Selection<'_>,
+    amount: Decimal,
+    now: Tick,
+) -> Vec<(RuleId, RuleCommand)> {
+    let Some(ceiling) = Ceiling::of(right) else { return Vec::new() };
+
+    let would_override = |terms: &RuleTerms| {
+        let own = Ceiling::of_tests(terms.tests.clone());
+        let is_wider = terms.at.is_empty()
+            || (place.is_in(&terms.at) && terms.at != std::slice::from_ref(&place.place));
+
+        terms.bounds.not_before.is_some_and(|start| now < start)
+            && (terms.group.as_str(), &terms.allow) == (*group, &right.rule_action())
+            && is_wider
+            && !place.is_in(&terms.except)
+            && own.is_some_and(|own| own.is_variant_of(&ceiling) && own.amount > amount)
+    };
+
+    let later = all.iter().filter(|rule| would_override(&rule.terms));
+    later.map(|rule| (rule.id.clone(), except_place(&rule.terms.except, place))).collect()
+}
+
 /// Plans a higher amount for a period: one more rule, which leaves the others as they are.
 pub(super) fn raise_during(
     matrix: &ActionMatrix,
@@ -124,7 +149,6 @@ pub(super) fn reverse(
 
         RuleCommand::Edit(RuleEdit {
             tests: edit.tests.as_ref().map(|_| old.tests),
-            at: edit.at.as_ref().map(|_| old.at),
             except: edit.except.as_ref().map(|_| old.except),
             ..RuleEdit::default()
         })
@@ -135,8 +159,8 @@ pub(super) fn reverse(
 
 /// The edits that let wider limits apply again where a local one is removed.
 pub struct Restoration {
-    /// The highest of those limits.
-    pub amount: Decimal,
+    /// The wider limit, if there is only one.
+    pub amount: Option<Decimal>,
     pub rules: Vec<(RuleId, RuleCommand)>,
 }
 
@@ -159,7 +183,7 @@ pub fn restore(local: &AccessRule, all: &[Arc<AccessRule>]) -> Option<Restoratio
     let freed = Vec::from_iter(local.terms.at.iter().filter(|place| !is_kept(place)));
 
     let mut rules = Vec::new();
-    let mut highest = None;
+    let mut amounts = BTreeSet::new();
     for (wider, amount) in &variants {
         let mut except = wider.terms.except.clone();
         except.retain(|place| !freed.contains(&place));
@@ -171,9 +195,27 @@ pub fn restore(local: &AccessRule, all: &[Arc<AccessRule>]) -> Option<Restoratio
         except.extend(local.terms.except.iter().cloned());
         let edit = RuleEdit { except: Some(except), ..RuleEdit::default() };
         rules.push((wider.id.clone(), RuleCommand::Edit(edit)));
-        highest = highest.max(Some(*amount));
+        amounts.insert(*amount);
     }
-    Some(Restoration { amount: highest?, rules })
+
+    let amount = amounts.first().copied().filter(|_| amounts.len() == 1);
+    (!rules.is_empty()).then_some(Restoration { amount, rules })
+}
+
+/// The commands that remove a place's own lower limit, if it has one of this amount.
+pub(super) fn removal_of_lower(
+    all: &[Arc<AccessRule>],
+    place: &Place,
+    amount: Decimal,
+) -> Option<Vec<(RuleId, RuleCommand)>> {
+    let local = all.iter().find(|rule| {
+        rule.terms.at == std::slice::from_ref(place)
+            && Ceiling::of_tests(rule.terms.tests.clone()).is_some_and(|it| it.amount == amount)
+    })?;
+
+    let mut rules = restore(local, all)?.rules;
+    rules.push((local.id.clone(), RuleCommand::Remove));
+    Some(rules)
 }
 
 fn local_id(
@@ -285,15 +327,14 @@ fn withdraw(right: &ActionRight, place: &LimitPlace) -> Result<(RuleId, RuleComm
          then raise the limit at the other places",
     )?;
 
-    let others = Vec::from_iter(right.at.iter().filter(|it| **it != place.place).cloned());
-    let is_listed = others.len() < right.at.len();
+    Ok((id, except_place(&right.except, place)))
+}
 
-    let mut edit = RuleEdit::default();
-    if !is_listed || place.is_in(&others) {
-        edit.except = Some(right.except.iter().chain([&place.place]).cloned().collect());
-    }
-    edit.at = is_listed.then_some(others);
-    Ok((id, RuleCommand::Edit(edit)))
+/// The place stays among the rule's own, so that removing the exception restores the limit.
+fn except_place(except: &[Place], place: &LimitPlace) -> RuleCommand {
+    let except = except.iter().chain([&place.place]).cloned().collect();
+
+    RuleCommand::Edit(RuleEdit { except: Some(except), ..RuleEdit::default() })
 }
 
 /// The parts of the place that wider rules except. Without them, a rule for a zone would lift the

@@ -36,6 +36,9 @@ use crate::output::render::{Render, Text};
 use crate::time::TimeSpec;
 use crate::write::action::{Action, Plan};
 
+const PROPOSE_IN_STEPS: &str = "a lower limit and its end cannot be proposed together: propose it \
+    without --until; once it applies, an owner repeats the command with --until";
+
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action<'a> {
     match verb {
         RuleVerb::Create(args) => Action::command(async {
@@ -153,24 +156,6 @@ async fn limit(
     let request = ActionMatrixRequest::new(Some(org.clone()), at.clone()).with_rules();
     let matrix = context.api.call(request).await?.matrix;
 
-    let mut rights = matrix.groups.iter().flat_map(|group| &group.rights);
-    let right = rights.find(|right| right.rule.as_ref() == Some(id)).ok_or_else(|| {
-        CliError::Local(format!("rule `{id}` is not in force: name the one that applies now"))
-    })?;
-    let place = locate(context, &matrix, place).await?;
-    let selection = Selection { group: rule.terms.group.as_str(), right, place: &place };
-    let change =
-        limits::plan(&matrix, &selection, amount, BTreeSet::new()).map_err(CliError::Local)?;
-
-    // The new rule would then grant the action, instead of limiting it.
-    if change.before.is_none() {
-        let place = &place.place;
-        return Err(CliError::Local(format!(
-            "rule `{id}` does not apply in all of {place}: name one of its places, or grant the \
-             action there with `bailiwick rule create`"
-        )));
-    }
-
     let filter = RuleFilter {
         allow: Some(rule.terms.allow.to_string()),
         group: Some(rule.terms.group.clone()),
@@ -178,35 +163,74 @@ async fn limit(
     };
     let related = rows::read_all(context.api, &org, filter, at).await?.rows;
     let related = Vec::from_iter(related.into_iter().filter_map(as_rule));
+    let guarded =
+        |commands| Plan { reads: related.iter().map(guard).collect(), ..Plan::from(commands) };
 
-    let commands = if period == Bounds::ALWAYS {
+    if let Some(removal) = limits::removal_of_lower(&related, place, amount)
+        && period != Bounds::ALWAYS
+    {
+        return Ok(guarded(vec![schedule_end(context, &org, removal, period)?]));
+    }
+
+    let mut rights = matrix.groups.iter().flat_map(|group| &group.rights);
+    let right = rights.find(|right| right.rule.as_ref() == Some(id)).ok_or_else(|| {
+        CliError::Local(format!("rule `{id}` is not in force: name the one that applies now"))
+    })?;
+    let place = locate(context, &matrix, place).await?;
+    let selection = Selection { group: rule.terms.group.as_str(), right, place: &place };
+    let mut change =
+        limits::plan(&matrix, &selection, amount, BTreeSet::new()).map_err(CliError::Local)?;
+
+    // The new rule would then grant the action, instead of limiting it.
+    let Some(before) = change.before else {
+        let place = &place.place;
+        return Err(CliError::Local(format!(
+            "rule `{id}` does not apply in all of {place}: name one of its places, or grant the \
+             action there with `bailiwick rule create`"
+        )));
+    };
+    if amount < before {
+        let now = context.now().await?;
+        change.rules.extend(limits::except_from_later(&related, &selection, amount, now));
+    }
+
+    // By a later start, the place may be back at the rule's own limit.
+    let general = Ceiling::of(right).filter(|_| period.not_before.is_some());
+    let is_higher = before < amount && general.is_none_or(|it| it.amount < amount);
+
+    Ok(guarded(if period == Bounds::ALWAYS {
         vec![combine(&org, change.rules)]
-    } else if change.before < Some(amount) {
+    } else if is_higher {
         let raised = limits::raise_during(&matrix, &selection, amount, period);
         vec![combine(&org, vec![raised.map_err(CliError::Local)?])]
+    } else if context.proposing.is_some() && period.not_before.is_none() {
+        return Err(CliError::Usage(PROPOSE_IN_STEPS.to_owned()));
     } else {
-        lower_until(&org, change.rules, &related, period)?
-    };
-    Ok(Plan { reads: related.iter().map(guard).collect(), ..Plan::from(commands) })
+        let end = schedule_end(context, &org, limits::reverse(&change.rules, &related), period)?;
+        vec![combine(&org, change.rules), end]
+    }))
 }
 
-/// An exception cannot expire, and a local rule that did would leave the place without any limit.
-/// Both therefore last until a schedule removes them.
-fn lower_until(
+/// Schedules the end of a lower limit. Its exception cannot expire, and a local rule that did would
+/// leave the place without any limit.
+fn schedule_end(
+    context: &Context<'_>,
     org: &OrgCode,
-    rules: Vec<(RuleId, RuleCommand)>,
-    before: &[Arc<AccessRule>],
+    removal: Vec<(RuleId, RuleCommand)>,
     period: Bounds,
-) -> Result<Vec<Command>, CliError> {
+) -> Result<Command, CliError> {
     let Bounds { not_before: None, not_after: Some(end) } = period else {
         let message = "a lower limit cannot have a start: set it on the day, or schedule it \
                        without an end";
         return Err(CliError::Usage(message.to_owned()));
     };
+    if context.scheduling.is_some() {
+        let message = "a scheduled lower limit cannot have an end: add that once it applies";
+        return Err(CliError::Usage(message.to_owned()));
+    }
 
     let due = Due { at: Tick(end.0.next_multiple_of(1_000)), time_zone: None, note: None };
-    let removal = due.schedule(org, combine(org, limits::reverse(&rules, before)));
-    Ok(vec![combine(org, rules), removal])
+    Ok(due.schedule(org, combine(org, removal)))
 }
 
 /// Finds the zones and concepts in which a place lies.

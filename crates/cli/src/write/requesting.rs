@@ -57,10 +57,14 @@ pub(crate) fn advice(
     commands: &[Command],
     refusal: &RejectionBody,
 ) -> Option<String> {
-    let [command] = commands else { return None };
     if context.proposing.is_some() || context.scheduling.is_some() {
         return None;
     }
+    let [command] = commands else {
+        let is_unauthorized = can_be_requested(commands.first()?, &refusal.code);
+        let advice = "this change has several steps, so it cannot be requested: ask an owner";
+        return is_unauthorized.then(|| advice.to_owned());
+    };
 
     if AccessRequest::for_refused(command, refusal)?.creation.is_some() {
         let advice = "to request the assignments, create the user without them, then run \

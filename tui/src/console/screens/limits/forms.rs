@@ -1,6 +1,7 @@
 //! The dialogs that change a limit.
 
 use bailiwick_policy::condition::split_tests;
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::actions::{ActionRight, LimitPlace};
@@ -115,7 +116,11 @@ fn submit_amount(model: &mut Model, form: &Form, selection: &Selection) -> Resul
     }
 
     let cell = limits::Selection { group, right, place };
-    let change = limits::plan(matrix, &cell, amount, pending_rules(model, Some(form)))?;
+    let mut change = limits::plan(matrix, &cell, amount, pending_rules(model, Some(form)))?;
+    if change.before > Some(amount) {
+        let now = Tick(model.wall_ms);
+        change.rules.extend(limits::except_from_later(&rules::all(model), &cell, amount, now));
+    }
 
     // Only the command knows the time zones of the stores.
     let period = Vec::from_iter([FROM, UNTIL].into_iter().filter_map(|field| form.flag(field)));

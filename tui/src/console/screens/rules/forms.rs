@@ -13,6 +13,7 @@ use crate::cli::limits::{self, Ceiling};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::limit_table::parse_tests;
+use crate::parse::parse_place;
 
 const GROUP: FormField = fields::USER_GROUP.flag("--group");
 const ALLOW: FormField =
@@ -94,7 +95,8 @@ pub fn remove(model: &mut Model, rule: &AccessRule) {
         return;
     };
 
-    let restoring = format!("delete rule {}: up to {} → {}", rule.id, own.amount, general.amount);
+    let restored = general.amount.map_or_else(|| "the wider limit".to_owned(), |it| it.to_string());
+    let restoring = format!("delete rule {}: up to {} → {restored}", rule.id, own.amount);
     let before = seen(model);
     let submit = move |model: &mut Model, form: &Form, _: &mut Effects| {
         let choices = one_of([(RESTORE, true), ("nothing", false)]);
@@ -121,7 +123,11 @@ fn submit_new(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Str
 
     let mut taken = pending_rules(model, Some(form));
     taken.extend(all(model).iter().map(|rule| rule.id.clone()));
-    let id = limits::unused_id(&taken, &format!("{group} {allow}"))?;
+
+    // The place keeps the ID apart from those of other places' rules, which may be hidden.
+    let places = form.entry_for(AT).parse_list(parse_place)?;
+    let place = places.first().filter(|it| **it != Place::Org).map_or("", Place::code);
+    let id = limits::unused_id(&taken, &format!("{place} {group} {allow}"))?;
 
     let mut words = ["rule", "create", id.as_str()].map(str::to_owned).to_vec();
     words.push(format!("--allow={allow}"));
