@@ -2,15 +2,17 @@
 
 use std::time::Instant;
 
-use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::authority::visibility::{Viewer, is_elsewhere};
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::reason::DecisionReason;
-use bailiwick_policy::decide::request::Request;
+use bailiwick_policy::decide::request::{Decision, Request};
+use bailiwick_policy::decide::target::Selected;
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::{
     Explanation, Remedy, as_request, explain_selected, without_approval,
 };
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::assumed::state_at;
 use bailiwick_policy::state::State;
@@ -104,9 +106,41 @@ pub fn explain_at(
         count(selected.reason(decision));
     }
     let reply = build_reply(decision, read, state, &selected);
-    let explanation =
-        limit_fixes(viewer, present, explain_selected(state, &parsed.asked, &selected), now);
-    Ok(ExplainReply { reply, explanation: Some(explanation) })
+
+    let explanation = match without_hidden_rules(viewer, state, &selected, decision) {
+        None => explain_selected(state, &parsed.asked, &selected),
+        Some(seen) => {
+            let target = parsed.target(&seen, || now);
+            let nearest =
+                target.select(parsed.org, parsed.subject, |it| evaluate::decide(&seen, it));
+
+            let mut explanation = explain_selected(&seen, &parsed.asked, &nearest);
+            explanation.reason = decision.reason;
+            explanation
+        }
+    };
+    Ok(ExplainReply { reply, explanation: Some(limit_fixes(viewer, present, explanation, now)) })
+}
+
+/// The state without other places' rules, if the explanation of a denial would name one of them.
+fn without_hidden_rules(
+    viewer: &Viewer,
+    state: &State,
+    selected: &Selected<'_>,
+    decision: Decision,
+) -> Option<State> {
+    let rights = viewer.admin_rights(state)?;
+    let nearest = selected.origin?.rule()?;
+    let is_held = selected.denial(decision).is_none_or(|it| it == DecisionReason::ConditionFailed);
+    if is_held || !is_elsewhere(&rights, nearest) {
+        return None;
+    }
+
+    let mut seen = state.clone();
+    for rule in rights.org.rules.iter().filter(|rule| is_elsewhere(&rights, rule)) {
+        seen.remove(&AccessRule::object_id(&rule.org, &rule.id));
+    }
+    Some(seen)
 }
 
 /// The state after the request's hypothetical commands, or `None` if it has none.
