@@ -1,9 +1,11 @@
 //! A chain of stores, and constructors for commands about rules, opening hours, placed memberships
 //! and `may-assign`.
 
+mod auditors;
 mod exclusions;
 mod hours;
 mod memberships;
+mod requests;
 mod restricted_groups;
 mod rules;
 mod sequences;

@@ -11,6 +11,7 @@ use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::command::{PutMode, Verb};
 use bailiwick_model::hours::Hours;
 use bailiwick_model::mutation::Mutation;
+use bailiwick_model::outcome::Outcome;
 use bailiwick_model::outcome::RejectionCode::{DelegationExceedsOwn, Forbidden, OwnerOnly};
 use bailiwick_model::stored::{AttachmentValue, Delta};
 
@@ -39,10 +40,16 @@ fn um_4_only_owners_write_rules_hours_and_may_assign() {
         attach(staff_group_id("managers"), packers),
     ] {
         let changes = world.clone().ok_row(command.clone()).changes;
+
+        // A proposal of a rule or of hours is a request, which changes nothing yet.
+        let proposed = world.clone().try_as(by("acme-nor"), propose(command.clone())).outcome;
+        if let Outcome::Committed { warnings, .. } = proposed {
+            assert!(warnings.iter().any(|it| it.contains("is a request")), "{command:?}");
+        }
+
         for route in [
             Mutation::Apply { org: id("acme"), changes: changes.clone() }.into_command(),
             undo_with(changes),
-            propose(command.clone()),
             schedules::at(day(1).0, command.clone()),
             command,
         ] {

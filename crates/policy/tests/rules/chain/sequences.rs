@@ -23,7 +23,7 @@ use super::*;
 const GROUPS: &[&str] = &["cashiers", "managers", "temps"];
 const PLACES: &[&str] = &["org", "zone:north", "store:deal", "store:york"];
 
-static WORLD: LazyLock<World> = LazyLock::new(|| {
+pub(super) static WORLD: LazyLock<World> = LazyLock::new(|| {
     let mut world = chain();
     world.ok(staff_group("Temps"));
     world.ok(create_set("Desk", DESK));
@@ -43,7 +43,7 @@ fn period() -> impl Strategy<Value = Bounds> {
     (0..8_u64, 1..4_u64).prop_map(|(start, length)| days(start, start + length))
 }
 
-fn command() -> impl Strategy<Value = Command> {
+pub(super) fn command() -> impl Strategy<Value = Command> {
     let names = (select(&["kim", "joe"]), select(GROUPS), select(GROUPS));
     let verb = select(&[Verb::Add, Verb::Set, Verb::Remove]);
     let arguments = (names, select(PLACES), subsequence(PLACES, 0..2), verb, period());
