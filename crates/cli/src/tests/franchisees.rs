@@ -1,9 +1,12 @@
 //! An admin sees what belongs to their own places, and nothing of a rival's (UM-3).
 
 use bailiwick_policy::version::ClusterVersion;
+use proptest::prelude::*;
+use proptest::sample::subsequence;
+use serde_json::Value;
 
 use super::in_acme::{done, run};
-use super::rules::signed_in;
+use super::rules::{field, signed_in};
 use crate::exit::Exit;
 use crate::testing::Fake;
 
@@ -97,4 +100,157 @@ fn view_on_all_users_includes_the_first_owner_who_has_no_places() {
         let list = done(&signed_in(fake.copy(), admin), "user list --where type:owner").stdout;
         assert_eq!(list.contains("ada"), sees_owner, "{admin}: {list}");
     }
+}
+
+/// Cashiers may refund. `cal` is one at `ash-1`, and `bea` at `birch-1`.
+fn staffed_chain() -> Fake {
+    let fake = chain();
+    for line in [
+        "rule create refund --group Cashiers --allow refund/issue --if 'resource.amount in 0..50'",
+        "user-group create Leads",
+        "rule create void --group Leads --allow sale/void",
+        "user create cal --place store:ash-1 --group Cashiers",
+        "user create bea --place store:birch-1 --group Cashiers",
+    ] {
+        done(&fake, line);
+    }
+    fake
+}
+
+#[test]
+fn who_can_counts_the_hidden_users_at_ones_own_places() {
+    let fake = staffed_chain();
+    let hidden = |fake: &Fake, flags: &str| {
+        let ash = signed_in(fake.copy(), "ash");
+        field(&ash, &format!("who-can refund/issue {flags}"), "hidden_users").as_u64().unwrap()
+    };
+    let before = hidden(&fake, "");
+
+    done(&fake, "user create boss --type admin --place store:ash-1 --group Cashiers");
+    done(&fake, "user-group members add Cashiers bea --place store:ash-1");
+    done(&fake, "user create rival --type admin --place store:birch-1 --group Cashiers");
+    assert_eq!(hidden(&fake, ""), before + 2);
+    assert_eq!(hidden(&fake, "--place store:ash-1"), before + 2);
+
+    let seen = done(&signed_in(fake, "ash"), "who-can refund/issue");
+    assert!(seen.stdout.contains("more users whom you may not see"), "{seen:?}");
+    assert!(!seen.stdout.contains("boss") && !seen.stdout.contains("bea"), "{seen:?}");
+}
+
+/// Changes of what only `birch` and the owners see. Those that lack an earlier one are refused.
+const HIDDEN_CHANGES: &[&str] = &[
+    "user create rival-1 --place store:birch-1 --group Cashiers",
+    "user create rival-2 --type admin --place store:birch-1 --group Cashiers",
+    "user edit bea --name Rival --email rival@birch.example",
+    "user suspend bea",
+    "user remove rival-1 --reason rivalry",
+    "store create rival-3 --name Rival --concept birch",
+    "store edit birch-1 --name Rival",
+    "store suspend birch-1",
+    "till create birch-1/rival",
+    "store hours set store:birch-1 --open 'Sun 10:00-16:00'",
+    "rule limit refund --place store:birch-1 --up-to 900",
+    "rule create rival --group Cashiers --allow sale/void --place concept:birch",
+    "user-group members add Cashiers birch --place store:birch-1 --until 7d",
+    "user suspend birch --when 3d",
+    "user invite bea",
+];
+
+const READS: &[&str] = &[
+    "whoami",
+    "user list",
+    "user list rival",
+    "user show bea",
+    "user show rival-1",
+    "user-group list",
+    "user-group show Cashiers",
+    "store list",
+    "store show birch-1",
+    "store hours list",
+    "concept list",
+    "rule list",
+    "rule show rival",
+    "credential list",
+    "schedule list",
+    "proposal list",
+    "audit list --limit 100",
+    "policy matrix actions",
+    "policy matrix users",
+    "who-can refund/issue",
+    "who-can sale/void",
+    "who-can refund/issue --place store:birch-1",
+    "what-can cal",
+    "explain cal refund/issue amount=80",
+    "check user:rival-1 refund/issue amount=5",
+];
+
+fn remove_revisions(value: &mut Value) {
+    match value {
+        Value::Object(fields) => {
+            fields.retain(|name, _| !name.ends_with("revision") && name != "receipt");
+            fields.values_mut().for_each(remove_revisions);
+        }
+        Value::Array(items) => items.iter_mut().for_each(remove_revisions),
+        _scalar => {}
+    }
+}
+
+fn read_as_ash(fake: &Fake, read: &str) -> (Exit, Value) {
+    let seen = run(&signed_in(fake.copy(), "ash"), &format!("{read} --json"));
+    assert_ne!(seen.exit, Exit::Usage, "{read}: {seen:?}");
+
+    let mut json = serde_json::from_str(&seen.stdout).unwrap_or(Value::String(seen.stderr));
+    remove_revisions(&mut json);
+    (seen.exit, json)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(8))]
+
+    #[test]
+    fn hidden_changes_leave_every_read_unchanged(
+        changes in subsequence(HIDDEN_CHANGES, 4..=HIDDEN_CHANGES.len()),
+    ) {
+        let before = staffed_chain();
+        let after = before.copy();
+        for change in changes {
+            prop_assert_ne!(run(&after, change).exit, Exit::Usage, "{}", change);
+        }
+        prop_assert!(after.revision() > before.revision());
+
+        for read in READS {
+            prop_assert_eq!(read_as_ash(&before, read), read_as_ash(&after, read), "{}", read);
+        }
+    }
+}
+
+#[test]
+fn a_new_admin_does_not_read_about_staff_who_were_removed_earlier() {
+    let fake = chain();
+    done(&fake, "user create gil --place store:ash-1");
+    done(&fake, "user remove gil --reason theft");
+
+    let fake = fake.later(60_000);
+    done(&fake, "user create buyer --type admin --place store:ash-1");
+    done(&fake, "credential create user buyer-key --user buyer");
+
+    for (admin, reads) in [("ash", true), ("buyer", false)] {
+        let log = done(&signed_in(fake.copy(), admin), "audit list --limit 100").stdout;
+        assert_eq!(log.contains("theft"), reads, "{admin}: {log}");
+    }
+}
+
+/// The reason itself is the decision's, which depends on all rules.
+#[test]
+fn an_explanation_names_no_rule_of_a_rival() {
+    let fake = staffed_chain();
+    done(&fake, "rule create rival --group Cashiers --allow sale/void --place concept:birch");
+    let explain = |fake: &Fake| run(fake, "explain cal sale/void --json").stdout;
+    assert!(explain(&fake).contains("rule:rival"));
+
+    let seen = explain(&signed_in(fake, "ash"));
+    assert!(
+        seen.contains("rule:void") && !seen.contains("rival") && !seen.contains("birch"),
+        "{seen}"
+    );
 }

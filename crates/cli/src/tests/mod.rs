@@ -6,6 +6,7 @@ mod holders;
 mod matrix;
 
 mod attachments;
+mod auditors;
 mod backups;
 mod batches;
 mod built_ins;
@@ -41,6 +42,7 @@ mod questions;
 mod reassignment;
 mod reports;
 mod request_ids;
+mod requests;
 mod reviews;
 mod rule_edits;
 mod rule_files;

@@ -1,5 +1,7 @@
 //! Changes of one limit or one test of a rule.
 
+use bailiwick_policy::schedule::ScheduleId;
+
 use super::assert_has;
 use super::in_acme::{done, run};
 use super::words::shop;
@@ -85,4 +87,71 @@ fn a_limit_grants_nothing_outside_its_rule_and_holds_at_a_nested_place() {
     done(&fake, "rule edit till-discount --place zone:north,store:north-7");
     done(&fake, "rule limit till-discount --place store:north-7 --up-to 5");
     assert_eq!(run(&fake, "check kit discount/apply percent=6").exit, Exit::Denied);
+}
+
+const DAY_MS: u64 = 86_400_000;
+
+fn may_discount(fake: &Fake, percent: u32) -> bool {
+    run(fake, &format!("check kit discount/apply percent={percent}")).exit == Exit::Done
+}
+
+#[test]
+fn a_higher_limit_holds_only_during_its_period() {
+    let fake = shop();
+    done(&fake, "rule limit till-discount --place zone:north --up-to 30 --from 1d --until 3d");
+
+    for (days, limit) in [(0, 10), (2, 30), (4, 10)] {
+        let then = fake.copy().later(days * DAY_MS);
+        then.apply_time_limits();
+        assert!(may_discount(&then, limit) && !may_discount(&then, limit + 1), "day {days}");
+    }
+}
+
+#[test]
+fn a_lower_limit_lasts_until_its_schedule_restores_the_general_one() {
+    let fake = shop();
+    let limit = "rule limit till-discount --place store:north-7 --up-to 5";
+    assert_eq!(run(&fake, &format!("{limit} --from 1d --until 3d")).exit, Exit::Usage);
+    done(&fake, &format!("{limit} --until 3d"));
+    let id = ScheduleId(fake.revision().0);
+
+    let later = fake.later(4 * DAY_MS);
+    later.apply_time_limits();
+    assert!(may_discount(&later, 5) && !may_discount(&later, 6));
+
+    let org = later.org("acme");
+    let (_, schedule) = org.records.schedule(id).unwrap();
+    later.given((*schedule.command).clone());
+    assert!(may_discount(&later, 10) && !may_discount(&later, 11));
+    assert_eq!(later.org("acme").rules.iter().count(), 2);
+}
+
+#[test]
+fn a_lower_limit_previews_its_loss_and_can_get_its_end_later() {
+    let fake = shop();
+    let limit = "rule limit till-discount --place store:north-7 --up-to 5";
+    assert_has(&done(&fake, &format!("{limit} --until 3d --dry-run")).stdout, "user:kit");
+    assert_has(&run(&fake, &format!("{limit} --until 3d --propose")).stderr, "without --until");
+
+    done(&fake, limit);
+    done(&fake, &format!("{limit} --until 3d"));
+
+    let org = fake.org("acme");
+    let (_, schedule) = org.records.schedule(ScheduleId(fake.revision().0)).unwrap();
+    fake.given((*schedule.command).clone());
+    assert!(may_discount(&fake, 10));
+}
+
+#[test]
+fn a_lower_limit_holds_during_a_raise_that_starts_later() {
+    let fake = shop();
+    done(&fake, "rule limit till-discount --place zone:north --up-to 30 --from 1d --until 3d");
+    done(&fake, "rule limit till-discount --place store:north-7 --up-to 5");
+
+    let in_between = "rule limit till-discount --place store:north-7 --up-to 8 --from 9d";
+    assert_eq!(run(&fake, in_between).exit, Exit::Usage);
+
+    let during = fake.later(2 * DAY_MS);
+    during.apply_time_limits();
+    assert!(may_discount(&during, 5) && !may_discount(&during, 6));
 }

@@ -276,3 +276,14 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
     let (exit, said) = sign_in();
     assert!(exit.is_none() && !token_file.exists(), "{said}");
 }
+
+#[test]
+fn a_search_matches_the_names_of_a_users_store_and_groups() {
+    let fake = super::words::shop();
+
+    for (search, is_found) in [("hexham", true), ("'cashiers arden'", true), ("supervisors", false)]
+    {
+        let list = super::in_acme::done(&fake, &format!("user list --where {search}")).stdout;
+        assert_eq!(list.contains("Kit Arden"), is_found, "{search}: {list}");
+    }
+}
