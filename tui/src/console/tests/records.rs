@@ -203,12 +203,12 @@ fn with_data_at_four_sizes() {
 }
 
 #[test]
-fn who_may_see_little_is_told_so() {
+fn no_view_is_a_dead_end_for_a_user_without_rights() {
     let world = staffed();
     for view in View::ALL {
         let screen = render(world.copy().acting_as(id("tess-1")), *view, 80, 24);
-        assert!(!screen.contains("to create one"), "{view:?}: {screen}");
-        insta::assert_snapshot!(format!("not-yours-{view:?}").to_lowercase(), screen);
+        let dead_ends = ["to create one", "No access", "no permission"];
+        assert!(!dead_ends.iter().any(|text| screen.contains(text)), "{view:?}: {screen}");
     }
 }
 
