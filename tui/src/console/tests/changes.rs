@@ -329,14 +329,14 @@ fn a_zone_admin_is_not_offered_what_would_be_refused() {
 
     driver.press("3 /").type_text("tess").press("enter");
     assert_shows(&driver, &["n Create", "a Assign set"]);
-    assert!(!driver.screen().contains("e Edit"), "{}", driver.screen());
-    driver.press("a");
+    assert_shows(driver.press("e"), &["You can request it"]);
+    driver.press("esc a");
     let sets: Vec<String> = driver.model.rows(QueryKey::Picker).iter().map(Item::key).collect();
     assert_eq!(sets, ["store-desk"]);
     driver.press("enter enter enter");
     apply(&mut driver);
 
-    driver.press("n").type_text("zoe").press("enter enter enter");
+    driver.press("n").type_text("zoe").press("enter enter").type_text("north").press("enter");
     assert!(!driver.screen().contains("has every right"), "{}", driver.screen());
     driver.press("enter enter");
     assert!(title(&driver).ends_with("in zone North of England"), "{}", title(&driver));

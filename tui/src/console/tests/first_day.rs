@@ -252,7 +252,9 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
         .type_text("ines")
         .press("enter")
         .type_text("Ines Vale")
-        .press("enter enter enter enter p");
+        .press("enter")
+        .type_text("org")
+        .press("enter enter enter p");
     assert!(
         matches!(
             driver.model.stage.edits.first().map(|staged| &staged.phase),
@@ -286,7 +288,8 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
     };
     driver.press("3 n").type_text("nell").press("esc n");
     assert_eq!(first(&driver), "nell");
-    driver.press("enter").type_text("Nell Dale").press("enter enter enter enter p d 3 n");
+    driver.press("enter").type_text("Nell Dale").press("enter").type_text("org");
+    driver.press("enter enter enter p d 3 n");
     assert_eq!(first(&driver), "nell", "it was discarded");
     driver.press("enter enter enter enter enter");
     apply(&mut driver);
@@ -312,7 +315,8 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
 #[test]
 fn a_corrected_edit_takes_the_place_of_the_refused_one() {
     let mut driver = Driver::settled();
-    driver.press("3 n").type_text("ines").press("enter enter enter enter enter p");
+    driver.press("3 n").type_text("ines").press("enter enter").type_text("org");
+    driver.press("enter enter enter p");
     assert!(
         matches!(
             driver.model.stage.edits.first().map(|staged| &staged.phase),
@@ -819,7 +823,7 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
     let screen = driver.screen();
     assert!(screen.contains("tess") && screen.contains("Ines, 0191 555 0100"), "{screen}");
     assert!(!screen.contains("Create an organisation"), "{screen}");
-    assert!(screen.contains("1 Home  3 People  6 Checks  7 Changes"), "{screen}");
+    assert!(screen.contains("1 Home  6 Checks  7 Changes"), "{screen}");
     for view in ["1", "3"] {
         driver.press(view);
         let screen = driver.screen();
@@ -827,10 +831,7 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
             !screen.contains("Press n to create one") && !screen.contains("Create an organisation"),
             "{screen}"
         );
-        assert!(
-            screen.contains("tess has no permission to view") && screen.contains("whom to contact"),
-            "{screen}"
-        );
+        assert!(screen.contains("Your rights") && screen.contains("For more access"), "{screen}");
     }
     driver.press("Q");
     assert!(driver.screen().contains("Ines, 0191 555 0100"), "{}", driver.screen());

@@ -103,8 +103,8 @@ fn every_form_shows_the_command_line_of_its_typed_arguments() {
 #[test]
 fn an_invalid_line_keeps_the_form_open_and_is_named() {
     let mut driver = Driver::over(staffed());
-    driver.press("3 n").type_text("zoe").press("enter enter enter enter");
-    driver.type_text("x").press("enter");
+    driver.press("3 n").type_text("zoe").press("enter enter");
+    driver.type_text("x").press("enter enter enter");
     let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
     let error = form.error.as_deref().unwrap_or_default();
     assert!(error == "Places: no store, zone or concept has the code `x`", "{error}");
@@ -114,7 +114,8 @@ fn an_invalid_line_keeps_the_form_open_and_is_named() {
 #[test]
 fn a_record_named_like_a_subcommand_is_not_taken_for_one() {
     let mut driver = Driver::over(staffed());
-    driver.press("3 n").type_text("import").press("enter enter enter enter enter");
+    driver.press("3 n").type_text("import").press("enter enter").type_text("org");
+    driver.press("enter enter enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     assert!(driver.model.jobs.words.is_empty(), "{:?}", driver.model.jobs.words);
 }

@@ -34,7 +34,7 @@ fn signed_in(user: &str) -> Driver {
     signed_in_with(POLICY, user)
 }
 
-fn signed_in_with(policy: &str, user: &str) -> Driver {
+pub(super) fn signed_in_with(policy: &str, user: &str) -> Driver {
     let world = with_policy(ClusterVersion::V4, policy.as_bytes()).world;
     world.given(Command::CreateCredential {
         id: id("console"),
@@ -48,7 +48,12 @@ fn signed_in_with(policy: &str, user: &str) -> Driver {
     driver
 }
 
-fn permits(driver: &Driver, (user, store): (&str, &str), action: &str, seller: &str) -> bool {
+pub(super) fn permits(
+    driver: &Driver,
+    (user, store): (&str, &str),
+    action: &str,
+    seller: &str,
+) -> bool {
     let request = CheckRequest {
         org: Some(ORG.to_owned()),
         subject: format!("user:{user}"),
@@ -153,7 +158,7 @@ fn a_rule_is_created_edited_and_deleted() {
     apply(&mut driver);
     assert_eq!(may_void(&driver, "ruth"), [true, false, true, false]);
 
-    driver.press("down E tab").type_text("north").press("enter enter");
+    driver.press("down E tab").type_text("north").press("enter enter enter enter");
     apply(&mut driver);
     assert_eq!(may_void(&driver, "ruth"), [true, false, false, false]);
 

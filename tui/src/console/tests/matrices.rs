@@ -676,7 +676,7 @@ fn users_run_down_the_screen_until_the_matrix_is_transposed() {
 fn one_key_opens_the_matrices_without_a_tab() {
     for (keys, matrix) in [
         ("4 tab tab +", View::ControlMatrix),
-        ("4 backtab +", View::RoleMatrix),
+        ("4 tab tab tab +", View::RoleMatrix),
         ("5 +", View::ControlMatrix),
         ("5 + + +", View::ZoneMatrix),
     ] {

@@ -32,6 +32,8 @@ mod random;
 mod records;
 mod reports;
 mod reviews;
+mod role_jobs;
+mod roles;
 mod schedules;
 mod screens;
 mod shell;

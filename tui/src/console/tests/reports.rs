@@ -544,7 +544,7 @@ fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
     driver.press("4 /").type_text("self").press("enter A p");
     let screen = driver.screen();
     assert!(
-        screen.contains("group_allocated") && screen.contains("west-") | screen.contains("north-"),
+        screen.contains("is allocated") && screen.contains("west-") | screen.contains("north-"),
         "{screen}"
     );
     driver.press("enter");

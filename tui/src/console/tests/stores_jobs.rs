@@ -113,6 +113,22 @@ fn job_find_the_offline_shop_that_still_permits_a_leaver() {
 }
 
 #[test]
+fn a_shop_that_has_just_been_cut_off_shows_the_change_that_it_missed() {
+    let world = with_refunds();
+    hire(&world, "ruth", "Ruth Reed", id("standard"), "store:dover");
+    let world = with_dover_offline(world);
+    for contact in world.contacts.borrow_mut().values_mut() {
+        contact.at = Tick(WALL_MS + 60_000);
+        contact.confirmed_at = Some(contact.at);
+    }
+
+    let mut owner = Driver::over(world);
+    apply(owner.press("3 /").type_text("ruth").press("enter A"));
+    owner.press("2 backtab").seconds(1);
+    assert_shows(&owner, &["1 change not received"], &["at once", "late"]);
+}
+
+#[test]
 fn job_close_a_store_on_a_date() {
     let mut driver = Driver::over(owned());
     let before = driver.world.org(ORG);

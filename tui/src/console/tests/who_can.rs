@@ -212,7 +212,7 @@ fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
     driver.press("6");
     assert_shows(&driver, &["Denials in your scope", "till:north-4/t1"], &["south-2"]);
     driver.press("W");
-    assert_shows(&driver, &["Nobody may do this here"], &["user:"]);
+    assert_shows(&driver, &["Nobody whom you see"], &["user:"]);
     driver.press("e").type_text("approve goodwill points").press("enter");
     assert_shows(&driver, &["2 subjects in your scope", "user:kit"], &["user:sid", "user:ines"]);
     driver.press("7 down");
