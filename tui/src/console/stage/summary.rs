@@ -33,6 +33,9 @@ const SHORT_SUBJECTS: usize = 2;
 /// The most lines about changed objects, in the short and in the full form.
 const CHANGE_LINES: (usize, usize) = (16, 200);
 
+/// A part of the warning by which a node says that a proposal is a request.
+const IS_REQUEST: &str = "the proposal is a request";
+
 /// What to do about a warning, by a fragment of its text: warnings have no codes.
 const FIXES: &[(&str, &str)] = &[
     ("the assignment gives", "assign the set again, and choose always under Let them act there"),
@@ -63,7 +66,7 @@ const FIXES: &[(&str, &str)] = &[
     ("contain no keys", "issue a key for each (Applications, Rotate key)"),
     ("have cells for resource", "check those groups in the matrix, or choose another name"),
     ("proposed difference", "check the merged result, and decline the proposal if it is outdated"),
-    ("the proposal is a request", "add a reason, so that the approver knows why it is needed"),
+    (IS_REQUEST, "add a reason, so that the approver knows why it is needed"),
     (
         "may not make this change, so",
         "decline the request unless you would make the change yourself",
@@ -82,6 +85,11 @@ pub fn combined_outcome(
     commands: &[&Command],
     reply: &PreviewReply,
 ) -> Vec<TextLine> {
+    // A request is not planned, so its empty impact means nothing.
+    if reply.warnings.iter().any(|it| it.contains(IS_REQUEST)) && reply.impact.is_none() {
+        return vec![("Its effect is shown to those who can approve it.".to_owned(), theme.dim)];
+    }
+
     // The impact does not count credentials, so it must not reassure where they change.
     let mut lines = Vec::from_iter(
         commands.iter().filter_map(|command| credential_line(theme, command, reply)),

@@ -140,7 +140,7 @@ fn who_can_counts_the_people_whom_the_help_desk_may_not_see() {
 fn a_manager_without_rights_requests_holiday_cover() {
     let mut manager = signed_in("victor");
     apply(fill(manager.press(":proposals n"), &["ruth", "Cashiers", "", "7d"]));
-    assert_shows(manager.press(":proposals"), &["ruth"], &["rejected"]);
+    assert_shows(manager.press(":proposals"), &["ruth"], &["rejected", "No change in access"]);
     assert!(!may_refund(&as_owner(&manager), "ruth", "north-4", 5));
 
     assert!(may_refund(&approved(&manager), "ruth", "north-4", 5));
