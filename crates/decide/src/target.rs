@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::action_resource::{self, ActionResource};
 use bailiwick_model::action_table::Table;
 use bailiwick_model::alternatives::{Definition, Origin};
@@ -18,7 +19,7 @@ use bailiwick_model::request::{Ask, Context, Decision, Reason, Request, Subject,
 use bailiwick_model::state::{OrgState, State};
 
 pub use self::facts::StoreFacts;
-use self::facts::{RequestFacts, SubjectFacts};
+use self::facts::{RequestFacts, SubjectFacts, covering_places, named_store};
 use self::failure::Failure;
 use super::evaluate::{self, nearness, people};
 use super::names::Owner;
@@ -56,6 +57,8 @@ struct Action<'a> {
     entity: &'a str,
     name: &'a str,
     definition: Definition<'a>,
+    /// The rules for the request's place. Nobody holds any other there.
+    local_rules: Vec<&'a AccessRule>,
     facts: RequestFacts<'a>,
 }
 
@@ -65,6 +68,8 @@ struct Candidate<'a> {
     origin: Origin<'a>,
     request: Request<'a>,
     decision: Decision,
+    /// Whether the alternative's tests hold.
+    is_met: bool,
 }
 
 /// The request that decides for one subject.
@@ -75,8 +80,6 @@ pub struct Selected<'a> {
     pub origin: Option<Origin<'a>>,
     /// That alternative's request, which differs from `request` if its tests fail.
     pub nearest: Request<'a>,
-    /// A denied request whose permit would be sufficient.
-    pub lacking: Option<Request<'a>>,
     target: &'a Target<'a>,
 }
 
@@ -101,7 +104,7 @@ impl<'a> Asked<'a> {
         })
     }
 
-    /// `now` is called only if a rule or a table tests the time, and the request names none.
+    /// `now` is called only for an action with rules or rows at a store, if it names no time.
     pub fn target(
         &'a self,
         state: &'a State,
@@ -142,9 +145,15 @@ impl<'a> Target<'a> {
             target.asks = Asks::One(Ask::Entity { entity, action });
             target.context.instance |= is_instance;
         }
-        if let Some(org) = org.filter(|_| definition.has_rows() || !definition.rules.is_empty()) {
-            let facts = RequestFacts::new(org, &definition, properties, target.context.place, now);
-            target.asks = Asks::Action(Action { entity, name: action, definition, facts });
+        if let Some(org) = org.filter(|_| definition.has_rows() || definition.rules.is_some()) {
+            let place = target.context.place;
+            let store = place.and_then(|place| named_store(org, place));
+
+            let local = definition.rules.map(|rules| rules.at(&covering_places(org, store, place)));
+            let local_rules = local.unwrap_or_default();
+            let facts = RequestFacts::new(org, properties, store, now);
+            target.asks =
+                Asks::Action(Action { entity, name: action, definition, local_rules, facts });
         }
         target
     }
@@ -169,6 +178,15 @@ impl<'a> Target<'a> {
         self
     }
 
+    /// Makes [`Self::select`] try every rule of the action, which is the plain way to decide.
+    #[doc(hidden)]
+    pub fn with_all_rules(mut self) -> Self {
+        if let Asks::Action(action) = &mut self.asks {
+            action.local_rules = action.all_rules();
+        }
+        self
+    }
+
     pub fn context(&'a self) -> Context<'a> {
         let name = |owner: &'a Option<Owner<'a>>| owner.as_ref().map(|owner| &*owner.name);
         Context {
@@ -183,7 +201,7 @@ impl<'a> Target<'a> {
     }
 
     pub fn has_rules(&self) -> bool {
-        self.action().is_some_and(|action| !action.definition.rules.is_empty())
+        self.action().is_some_and(|action| action.definition.rules.is_some())
     }
 
     /// Every way to be permitted, with the tests that it requires.
@@ -211,25 +229,27 @@ impl<'a> Target<'a> {
     ) -> Selected<'a> {
         let ask = if let Asks::One(ask) = self.asks { ask } else { NO_SCOPE };
         let request = Request { org, subject, ask, context: self.context() };
-        let plain =
-            Selected { request, origin: None, nearest: request, lacking: None, target: self };
+        let plain = Selected { request, origin: None, nearest: request, target: self };
         let Some(action) = self.action() else { return plain };
 
-        // Alternatives whose tests fail only explain a denial, so a permit makes them irrelevant.
         let facts = self.facts(subject);
-        let best = |is_met| action.best_candidate(request, &facts, is_met, &decide);
-        let met = best(true);
-        let unmet = if met.as_ref().is_some_and(Candidate::is_held) { None } else { best(false) };
-        let lacking = met.filter(|met| !met.is_held()).map(|met| met.request);
-
-        // The request of a held alternative whose tests fail would be permitted, so it must not
-        // decide. The request for `NO_SCOPE` does, which is denied.
-        if let Some(Candidate { origin, request: nearest, .. }) = unmet.filter(Candidate::is_held) {
-            return Selected { origin: Some(origin), nearest, lacking, ..plain };
+        let choose = |rules: &[&'a AccessRule]| action.choose(request, rules, &facts, &decide);
+        let mut chosen = choose(&action.local_rules);
+        if !chosen.as_ref().is_some_and(Candidate::is_held) && action.has_other_reasons(subject) {
+            chosen = choose(&action.all_rules());
         }
 
-        let Some(Candidate { origin, request, .. }) = met.or(unmet) else { return plain };
-        Selected { request, origin: Some(origin), nearest: request, lacking, target: self }
+        match chosen {
+            None => plain,
+            // The request of a held alternative whose tests fail would be permitted, so it must not
+            // decide. The request for `NO_SCOPE` does, which is denied.
+            Some(it) if it.is_held() && !it.is_met => {
+                Selected { origin: Some(it.origin), nearest: it.request, ..plain }
+            }
+            Some(Candidate { origin, request, .. }) => {
+                Selected { request, origin: Some(origin), nearest: request, target: self }
+            }
+        }
     }
 
     fn action(&self) -> Option<&Action<'a>> {
@@ -238,18 +258,61 @@ impl<'a> Target<'a> {
 }
 
 impl<'a> Action<'a> {
+    fn all_rules(&self) -> Vec<&'a AccessRule> {
+        self.definition.all_rules().collect()
+    }
+
+    /// Chooses a held alternative if there is one, and prefers one whose tests hold.
+    #[inline]
+    fn choose(
+        &self,
+        request: Request<'a>,
+        rules: &[&'a AccessRule],
+        facts: &impl Facts,
+        decide: &impl Fn(&Request<'_>) -> Decision,
+    ) -> Option<Candidate<'a>> {
+        // Alternatives whose tests fail only explain a denial, so a permit makes them irrelevant.
+        let met = self.best_candidate(request, rules, facts, true, decide);
+        if met.as_ref().is_some_and(Candidate::is_held) {
+            return met;
+        }
+
+        let unmet = self.best_candidate(request, rules, facts, false, decide);
+        unmet.filter(Candidate::is_held).or(met).or(unmet)
+    }
+
+    /// Whether the rules of other places can affect why a subject who holds nothing here is denied.
+    /// They cannot if only rules define the action and the subject has none of them anywhere,
+    /// because every rule then gives the same reason.
+    fn has_other_reasons(&self, subject: Subject<'_>) -> bool {
+        let Self { entity, name, definition, facts: RequestFacts { org, .. }, .. } = self;
+        if definition.rules.is_none() {
+            return false;
+        }
+        if self.local_rules.is_empty() || definition.has_rows() || definition.standard.is_some() {
+            return true;
+        }
+
+        let Subject::User(id) = subject else { return false };
+        let mut held = org.users.get(id).into_iter().flat_map(|user| org.rules_of(user));
+        held.any(|it| {
+            *it.rule.terms.allow.entity == **entity && *it.rule.terms.allow.action == **name
+        })
+    }
+
     /// Decides `request` for each alternative that `asks` returns, and returns the best one.
     #[inline]
     fn best_candidate(
         &self,
         request: Request<'a>,
+        rules: &[&'a AccessRule],
         facts: &impl Facts,
         is_met: bool,
         decide: &impl Fn(&Request<'_>) -> Decision,
     ) -> Option<Candidate<'a>> {
-        let candidates = self.asks(facts, is_met).map(|(origin, ask)| {
+        let candidates = self.asks(rules, facts, is_met).map(|(origin, ask)| {
             let request = Request { ask, ..request };
-            Candidate { origin, request, decision: decide(&request) }
+            Candidate { origin, request, decision: decide(&request), is_met }
         });
         candidates.min_by_key(|candidate| {
             let gap = (!is_met).then(|| Gap::new(candidate.origin, facts));
@@ -261,18 +324,19 @@ impl<'a> Action<'a> {
     /// those whose tests fail.
     fn asks(
         &self,
+        rules: &[&'a AccessRule],
         facts: &impl Facts,
         is_met: bool,
     ) -> impl Iterator<Item = (Origin<'a>, Ask<'a>)> {
         let entity = self.entity;
-        let all = self.definition.candidates(self.name, self.facts.properties);
+        let all = self.definition.candidates(self.name, self.facts.properties, rules);
         all.filter(move |origin| origin.admits(facts) == is_met)
             .flat_map(move |origin| asks(origin, entity).map(move |ask| (origin, ask)))
     }
 
     /// Whether several alternatives can apply to one request.
     fn is_additive(&self) -> bool {
-        !self.definition.rules.is_empty() || self.definition.table.is_some_and(Table::is_additive)
+        self.definition.rules.is_some() || self.definition.table.is_some_and(Table::is_additive)
     }
 }
 
@@ -360,7 +424,20 @@ impl<'a> Selected<'a> {
     pub fn sufficient(&self) -> Vec<Request<'a>> {
         let Some(action) = self.target.action() else { return Vec::new() };
         let facts = self.target.facts(self.request.subject);
-        action.asks(&facts, true).map(|(_, ask)| Request { ask, ..self.request }).collect()
+        let rules = action.all_rules();
+
+        action.asks(&rules, &facts, true).map(|(_, ask)| Request { ask, ..self.request }).collect()
+    }
+
+    /// The denied request that came nearest, of those whose permit would be sufficient.
+    pub fn lacking(&self, state: &State) -> Option<Request<'a>> {
+        let action = self.target.action()?;
+        let facts = self.target.facts(self.request.subject);
+        let decide = |request: &Request<'_>| evaluate::decide(state, request);
+
+        let met =
+            action.best_candidate(self.request, &action.all_rules(), &facts, true, &decide)?;
+        (!met.is_held()).then_some(met.request)
     }
 
     /// Whether the subject holds an alternative whose tests fail.

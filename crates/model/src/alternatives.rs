@@ -10,7 +10,7 @@ use crate::condition::{Clause, Facts, Properties, Property, PropertyType, Test};
 use crate::entity_action::{EntityAction, STANDARD_ACTIONS, scopes_of_entity};
 use crate::ids::ScopeId;
 use crate::place::Place;
-use crate::state::{OrgState, State};
+use crate::state::{ActionRules, OrgState, State};
 
 /// What defines an alternative.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub struct Definition<'a> {
     /// The standard action, and whether it is about a single instance. Rows replace it.
     pub standard: Option<(EntityAction, bool)>,
     /// Includes the rules that have expired or start later, which nobody holds.
-    pub rules: Vec<&'a AccessRule>,
+    pub rules: Option<&'a ActionRules>,
 }
 
 #[doc(hidden)]
@@ -88,8 +88,8 @@ impl<'a> Definition<'a> {
     /// An unknown organisation has only the standard actions.
     pub fn find(org: Option<&'a OrgState>, entity: &str, action: &str) -> Self {
         let table = org.and_then(|org| org.table_for(entity));
-        let rules = org.into_iter().flat_map(|org| org.rules.of_action(entity, action));
-        let mut found = Self { table, standard: None, rules: rules.map(|rule| &**rule).collect() };
+        let rules = org.and_then(|org| org.rules.action(entity, action));
+        let mut found = Self { table, standard: None, rules };
 
         if !found.has_rows() {
             let named =
@@ -104,6 +104,10 @@ impl<'a> Definition<'a> {
         self.table.is_some_and(|table| !table.rows.is_empty())
     }
 
+    pub fn all_rules(&self) -> impl Iterator<Item = &'a AccessRule> + use<'a> {
+        self.rules.into_iter().flat_map(ActionRules::iter).map(|rule| &**rule)
+    }
+
     pub fn alternatives(&self, action: &str) -> Vec<(Origin<'a>, Clause)> {
         let mut all = Vec::new();
         for (number, (row, clause)) in (1..).zip(self.table.into_iter().flat_map(Table::clauses)) {
@@ -113,21 +117,22 @@ impl<'a> Definition<'a> {
         }
 
         all.extend(self.standard.map(|(action, _)| (Origin::Standard(action), Clause::default())));
-        all.extend(self.rules.iter().map(|&rule| (Origin::Rule(rule), rule.terms.clause())));
+        all.extend(self.all_rules().map(|rule| (Origin::Rule(rule), rule.terms.clause())));
         all
     }
 
-    /// The alternatives that can decide a request if it meets their tests. Unlike
-    /// [`Self::alternatives`], this copies no test.
+    /// The alternatives that can decide a request if it meets their tests, with only the given
+    /// rules. Unlike [`Self::alternatives`], this copies no test.
     pub fn candidates(
         &self,
         action: &'a str,
         properties: &'a Properties,
+        rules: &[&'a AccessRule],
     ) -> impl Iterator<Item = Origin<'a>> {
         let rows = self.table.into_iter().flat_map(move |table| table.rows_for(action, properties));
         rows.map(|(number, row)| Origin::Row(number, row))
             .chain(self.standard.map(|(action, _)| Origin::Standard(action)))
-            .chain(self.rules.iter().copied().map(Origin::Rule))
+            .chain(rules.iter().copied().map(Origin::Rule))
     }
 }
 

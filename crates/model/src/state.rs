@@ -48,7 +48,7 @@ mod requests;
 mod rules;
 
 #[doc(hidden)]
-pub use rules::Rules;
+pub use rules::{ActionRules, Rules};
 
 /// The whole policy at one revision, and the data that replication needs.
 #[derive(Clone, Debug, Default)]

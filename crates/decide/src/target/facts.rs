@@ -1,13 +1,11 @@
 //! The facts that tests read from a request for an action. Those that are expensive to find are
 //! looked up once, however many rules read them.
 
-use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use bailiwick_model::action_table::Table;
-use bailiwick_model::alternatives::Definition;
-use bailiwick_model::condition::{Facts, MinuteOfWeek, Properties, Property, Test, Value};
+use bailiwick_model::condition::{Facts, MinuteOfWeek, Properties, Property, Value};
 use bailiwick_model::ids::{StoreCode, Tick};
+use bailiwick_model::object::Store;
 use bailiwick_model::place::{Place, cover};
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::OrgState;
@@ -32,8 +30,7 @@ pub(super) struct RequestFacts<'a> {
     pub properties: &'a Properties,
     /// `None` unless the request names a store that exists.
     pub store: Option<StoreFacts<'a>>,
-    /// The person that each property names, for the properties that rules compare with the subject.
-    people: BTreeMap<&'a Property, Owner<'a>>,
+    pub org: &'a OrgState,
 }
 
 /// The facts of a target for one subject.
@@ -58,26 +55,13 @@ impl<'a> StoreFacts<'a> {
 impl<'a> RequestFacts<'a> {
     pub fn new(
         org: &'a OrgState,
-        Definition { table, rules, .. }: &Definition<'a>,
         properties: &'a Properties,
-        place: Option<&str>,
+        store: Option<&'a Store>,
         now: impl FnOnce() -> Option<Tick>,
     ) -> Self {
-        let mut reads_time = table.is_some_and(Table::reads_time);
-        let mut people = BTreeMap::new();
-        for test in rules.iter().flat_map(|&rule| rule.terms.lowered()) {
-            reads_time |= test.reads_time();
-            if let Test::Subject { property, .. } = test
-                && let Some(name) = properties.get(property).and_then(Value::as_name)
-            {
-                people.entry(property).or_insert_with(|| Owner::new(Some(org), name));
-            }
-        }
+        let store = store.map(|store| StoreFacts::new(org, &store.code, now()));
 
-        let reads_store = reads_time || rules.iter().any(|rule| !rule.terms.except.is_empty());
-        let code = place.filter(|_| reads_store).and_then(|place| store_code(org, place));
-        let store = code.map(|code| StoreFacts::new(org, code, reads_time.then(now).flatten()));
-        Self { properties, store, people }
+        Self { properties, store, org }
     }
 }
 
@@ -124,7 +108,9 @@ impl Facts for SubjectFacts<'_> {
     }
 
     fn is_subject(&self, property: &Property) -> Option<bool> {
-        self.request?.people.get(property)?.is(self.subject)
+        let name = self.property(property)?.as_name()?;
+
+        Owner::new(Some(self.request?.org), name).is(self.subject)
     }
 
     fn local_time(&self) -> Option<MinuteOfWeek> {
@@ -141,7 +127,28 @@ impl Facts for SubjectFacts<'_> {
 }
 
 /// The store that a request's place names. A till stands for its store.
-fn store_code<'a>(org: &'a OrgState, place: &str) -> Option<&'a StoreCode> {
+pub(super) fn named_store<'a>(org: &'a OrgState, place: &str) -> Option<&'a Store> {
     let (store, _) = codes(store_or_till(place)?)?;
-    Some(&org.stores.get(store)?.code)
+    org.stores.get(store).map(|store| &**store)
+}
+
+/// The places that contain a request's place. Only `org` contains a missing or unknown one.
+pub(super) fn covering_places(
+    org: &OrgState,
+    store: Option<&Store>,
+    place: Option<&str>,
+) -> Vec<Place> {
+    let other: Option<Place> = place.filter(|_| store.is_none()).and_then(|it| it.parse().ok());
+    let (zone, concept) = match (store, &other) {
+        (Some(store), _) => (store.zone.as_ref(), store.concept.as_ref()),
+        (None, Some(Place::Zone(zone))) => (Some(zone), None),
+        (None, Some(Place::Concept(concept))) => (None, Some(concept)),
+        (None, Some(Place::Org | Place::Store(_)) | None) => (None, None),
+    };
+
+    let mut places = vec![Place::Org];
+    places.extend(store.map(|store| Place::Store(store.code.clone())));
+    places.extend(org.zones_above(zone).cloned().map(Place::Zone));
+    places.extend(org.concepts_above(concept).cloned().map(Place::Concept));
+    places
 }

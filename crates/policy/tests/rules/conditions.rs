@@ -1,6 +1,7 @@
 //! List filters, `who-can` and previews equal single checks at every boundary value.
 
 mod denials;
+mod local_rules;
 mod opening_hours;
 mod previews;
 mod properties;

@@ -39,7 +39,7 @@ pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_
 
 /// Explains the nearest alternative. Only an alternative whose tests hold yields a remedy.
 fn explain_alternatives(state: &State, selected: &Selected<'_>) -> Explanation {
-    let Some(lacking) = selected.lacking else {
+    let Some(lacking) = selected.lacking(state) else {
         return explain_without_remedies(state, &selected.nearest);
     };
     let is_rule = |request: &Request<'_>| matches!(request.ask, Ask::Rule { .. });
