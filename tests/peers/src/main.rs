@@ -6,6 +6,7 @@ mod compare;
 mod conditions;
 mod files;
 mod options;
+mod refunds;
 mod scene;
 #[cfg(test)]
 mod tests;
@@ -57,6 +58,10 @@ fn run(options: &Options) -> Result<usize, String> {
     }
     if let Some(folder) = &options.check {
         return files::check(folder, &catalogue);
+    }
+    if let Some(rounds) = options.refunds {
+        refunds::measure(&catalogue, rounds).map_err(|error| error.to_string())?;
+        return Ok(0);
     }
     if let Some(rounds) = options.time {
         let scenes = options.seed..options.seed + options.scenes;

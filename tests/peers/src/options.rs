@@ -16,6 +16,7 @@ Cedar couldn't evaluate a policy, or where a kind of question was never permitte
   --check FOLDER  asks Cedar, and Bailiwick from the document alone, about the scenes of a folder instead
   --show SEED     prints the policies and the entities of a scene instead
   --time ROUNDS   measures both on the same questions instead; with nothing else running
+  --refunds N     measures the refund rule with 100,000 users instead, for N rounds
   --plant NAME    reads one rule wrongly, to see that it is noticed: see `--plant list`
   --help
 
@@ -39,6 +40,8 @@ pub struct Options {
     pub show: Option<u64>,
     /// How often each question is measured.
     pub time: Option<usize>,
+    /// The rounds of the refund rule's benchmark.
+    pub refunds: Option<usize>,
     /// The rule to read wrongly.
     pub plant: Option<Plant>,
 }
@@ -54,6 +57,7 @@ impl Options {
             check: None,
             show: None,
             time: None,
+            refunds: None,
             plant: None,
         };
         while let Some(argument) = arguments.next() {
@@ -73,6 +77,10 @@ impl Options {
                 "--show" => options.show = Some(number()?),
                 "--time" => {
                     options.time = Some(usize::try_from(number()?).map_err(|why| why.to_string())?)
+                }
+                "--refunds" => {
+                    options.refunds =
+                        Some(usize::try_from(number()?).map_err(|why| why.to_string())?)
                 }
                 "--plant" => options.plant = Some(value.parse()?),
                 _other => return Err(format!("`{argument}` is no option")),

@@ -77,7 +77,7 @@ fn dropped(chance: &mut Chance) -> Vec<String> {
 }
 
 /// A good id or name.
-fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
+pub fn id<T: FromStr<Err: Debug>>(text: &str) -> T {
     text.parse().expect("a good id or name")
 }
 
