@@ -10,6 +10,7 @@
 
 use std::sync::Arc;
 
+use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 use crate::audit_retention::AuditRetention;
@@ -522,4 +523,17 @@ impl State {
     pub fn next_flip(&self) -> Option<Tick> {
         self.flips_after(self.clock).next().map(|(moment, _)| *moment)
     }
+}
+
+/// The old and the new values in which two maps differ. The parts that they share cost nothing.
+#[doc(hidden)]
+pub fn differing<'a, K: Ord, V: PartialEq>(
+    old: &'a OrdMap<K, V>,
+    new: &'a OrdMap<K, V>,
+) -> impl Iterator<Item = &'a V> {
+    let versions = |item| match item {
+        DiffItem::Add(_, value) | DiffItem::Remove(_, value) => [Some(value), None],
+        DiffItem::Update { old: (_, old), new: (_, new) } => [Some(old), Some(new)],
+    };
+    old.diff(new).flat_map(versions).flatten()
 }

@@ -7,6 +7,7 @@
 //! then removes what a shop does not need.
 
 mod ambiguous;
+mod changes;
 mod redact;
 
 use std::collections::BTreeSet;
@@ -23,6 +24,8 @@ use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::Stored;
 use bailiwick_model::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
+
+pub use self::changes::Changes;
 
 /// Selects the objects for the followers of one organisation.
 pub struct Projector<'a> {

@@ -248,6 +248,18 @@ impl Attachments {
         self.by_target.values().cloned().map(Stored::Attachment)
     }
 
+    /// The old and the new versions of the attachments that differ from those of `older`.
+    #[doc(hidden)]
+    pub fn differing<'a>(&'a self, older: &'a Self) -> impl Iterator<Item = &'a Arc<Attachment>> {
+        super::differing(&older.by_target, &self.by_target)
+    }
+
+    /// Whether any external ID could also be a user's ID or address.
+    #[doc(hidden)]
+    pub fn has_qualified_ids(&self) -> bool {
+        !self.by_qualified_key.is_empty()
+    }
+
     /// Like [`Self::by_target`], as stored objects.
     #[doc(hidden)]
     pub fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Stored> {

@@ -68,6 +68,12 @@ impl Rules {
         self.by_action.get(entity)?.get(action)
     }
 
+    /// The old and the new versions of the rules that differ from those of `older`.
+    #[doc(hidden)]
+    pub fn differing<'a>(&'a self, older: &'a Self) -> impl Iterator<Item = &'a Arc<AccessRule>> {
+        super::differing(&older.by_id, &self.by_id)
+    }
+
     /// The types of resource that rules name, sorted.
     pub fn entities(&self) -> impl Iterator<Item = &Arc<str>> {
         self.by_action.keys()

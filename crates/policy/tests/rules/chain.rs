@@ -3,6 +3,7 @@
 
 mod auditors;
 mod exclusions;
+mod follower_changes;
 mod hours;
 mod memberships;
 mod requests;

@@ -1,7 +1,7 @@
 //! Keeps the copies up to date for the followers that poll this node.
 //!
-//! Each organisation has one task. After a change it selects every follower's objects again, and
-//! packs only those that differ, so there are no rules for invalidation.
+//! Each organisation has one task. After a change it selects the objects of the followers that the
+//! change may concern, and packs those that differ.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::freshness::Timestamp;
 use bailiwick_pdp::{Error, Pdp};
+use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
-use bailiwick_policy::report::projection::{Projector, Selection};
+use bailiwick_policy::report::projection::{Changes, Projector, Selection};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::At;
@@ -23,9 +24,9 @@ use tokio_util::sync::CancellationToken;
 use crate::lease::{Packed, Position, Terms};
 
 /// The least pause between two passes, which bounds how often a follower gets a new copy.
-const PASS_INTERVAL: Duration = Duration::from_millis(400);
-/// How often objects are selected without a change, for the issuers' keys.
-const KEYS_INTERVAL: Duration = Duration::from_secs(10);
+const PASS_INTERVAL: Duration = Duration::from_millis(100);
+/// How often all objects are selected, even without a change. An issuer's keys are not in the state.
+const FULL_PASS_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a copy is kept after its follower's last poll.
 const SUBSCRIPTION_TTL: Duration = Duration::from_secs(60);
 /// Maximum number of an organisation's followers that one node serves.
@@ -82,6 +83,7 @@ pub enum Content {
 /// What an organisation's task keeps between passes.
 #[derive(Default)]
 struct Cache {
+    /// The state of the last pass, and the time of the last full one.
     selected: Option<(State, Instant)>,
     versions: Versions,
     common: Option<CachedPart>,
@@ -221,46 +223,68 @@ impl Content {
 impl Cache {
     fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, versions: Versions) -> Self {
         let Some(org) = state.orgs.get(org) else { return Self::default() };
-        if self.is_current(state, org) && self.versions == versions {
-            return self;
+        let previous = self.selected.take().filter(|(_, at)| at.elapsed() < FULL_PASS_INTERVAL);
+        let old = previous.as_ref().and_then(|(old, _)| Some((old, old.orgs.get(&org.org.org)?)));
+        if self.versions == versions && old.is_some_and(|old| is_unchanged(old, (state, org))) {
+            return Self { selected: previous, ..self };
         }
-        let (projector, last_erasure) = (Projector::new(state, org), org.last_erasure());
+
+        let projector = Projector::new(state, org);
         let common = projector.common(|issuer, url| pdp.fetched_keys(issuer, url, &state.platform));
         // Every build can decode all of the common part.
         let common = CachedPart::new(common, VersionRange::SUPPORTED.max, self.common);
+
+        let changes =
+            old.map(|(state, org)| Changes::between(&Projector::new(state, org), &projector));
+        let is_concerned = |id: &CredentialId, follower: &Follower| {
+            old.is_none_or(|(_, org)| org.attachments.followers().get(id) != Some(follower))
+                || changes.as_ref().is_none_or(|changes| changes.concern(follower))
+        };
+
         let valid = BTreeMap::from_iter(state.followers(org));
-        let mut new = Self { selected: Some((state.clone(), Instant::now())), ..Self::default() };
+        let last_erasure = org.last_erasure();
+        let mut new = Self::default();
         for (id, version) in versions.clone() {
             let Some(follower) = valid.get(&id) else {
                 new.contents.insert(id, Content::Revoked);
                 continue;
             };
-            let local = CachedPart::new(projector.local(follower), version, self.local.remove(&id));
-            let is_partial = local.is_partial;
+            let local = match self.local.remove(&id) {
+                Some(part) if part.version == version && !is_concerned(&id, follower) => part,
+                stale => CachedPart::new(projector.local(follower), version, stale),
+            };
+
             let content = match (common.packed.clone(), local.packed.clone()) {
-                (Ok(common), Ok(local)) => {
-                    let (parts, offline_seconds) =
-                        ([common.hash, local.hash], follower.offline_seconds);
-                    let terms = Terms { parts, offline_seconds, last_erasure };
-                    Content::Copy { terms, parts: [common, local], is_partial }
+                (Ok(common), Ok(packed)) => {
+                    let parts = [common.hash, packed.hash];
+                    let terms =
+                        Terms { parts, offline_seconds: follower.offline_seconds, last_erasure };
+                    Content::Copy { terms, parts: [common, packed], is_partial: local.is_partial }
                 }
                 (Err(error), _) | (_, Err(error)) => Content::Failed(error),
             };
             new.contents.insert(id.clone(), content);
             new.local.insert(id, local);
         }
-        Self { versions, common: Some(common), ..new }
-    }
 
-    /// Whether only other organisations have changed.
-    fn is_current(&self, state: &State, org: &Arc<OrgState>) -> bool {
-        self.selected.as_ref().is_some_and(|(old, at)| {
-            at.elapsed() < KEYS_INTERVAL
-                && old.orgs.get(&org.org.org).is_some_and(|old| Arc::ptr_eq(old, org))
-                && old.credentials.ptr_eq(&state.credentials)
-                && Arc::ptr_eq(&old.platform, &state.platform)
-        })
+        let last_full_pass = previous.as_ref().map_or_else(Instant::now, |(_, at)| *at);
+        Self {
+            selected: Some((state.clone(), last_full_pass)),
+            versions,
+            common: Some(common),
+            ..new
+        }
     }
+}
+
+/// Whether only other organisations have changed.
+fn is_unchanged(
+    (old, old_org): (&State, &Arc<OrgState>),
+    (new, new_org): (&State, &Arc<OrgState>),
+) -> bool {
+    Arc::ptr_eq(old_org, new_org)
+        && old.credentials.ptr_eq(&new.credentials)
+        && Arc::ptr_eq(&old.platform, &new.platform)
 }
 
 impl CachedPart {
