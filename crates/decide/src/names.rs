@@ -96,15 +96,13 @@ impl Lookup<'_> {
         own.any(|own| given.iter().any(|given| look_alike(given, &own)))
     }
 
-    fn names_of(&self, subject: Subject<'_>) -> Vec<&str> {
+    fn names_of<'a>(&'a self, subject: Subject<'a>) -> Vec<&'a str> {
         let code = self.org.org.org.clone();
         let (mut names, target) = match subject {
             Subject::User(id) => {
-                let Some(user) = self.org.users.get(id) else { return Vec::new() };
-                // A follower may have no addresses, and must not permit more than the cluster.
-                let email = user.more().email.as_deref().filter(|_| self.subjects.is_empty());
-                let names = Vec::from_iter([user.id.as_str()].into_iter().chain(email));
-                (names, ObjectId::User(code, user.id.clone()))
+                let Ok(user) = id.parse() else { return Vec::new() };
+                let names = Vec::from_iter([id].into_iter().chain(self.address_of(id)));
+                (names, ObjectId::User(code, user))
             }
             Subject::Application(id) => {
                 let Some(application) = self.org.applications.get(id) else { return Vec::new() };
@@ -117,6 +115,15 @@ impl Lookup<'_> {
             .map(|kind| self.org.attachments.get(&target, kind).and_then(external_id_of));
         names.extend(attached.into_iter().flatten().map(|id| id.as_str()));
         names
+    }
+
+    /// A user's address counts only if nobody has the given name. A follower may have no
+    /// addresses, and must not permit more than the cluster.
+    fn address_of(&self, user: &str) -> Option<&str> {
+        if !self.subjects.is_empty() {
+            return None;
+        }
+        self.org.users.get(user)?.more().email.as_deref()
     }
 }
 
@@ -137,6 +144,9 @@ fn normal_form(name: &str) -> String {
         return integer.trim_start_matches('0').to_owned();
     }
 
+    if name.len() < UUID_DIGITS {
+        return name.to_owned();
+    }
     let digits = name.replace(['-', '{', '}'], "");
     let is_uuid = digits.len() == UUID_DIGITS && digits.bytes().all(|it| it.is_ascii_hexdigit());
     if is_uuid { digits } else { name.to_owned() }
