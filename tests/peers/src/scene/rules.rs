@@ -13,6 +13,10 @@ use super::staff::{USER_GROUPS, USERS, bounds, places};
 use super::table::{Fact, TESTS, draw_tests};
 use super::{Making, id};
 
+/// The number of rules in most scenes, and in the others.
+const FEW_RULES: usize = 4;
+const MANY_RULES: usize = 24;
+
 /// The hours that [`hours`] sets. Every request lies in the week of Monday, 7 January 2030.
 const IS_OPEN: &str = r#"if context.day == 2 then false
     else if context.store == "s1" then context.day == 5 && context.minute >= 1200 || context.day == 6 && context.minute < 480
@@ -45,8 +49,10 @@ const RULE_TESTS: [Fact; 3] = [
 
 /// Adds rules for `payback/issue`. Returns each with its tests as a Cedar expression.
 pub(super) fn make(making: &mut Making) -> Result<Vec<(String, String)>, String> {
+    let count = if making.chance.one_in(4) { MANY_RULES } else { FEW_RULES };
+
     let mut translated = Vec::new();
-    for rule in ["till", "local", "late", "override"] {
+    for rule in (0..count).map(|number| format!("limit-{number}")) {
         let facts: &[Fact] = if making.chance.one_in(4) { &TESTS } else { &RULE_TESTS };
         let (tests, condition) = draw_tests(making, facts);
         let at = limits(making);
@@ -62,7 +68,7 @@ pub(super) fn make(making: &mut Making) -> Result<Vec<(String, String)>, String>
         let request = RuleCommand::Set(terms);
         making
             .cluster
-            .run(Mutation::Rule { org: id(ORG), id: id(rule), request }.into_command())?;
+            .run(Mutation::Rule { org: id(ORG), id: id(&rule), request }.into_command())?;
         translated.push((format!("rule:{rule}"), condition));
     }
     Ok(translated)
