@@ -1,4 +1,4 @@
-# Refund limits for a small chain. See docs/guides/conditions.md.
+# Refund limits for a small chain. See docs/guides/rules.md.
 zones:
   coast: { name: Coast }
   north: { name: North }

@@ -263,8 +263,8 @@ fn rules_named_anywhere_exist() {
     let files = files();
     let text = &files
         .iter()
-        .find(|(path, _)| path == "docs/reference/rules.md")
-        .expect("docs/reference/rules.md")
+        .find(|(path, _)| path == "docs/reference/specification.md")
+        .expect("docs/reference/specification.md")
         .1;
     let rules = rules(text);
     assert!(rules.len() > 80, "only {} rules were found", rules.len());
@@ -285,7 +285,7 @@ fn rules_named_anywhere_exist() {
     }
     assert!(
         unknown.is_empty(),
-        "docs/reference/rules.md doesn't have these:\n{}",
+        "docs/reference/specification.md doesn't have these:\n{}",
         unknown.join("\n")
     );
 }
@@ -306,8 +306,8 @@ fn rules_script(text: &str, args: &[&str]) -> (bool, String, String) {
 
 #[test]
 fn every_rule_that_is_built_has_a_test_and_one_without_is_found() {
-    let text = std::fs::read_to_string(root().join("docs/reference/rules.md"))
-        .expect("docs/reference/rules.md");
+    let text = std::fs::read_to_string(root().join("docs/reference/specification.md"))
+        .expect("docs/reference/specification.md");
     let (content, listed, said) = rules_script(&text, &[]);
     assert!(content, "{said}");
     let rules_listed: BTreeSet<String> =

@@ -237,7 +237,7 @@ pub fn rule_ids(text: &str) -> BTreeSet<String> {
     found
 }
 
-/// The rules that docs/reference/rules.md defines.
+/// The rules that docs/reference/specification.md defines.
 pub fn rules(text: &str) -> BTreeSet<String> {
     let ids = text.lines().filter_map(|line| line.strip_prefix("- ")?.split([' ', ':']).next());
     ids.filter(|id| rule_ids(id).contains(*id)).map(str::to_owned).collect()
