@@ -11,7 +11,8 @@ use bailiwick_policy::state::State;
 use bailiwick_storage::{SnapshotFile, content_hash};
 use openraft::storage::RaftLogStorage;
 
-use super::verify::{describe_redactions, open_stopped};
+use super::open::open_stopped;
+use super::verify::describe_redactions;
 use super::{Input, at, renew};
 use crate::error::BoxError;
 

@@ -7,6 +7,7 @@
 
 pub mod files;
 mod input;
+mod open;
 mod ownership;
 mod renew;
 pub mod restore;

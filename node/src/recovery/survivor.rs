@@ -8,8 +8,8 @@ use bailiwick_policy::object::Secret;
 use bailiwick_storage::{Folders, PeerNode};
 use openraft::storage::RaftLogStorage;
 
+use super::open::open_stopped;
 use super::renew::{Renewal, catch_up, log, renew, replace_log};
-use super::verify::open_stopped;
 use crate::config::Config;
 use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
