@@ -5,51 +5,21 @@
 //! exists; `mutation` defines the requests, `outcome` their results, and `state` the data that they
 //! change. `codec` converts between these types and the released encodings. `request` and
 //! `report` define what clients ask and receive.
+//!
+//! The other modules lie in a directory for each subject, and are all named from the crate's root.
 
-pub mod access;
-#[doc(hidden)]
-pub mod access_rule;
-#[doc(hidden)]
-pub mod action_resource;
-pub mod action_table;
-#[doc(hidden)]
-pub mod action_table_lint;
-pub mod admin_module;
-#[doc(hidden)]
-pub mod alternatives;
+mod actions;
+mod apis;
 #[doc(hidden)]
 pub mod audit_retention;
-pub mod bundles;
-pub mod cell;
 #[doc(hidden)]
 pub mod codec;
 pub mod command;
-#[doc(hidden)]
-pub mod condition;
-pub mod credential;
-pub mod directory;
 pub mod effects;
-#[doc(hidden)]
-pub mod entity_action;
 pub mod erasure;
-#[doc(hidden)]
-pub mod exclusion;
-#[doc(hidden)]
-pub mod follower;
-pub mod group_sets;
-pub mod held_rules;
-#[doc(hidden)]
-pub mod hours;
+mod identity;
 pub mod ids;
-#[doc(hidden)]
-pub mod intent;
-pub mod issuer;
-pub mod labels;
 pub mod limits;
-#[doc(hidden)]
-pub mod memberships;
-#[doc(hidden)]
-pub mod modules;
 pub mod moment;
 #[doc(hidden)]
 pub mod mutation;
@@ -58,37 +28,38 @@ pub mod name;
 pub mod not_found;
 pub mod object;
 pub mod outcome;
-pub mod path;
-pub mod people;
-pub mod permission;
-pub mod place;
-#[doc(hidden)]
-pub mod place_set;
-pub mod platform;
-pub mod proposal;
-#[doc(hidden)]
-pub mod provider_session;
-pub mod reach;
-pub mod reassignment;
+mod places;
 #[doc(hidden)]
 pub mod relations;
 pub mod report;
 pub mod request;
-pub mod review;
-#[doc(hidden)]
-pub mod right;
-#[doc(hidden)]
-pub mod rule_lint;
-mod rule_tests;
-pub mod schedule;
-pub mod scopes;
-pub mod selector;
-pub mod sign_in;
+mod staff;
 pub mod state;
 #[doc(hidden)]
 pub mod stored;
-pub mod temporary_places;
-pub mod tree;
 pub mod version;
+mod workflow;
+
+#[doc(hidden)]
+pub use actions::{
+    access_rule, action_resource, action_table_lint, alternatives, condition, entity_action, hours,
+    rule_lint,
+};
+pub use actions::{action_table, held_rules};
+pub use apis::{access, cell, path, platform, scopes};
+pub use identity::{credential, directory, issuer, sign_in};
+#[doc(hidden)]
+pub use identity::{follower, provider_session};
+#[doc(hidden)]
+pub use places::place_set;
+pub use places::{labels, place, reach, selector, tree};
+pub use staff::{
+    admin_module, bundles, group_sets, people, permission, reassignment, temporary_places,
+};
+#[doc(hidden)]
+pub use staff::{exclusion, memberships, modules, right};
+#[doc(hidden)]
+pub use workflow::intent;
+pub use workflow::{proposal, review, schedule};
 
 pub use codec::released::{attachment, record};

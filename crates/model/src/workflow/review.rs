@@ -1,5 +1,5 @@
 //! Access reviews: campaigns in which managers confirm or revoke their people's rights.
-//! `plan/src/reviews.rs` has the rules. The JSON forms are stored, so they must never change.
+//! `plan` has the rules. The JSON forms are stored, so they must never change.
 //!
 //! A review is one small record, and one [`ReviewedUser`] record for each user with a decision.
 //! While it is open, its items are the rights that users hold now, joined with those decisions.

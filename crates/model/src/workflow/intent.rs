@@ -1,4 +1,4 @@
-//! What a proposal or a schedule meant when it was submitted. `plan/src/deferred/` has the rules. The
+//! What a proposal or a schedule meant when it was submitted. `plan` has the rules. The
 //! JSON forms are stored, so they must never change.
 
 use std::collections::BTreeSet;

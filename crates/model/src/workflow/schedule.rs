@@ -1,4 +1,4 @@
-//! Scheduled changes: commands that the leader runs at a later time. `plan/src/schedules.rs` has the
+//! Scheduled changes: commands that the leader runs at a later time. `plan` has the
 //! rules. The JSON forms are stored, so they must never change.
 
 use std::fmt;

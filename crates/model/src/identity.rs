@@ -1,0 +1,10 @@
+//! Credentials, and the outside systems that hold them or vouch for users.
+
+pub mod credential;
+pub mod directory;
+#[doc(hidden)]
+pub mod follower;
+pub mod issuer;
+#[doc(hidden)]
+pub mod provider_session;
+pub mod sign_in;

@@ -1,0 +1,9 @@
+//! Places, their trees and labels, and the ways to select them.
+
+pub mod labels;
+pub mod place;
+#[doc(hidden)]
+pub mod place_set;
+pub mod reach;
+pub mod selector;
+pub mod tree;

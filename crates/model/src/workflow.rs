@@ -1,0 +1,7 @@
+//! Work that waits for a person or for a time: proposals, schedules and reviews.
+
+#[doc(hidden)]
+pub mod intent;
+pub mod proposal;
+pub mod review;
+pub mod schedule;
