@@ -19,12 +19,12 @@ use bailiwick_model::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
 };
 
+use super::access::action_tables;
 use super::draft::Draft;
+use super::identity::{directories, issuer_options};
 use super::invariants::Transition;
-use super::{
-    action_tables, directories, group_sets, issuer_options, labels, may_assign, org as org_of,
-    placed_memberships, temporary_places,
-};
+use super::staff::{group_sets, may_assign, placed_memberships, temporary_places};
+use super::{labels, org as org_of};
 
 /// Applies an edit to a scratch state, and returns the ID of the attachment. The resulting change
 /// is authorized and validated with the whole plan.

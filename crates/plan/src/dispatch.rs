@@ -4,13 +4,16 @@ use bailiwick_model::command::Command;
 use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 
+use super::access::{catalogue, controls, groups, hours, platform, rules, scopes};
 use super::draft::Draft;
-use super::{
-    Origin, applications, audit_retention, catalogue, compound, controls, credential_terms,
-    credentials, erasure, exclusions, group_sets, groups, hours, issuers, may_assign, orgs,
-    placed_memberships, places, platform, policy_files, proposals, provision, reassignment,
-    removals, reviews, roles, rules, schedules, scopes, sets, sign_ins, time, undo, user_groups,
+use super::identity::{applications, credential_terms, credentials, issuers, provision, sign_ins};
+use super::staff::{
+    exclusions, group_sets, may_assign, placed_memberships, reassignment, roles, sets, user_groups,
     users, widening,
+};
+use super::workflow::{proposals, reviews, schedules, undo};
+use super::{
+    Origin, audit_retention, compound, erasure, orgs, places, policy_files, removals, time,
 };
 
 pub(super) fn plan(

@@ -19,11 +19,14 @@ use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Delta, Grants, Stored};
 use bailiwick_model::version::ClusterVersion;
 
-use super::{
-    administrative_groups, applications, attachments, catalogue, controls, directories, exclusions,
-    followers, group_sets, groups, hours, issuers, modules, names, placed_memberships, proposals,
-    removals, roles, routes, rows, rules, scopes, sets, user_groups, users,
+use super::access::{catalogue, controls, groups, hours, routes, rules, scopes};
+use super::identity::{applications, directories, followers, issuers};
+use super::staff::{
+    administrative_groups, exclusions, group_sets, modules, placed_memberships, roles, sets,
+    user_groups, users,
 };
+use super::workflow::proposals;
+use super::{attachments, names, removals, rows};
 
 /// An org before and after a plan.
 #[derive(Clone, Copy)]

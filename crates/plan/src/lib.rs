@@ -5,69 +5,37 @@
 //! Start at `plan_with_origin`, which has the steps: authorize the actor, check that what the
 //! actor had read is unchanged, compute the changes, complete them, and validate the result.
 
-mod action_tables;
-mod administrative_groups;
-mod applications;
+mod access;
 mod attachments;
 mod audit_retention;
-mod catalogue;
 mod collections;
 mod compound;
-mod controls;
-mod credential_terms;
-mod credentials;
-mod deferred;
-mod directories;
 mod dispatch;
 mod draft;
 mod erasure;
 mod events;
-mod exclusions;
 pub mod execute;
-mod follower_keys;
-mod followers;
-mod group_sets;
-mod groups;
-mod hours;
+mod identity;
 mod invariants;
-mod issuer_options;
-mod issuers;
 mod labels;
-mod may_assign;
-mod modules;
 mod names;
 mod objects;
 mod orgs;
-mod patch;
-mod periods;
-mod placed_memberships;
 mod places;
-mod platform;
 mod policy_files;
-mod proposals;
-mod provision;
 mod quotas;
-mod reassignment;
 mod removals;
-mod requests;
-mod reviews;
-mod roles;
-mod routes;
 mod rows;
-mod rules;
-mod schedules;
-mod scopes;
-mod sets;
-mod sign_in_risks;
-mod sign_ins;
-mod temporary_places;
+mod staff;
 mod time;
-mod undo;
-mod user_groups;
-mod users;
 mod version_gate;
 mod warnings;
-mod widening;
+mod workflow;
+
+use self::access::catalogue;
+use self::identity::{credential_terms, credentials, directories, issuer_options, sign_ins};
+use self::staff::{exclusions, placed_memberships, temporary_places};
+use self::workflow::{deferred, patch, proposals, schedules};
 
 use std::sync::Arc;
 
@@ -86,20 +54,20 @@ pub use bailiwick_model::version::RULES;
 use bailiwick_model::{codec, not_found};
 
 #[doc(hidden)]
+pub use access::groups::unallocated;
+pub use access::routes::is_instance;
+#[doc(hidden)]
 pub use collections::rebased;
-pub use deferred::targets;
 use draft::Draft;
 pub use events::ClusterEvent;
-#[doc(hidden)]
-pub use groups::unallocated;
-#[doc(hidden)]
-pub use periods::union as union_of_periods;
-#[doc(hidden)]
-pub use proposals::could_decide;
-pub use requests::can_be_requested;
-pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
-pub use undo::{inverse, inverse_changes, is_undoable, undoes};
+#[doc(hidden)]
+pub use staff::periods::union as union_of_periods;
+pub use workflow::deferred::targets;
+#[doc(hidden)]
+pub use workflow::proposals::could_decide;
+pub use workflow::requests::can_be_requested;
+pub use workflow::undo::{inverse, inverse_changes, is_undoable, undoes};
 
 /// The result of planning a command.
 #[derive(Clone, Debug, Default)]

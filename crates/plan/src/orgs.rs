@@ -14,8 +14,8 @@ use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::Stored;
 
-use super::credentials::{is_open_invitation, put_revoked};
 use super::draft::Draft;
+use super::identity::credentials::{is_open_invitation, put_revoked};
 use super::org as org_of;
 
 /// The id of the first operator's credential.
@@ -118,7 +118,7 @@ pub(super) fn create(
     owner: &UserId,
     owner_name: &Name,
 ) -> Result<(), Rejection> {
-    super::credential_terms::check_not_reserved(draft.state, org)?;
+    super::identity::credential_terms::check_not_reserved(draft.state, org)?;
     if draft.state.orgs.contains_key(org) {
         return Err(Rejection::new(
             RejectionCode::OrgExists,
@@ -172,7 +172,7 @@ pub(super) fn set_default(
     record.default_observe = observe && group.is_some();
     record.default_group = match group {
         Some(group) => {
-            let group = super::groups::find_allocatable(state, group)?;
+            let group = super::access::groups::find_allocatable(state, group)?;
             draft.read(ObjectId::Group(org.clone(), group.id.clone()));
             Some(group.id.clone())
         }
@@ -264,7 +264,7 @@ pub(super) fn set_stores_active(
     active: bool,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    super::groups::check_named_stores(state, stores)?;
+    super::access::groups::check_named_stores(state, stores)?;
 
     let codes: BTreeSet<&StoreCode> = stores.iter().collect();
     for store in codes.into_iter().filter_map(|code| state.stores.get(code)) {

@@ -13,8 +13,10 @@ use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
 use bailiwick_model::stored::{Stored, Tombstone};
 
+use super::access::{hours, rules};
 use super::draft::Draft;
-use super::{group_sets, hours, org as org_of, placed_memberships, rules};
+use super::org as org_of;
+use super::staff::{group_sets, placed_memberships};
 
 /// Removes an object, if its kind can be removed. Validation refuses the result if the object is
 /// still in use.
@@ -64,7 +66,7 @@ fn prepare_removal(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> Res
         }
         ObjectId::Resource(org, id) => {
             if !org_of(draft.state, org)?.resources.contains_key(id) {
-                return Err(super::catalogue::resource_unknown(std::iter::once(id)));
+                return Err(super::access::catalogue::resource_unknown(std::iter::once(id)));
             }
         }
         ObjectId::Endpoint(org, id) => {
@@ -73,14 +75,14 @@ fn prepare_removal(draft: &mut Draft<'_>, target: &ObjectId, force: bool) -> Res
                 return Err(Rejection::new(RejectionCode::EndpointUnknown, message));
             }
         }
-        ObjectId::Role(org, id) => super::roles::remove(draft, org, id, force)?,
-        ObjectId::Application(org, id) => super::applications::remove(draft, org, id)?,
-        ObjectId::User(org, id) => super::users::remove(draft, org, id)?,
-        ObjectId::Set(org, id) => super::sets::remove(draft, org, id, force)?,
-        ObjectId::Scope(org, id) => super::scopes::remove(draft, org, id)?,
-        ObjectId::Entity(org, id) => super::scopes::remove_entity(draft, org, id)?,
-        ObjectId::Control(org, id) => super::controls::remove(draft, org, id, force)?,
-        ObjectId::UserGroup(org, id) => super::user_groups::remove(draft, org, id, force)?,
+        ObjectId::Role(org, id) => super::staff::roles::remove(draft, org, id, force)?,
+        ObjectId::Application(org, id) => super::identity::applications::remove(draft, org, id)?,
+        ObjectId::User(org, id) => super::staff::users::remove(draft, org, id)?,
+        ObjectId::Set(org, id) => super::staff::sets::remove(draft, org, id, force)?,
+        ObjectId::Scope(org, id) => super::access::scopes::remove(draft, org, id)?,
+        ObjectId::Entity(org, id) => super::access::scopes::remove_entity(draft, org, id)?,
+        ObjectId::Control(org, id) => super::access::controls::remove(draft, org, id, force)?,
+        ObjectId::UserGroup(org, id) => super::staff::user_groups::remove(draft, org, id, force)?,
         ObjectId::Cluster
         | ObjectId::Org(_)
         | ObjectId::Group(..)

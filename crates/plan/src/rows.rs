@@ -402,7 +402,7 @@ fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
             PutMode::Edit,
             &kind,
         ) && let Some(group) = &row.group
-            && let Err(rejection) = super::groups::find_allocatable(org, group)
+            && let Err(rejection) = super::access::groups::find_allocatable(org, group)
         {
             faults.add(index, "access_group", rejection.code, rejection.message.to_string());
         }
@@ -558,7 +558,7 @@ fn endpoint_faults(
             let cause = format!("resource `{resource}` not found");
             faults.add(index, "resource", RejectionCode::ResourceUnknown, cause);
         }
-        for (column, code, cause) in super::routes::faults(state, org, mode, row, present) {
+        for (column, code, cause) in super::access::routes::faults(state, org, mode, row, present) {
             faults.add(index, column, code, cause);
         }
     }

@@ -17,8 +17,10 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::stored::Stored;
 use bailiwick_model::version::ClusterVersion;
 
+use super::access::groups;
 use super::draft::Draft;
-use super::{groups, org as org_of, temporary_places};
+use super::org as org_of;
+use super::staff::temporary_places;
 
 /// Whether a request comes from the future: its sender's clock is further ahead than clocks may
 /// differ.

@@ -13,12 +13,15 @@ use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::Delta;
 
-use super::invariants::Transition;
-use super::{
-    Origin, Plan, action_tables, applications, directories, exclusions, follower_keys, followers,
-    groups, hours, issuer_options, issuers, may_assign, periods, placed_memberships, proposals,
-    rules, sets, sign_in_risks, sign_ins, users,
+use super::access::{action_tables, groups, hours, rules};
+use super::identity::{
+    applications, directories, follower_keys, followers, issuer_options, issuers, sign_in_risks,
+    sign_ins,
 };
+use super::invariants::Transition;
+use super::staff::{exclusions, may_assign, periods, placed_memberships, sets, users};
+use super::workflow::proposals;
+use super::{Origin, Plan};
 
 /// The command's own warnings, and those about its changes.
 pub(super) fn of_plan(

@@ -10,7 +10,8 @@ use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::state::{EMAIL, OrgState, State};
 
 use super::{Faults, RowFault, RowKind, short_text};
-use crate::{names, users};
+use crate::names;
+use crate::staff::users;
 
 /// Maximum length of an email address.
 ///
@@ -113,7 +114,9 @@ fn check_user(
         faults.add(index, "designation", rejection.code, rejection.message.to_string());
     }
     for grant in &more.sets {
-        if let Err(rejection) = crate::sets::check_may_hold(state, org, user_type, &grant.set) {
+        if let Err(rejection) =
+            crate::staff::sets::check_may_hold(state, org, user_type, &grant.set)
+        {
             let cause = format!("{}: remove the assignment first", rejection.message);
             faults.add(index, "user_type", rejection.code, cause);
         }

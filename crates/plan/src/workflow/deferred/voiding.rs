@@ -1,0 +1,231 @@
+//! Changes that void pending work. Each of them names that work in a warning.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::command::{Actor, Command};
+use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
+use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::outcome::RejectionCode;
+use bailiwick_model::schedule::Failure;
+use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::version::ClusterVersion;
+
+use super::{Pending, limit_replanning, references};
+use crate::Plan;
+use crate::draft::Draft;
+use crate::identity::credentials::is_open_invitation;
+use crate::objects::list_items;
+use crate::workflow::{requests, schedules};
+
+/// Fails the work that a revoked credential, or a suspended or removed user, has submitted or
+/// approved. This cannot wait for the due time: the user may have been resumed by then, and a
+/// revoked sign-in looks like one that has logged out.
+///
+/// An operator's work can be in any organisation, so it stays pending, and fails when it is due.
+pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>) {
+    let state = draft.state;
+    if state.cluster_version < ClusterVersion::V2 {
+        return;
+    }
+
+    let leavers = draft.changes().iter().filter(|it| stops_user(it)).filter_map(Delta::id);
+    let mut distrusted: Vec<_> = leavers.flat_map(|user| state.credentials_of(user)).collect();
+    if let Mutation::Basic(Command::RevokeCredential { id }) = submission.mutation {
+        distrusted.extend(state.credentials.get(id));
+    }
+    let Some(org) = distrusted.iter().find_map(|it| state.orgs.get(it.kind.org()?)) else { return };
+    let distrusted: BTreeSet<&CredentialId> = distrusted.iter().map(|it| &it.id).collect();
+
+    let already_changed: BTreeSet<ObjectId> =
+        draft.changes().iter().filter_map(Delta::id).collect();
+    let failure = Failure {
+        code: RejectionCode::CredentialRefused.as_str().into(),
+        message: "its author or approver was suspended or removed, or their credential was revoked"
+            .into(),
+    };
+    let mut failed = Vec::new();
+    for work in Pending::all(org) {
+        let is_distrusted = work.credentials(state).any(|id| distrusted.contains(id));
+        if !is_distrusted || already_changed.contains(&work.id()) {
+            continue;
+        }
+        match work {
+            Pending::Proposal(_) => draft.remove(&work.id()),
+            Pending::Schedule(org, it) => schedules::put_failed(draft, org, it, failure.clone()),
+        }
+        failed.push(work.id());
+    }
+
+    if !failed.is_empty() {
+        draft.warn(format!(
+            "this change voids the pending work that the user or credential submitted or approved: \
+             {}; have someone else submit it again if it is still wanted",
+            describe(state, submission.actor, &failed)
+        ));
+    }
+}
+
+/// Whether there is any pending work that a mutation could void.
+pub(crate) fn may_void(state: &State, mutation: &Mutation) -> bool {
+    if state.cluster_version < ClusterVersion::V2 {
+        return false;
+    }
+
+    // A mutation without an organisation can affect any of them.
+    let Some(org) = mutation.operation().org else { return true };
+    state.orgs.get(org).is_some_and(|org| Pending::all(org).next().is_some())
+}
+
+/// Names the pending work that could take effect before a plan, but not after it. The plan takes
+/// effect at `from`, so schedules that are due earlier are safe.
+pub(crate) fn warn_of_voided(
+    state: &State,
+    actor: &Actor,
+    plan: &Plan,
+    now: Tick,
+    from: Tick,
+) -> Vec<Arc<str>> {
+    let Some(after) = plan.after.as_ref() else { return Vec::new() };
+    let mut work: Vec<Pending<'_>> =
+        affected_orgs(after, &plan.changes).flat_map(Pending::all).collect();
+    work.retain(|work| !matches!(work, Pending::Schedule(_, schedule) if schedule.due <= from));
+    if work.is_empty() {
+        return Vec::new();
+    }
+
+    keep_exposed(state, &plan.changes, &mut work);
+    let unchecked = limit_replanning(state, &mut work);
+    work.retain(|work| is_voided(*work, state, after, actor, now));
+    let voided: Vec<ObjectId> = work.into_iter().map(Pending::id).collect();
+
+    let mut warnings = Vec::new();
+    if !voided.is_empty() {
+        warnings.push(format!(
+            "this change voids pending work: {}; cancel or withdraw it, and submit it again if it \
+             is still wanted",
+            describe(state, actor, &voided)
+        ));
+    }
+    if unchecked > 0 {
+        warnings.push(format!(
+            "this change may void pending proposals or schedules: {unchecked} were not checked, \
+             because there are too many"
+        ));
+    }
+    warnings.into_iter().map(Arc::from).collect()
+}
+
+/// Keeps the work that existed before the changes, and that they could affect. Work that involves a
+/// changed object goes first, because not all work may be planned again.
+fn keep_exposed(before: &State, changes: &[Delta], work: &mut Vec<Pending<'_>>) {
+    let mut changed: BTreeSet<ObjectId> =
+        changes.iter().filter_map(Delta::id).map(ObjectId::subject).collect();
+    changed.extend(changes.iter().filter_map(invited_user));
+    let may_affect_any = changes.iter().any(|change| !affects_only_itself(change));
+
+    work.retain(|work| {
+        (may_affect_any || involves_any(*work, before, &changed))
+            && before.get(&work.id()).is_some()
+    });
+    work.sort_by_cached_key(|work| !involves_any(*work, before, &changed));
+}
+
+/// Whether work depends on one of the objects, or was submitted or approved with one of them.
+fn involves_any(work: Pending<'_>, state: &State, objects: &BTreeSet<ObjectId>) -> bool {
+    work.intent(state).is_some_and(|intent| !intent.objects.is_disjoint(objects))
+        || work.credentials(state).any(|id| objects.contains(&ObjectId::Credential(id.clone())))
+}
+
+fn is_voided(work: Pending<'_>, before: &State, after: &State, actor: &Actor, now: Tick) -> bool {
+    let begins_to_fail =
+        !would_succeed(work, after, actor, now) && would_succeed(work, before, actor, now);
+    begins_to_fail || (work.is_request(before) && loses_premise(work, before, after))
+}
+
+/// Whether a change takes away something that a request names. Its actor may be unable to grant the
+/// request, and planning it with other rights could reveal hidden objects.
+fn loses_premise(request: Pending<'_>, before: &State, after: &State) -> bool {
+    let mutation = Mutation::from(request.command());
+    references::is_any_lost(request, before, after)
+        || requests::loses_origin(&mutation, before, after)
+}
+
+/// A schedule is judged by the time limits that hold when it is due.
+fn would_succeed(work: Pending<'_>, state: &State, actor: &Actor, now: Tick) -> bool {
+    let clock = match work {
+        Pending::Proposal(_) => state.clock,
+        Pending::Schedule(_, schedule) => state.clock.max(schedule.due),
+    };
+    let holders =
+        work.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
+    let objects = work.intent(state).into_iter().flat_map(|intent| intent.objects.iter().cloned());
+    let state = state.projected(clock, holders.chain(objects));
+
+    // A request's author may not make the change. Planning it with the actor's rights tells the
+    // actor nothing that a preview would not.
+    if work.is_request(&state) {
+        work.plan_as(&state, actor, now).is_ok()
+    } else {
+        work.plan(&state, now).is_ok()
+    }
+}
+
+/// The user whom a change invites. That can void work, because whoever invites a user can no longer
+/// assign them a group through `may-assign`.
+fn invited_user(change: &Delta) -> Option<ObjectId> {
+    let Some(Stored::Credential(credential)) = &change.after else { return None };
+    is_open_invitation(credential).then(|| credential.kind.holder())
+}
+
+/// Whether a change suspends or removes a user.
+fn stops_user(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(Stored::User(new))) => old.active && !new.active,
+        (Some(Stored::User(_)), None) => true,
+        _other => false,
+    }
+}
+
+/// The organisations whose work the changes can void. The catalogue and the credentials of
+/// operators matter to all of them.
+fn affected_orgs<'a>(state: &'a State, changes: &[Delta]) -> impl Iterator<Item = &'a OrgState> {
+    let mut codes: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).collect();
+    if changes.iter().any(|change| change.org().is_none() && change.before.is_some()) {
+        codes.extend(state.orgs.keys());
+    }
+    let orgs: Vec<&OrgState> =
+        codes.iter().filter_map(|it| Some(&**state.orgs.get(*it)?)).collect();
+    orgs.into_iter()
+}
+
+/// Whether a change matters only to work that involves the same object. These are the frequent
+/// changes, so most plans have no work to plan again.
+fn affects_only_itself(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
+            (&old.zone, &old.concept) == (&new.zone, &new.concept)
+        }
+        (None, Some(Stored::Store(_))) | (_, Some(Stored::Till(_) | Stored::Credential(_))) => true,
+        _other => match change.object() {
+            Some(Stored::Attachment(it)) => change.is_internal() || it.labels().is_some(),
+            other => matches!(other, Some(Stored::Proposal(_) | Stored::Record(_))),
+        },
+    }
+}
+
+/// Lists the work that the actor sees, and counts the rest.
+fn describe(state: &State, actor: &Actor, work: &[ObjectId]) -> String {
+    let viewer = Viewer::of_actor(state, actor);
+    let is_seen = |id: &&ObjectId| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id));
+    let seen: Vec<&ObjectId> = work.iter().filter(is_seen).collect();
+
+    let names = list_items(&seen);
+    match (seen.len(), work.len() - seen.len()) {
+        (_, 0) => names,
+        (0, hidden) => format!("{hidden} of the proposals and schedules that you cannot see"),
+        (_, hidden) => format!("{names}, and {hidden} that you cannot see"),
+    }
+}
