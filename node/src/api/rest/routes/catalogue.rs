@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::fields::enumeration;
-use super::permission_sets::ModuleAction;
+use super::staff::permission_sets::ModuleAction;
 use crate::api::rest::kind::Search;
 use crate::api::rest::{
     Api, Call, ChangeResult, Consistency, Json, Org, Page, Paging, Problem, Query, Reading, Reply,

@@ -13,11 +13,13 @@ use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::applications::{ApplicationPath, ApplicationType, Applications, new_key, rename};
-use super::credentials::created_with_secret;
 use super::fields::{immutable, unexpected};
 use super::generated_ids::or_generated;
-use super::roles::Roles;
+use super::identity::applications::{
+    ApplicationPath, ApplicationType, Applications, new_key, rename,
+};
+use super::identity::credentials::created_with_secret;
+use super::staff::roles::Roles;
 use crate::api::rest::{
     Api, Call, Description, Edits, Json, Path, Problem, Shown, Time, Update, Valid, Write, Written,
 };

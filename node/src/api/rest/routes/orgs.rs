@@ -7,8 +7,8 @@ use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::allocations::Allocation;
-use super::stores::changed_allocation;
+use super::places::allocations::Allocation;
+use super::places::stores::changed_allocation;
 use crate::api::rest::{
     Api, Call, Created, Deleted, Editable, Edits, Json, Kind, Metadata, NoFilter, Patch, Problem,
     Reading, Shown, Tagged, Target, Update, Valid, Write, Written,

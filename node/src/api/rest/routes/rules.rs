@@ -13,8 +13,8 @@ use bailiwick_rpc::api::RuleFilter;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::assignments::bounds;
 use super::fields::{sorted, valid_list};
+use super::staff::assignments::bounds;
 use crate::api::rest::representation::{MergePatch, Replacement};
 use crate::api::rest::{
     Api, Call, Consistency, Deleted, Metadata, Org, Page, Paging, Path, Problem, Query, Reading,
@@ -30,7 +30,7 @@ pub fn register(api: &mut Api) {
     api.put(item, "setRule", "Create or replace a rule", set);
     api.patch(item, "updateRule", "Update a rule", patch);
     api.delete(item, "deleteRule", "Delete a rule", delete);
-    super::hours::register(api);
+    super::places::hours::register(api);
 }
 
 #[derive(Deserialize, JsonSchema)]

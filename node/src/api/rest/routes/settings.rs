@@ -23,7 +23,7 @@ pub fn register(api: &mut Api) {
     api.get(SETTINGS, "getSettings", "Get the settings", get);
     api.put(SETTINGS, "replaceSettings", "Replace the settings", replace);
     api.patch(SETTINGS, "updateSettings", "Update the settings", patch);
-    super::issuers::register(api);
+    super::identity::issuers::register(api);
 }
 
 /// The settings of an organisation.

@@ -14,7 +14,7 @@ use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::differences;
+use crate::api::rest::routes::differences;
 use crate::api::rest::types::{LabelMap, ShortText, Where, replacing};
 use crate::api::rest::{Api, Editable, Edits, Kind, Metadata, Patch, Problem, Valid};
 use crate::service::Entry;

@@ -13,12 +13,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::assignments::{Assignments, bounds, has_ended};
-use super::fields::{sorted, unexpected};
 use super::placed_members::is_placed_member;
 use super::user_assignments::WidenTo;
 use super::user_groups::{GroupControls, UserGroupPath, UserGroups};
 use crate::api::rest::kind::Search;
 use crate::api::rest::representation::Replacement;
+use crate::api::rest::routes::fields::{sorted, unexpected};
 use crate::api::rest::{
     Api, Call, ChangeResult, Consistency, Deleted, Edits, Json, Kind, Org, Page, Paging, Path,
     Problem, Query, Reading, Reply, Shown, Tagged, Time, Update, Valid, Write, Written,

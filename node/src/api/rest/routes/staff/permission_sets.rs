@@ -11,8 +11,8 @@ use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::fields::{OriginFilter, changed, enumeration, unexpected};
 use crate::api::rest::representation::Creation;
+use crate::api::rest::routes::fields::{OriginFilter, changed, enumeration, unexpected};
 use crate::api::rest::{
     Api, Call, Created, Description, Editable, Edits, Kind, Metadata, Path, Problem, Target,
     Update, Valid,

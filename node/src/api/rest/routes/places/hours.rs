@@ -11,8 +11,8 @@ use bailiwick_rpc::api::HoursFilter;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::rules::parse_each;
 use crate::api::rest::representation::Replacement;
+use crate::api::rest::routes::rules::parse_each;
 use crate::api::rest::{
     Api, Call, Consistency, Deleted, Org, Page, Paging, Path, Problem, Query, Reading, Reply,
     Shown, Tagged, Update, Valid, Written,

@@ -14,9 +14,9 @@ use bailiwick_policy::version::ClusterVersion;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::fields::filtered;
-use super::generated_ids::or_generated;
 use crate::api::rest::kind::location;
+use crate::api::rest::routes::fields::filtered;
+use crate::api::rest::routes::generated_ids::or_generated;
 use crate::api::rest::written::Submitted;
 use crate::api::rest::{
     Api, Call, Created, Edits, Json, Kind, Metadata, Org, Path, Problem, Shown, Target, Time,

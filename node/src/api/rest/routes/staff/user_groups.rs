@@ -16,9 +16,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::assignments::{self, Assignment, Assignments, assign, bounds, given};
-use super::directory_links::link_of;
-use super::fields::{Audience, changed, immutable, sorted, unexpected, valid_list};
 use super::user_assignments::{AssignedSetPath, SetAssignment, SetRemoval, UserSets};
+use crate::api::rest::routes::fields::{
+    Audience, changed, immutable, sorted, unexpected, valid_list,
+};
+use crate::api::rest::routes::identity::directory_links::link_of;
 use crate::api::rest::{
     Api, Description, Editable, Edits, Kind, Metadata, NoFilter, Patch, Problem, Time, Valid,
 };

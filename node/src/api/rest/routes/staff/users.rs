@@ -18,16 +18,16 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::assignments::{self, assign, given};
-use super::differences;
-use super::directory_links::link_of;
-use super::fields::{
-    Audience, enumeration, external_id, filtered, immutable, sorted, unexpected, valid_list,
-};
-use super::generated_ids::{self, OptionalId, required};
 use super::roles::RoleAssignment;
 use super::user_assignments::{
     GroupMembership, SetAssignment, UserRoles, UserSets, assign_groups, roles_command, sets_command,
 };
+use crate::api::rest::routes::differences;
+use crate::api::rest::routes::fields::{
+    Audience, enumeration, external_id, filtered, immutable, sorted, unexpected, valid_list,
+};
+use crate::api::rest::routes::generated_ids::{self, OptionalId, required};
+use crate::api::rest::routes::identity::directory_links::link_of;
 use crate::api::rest::types::{ShortText, Where, replacing};
 use crate::api::rest::{
     Api, Call, ChangeResult, Editable, Edits, Kind, Metadata, Org, Patch, Path, Problem, Valid,

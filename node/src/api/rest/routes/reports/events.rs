@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::mpsc;
 
-use super::formats::in_range;
+use crate::api::rest::routes::formats::in_range;
 use crate::api::rest::{Api, Call, Org, Problem, Query};
 use crate::service::ChangeStream;
 

@@ -20,7 +20,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::decisions::{action_and_resource, subject};
-use super::formats::{self, CSV, Paged, TableFormat};
+use crate::api::rest::routes::formats::{self, CSV, Paged, TableFormat};
 use crate::api::rest::table::Output;
 use crate::api::rest::{Api, Call, Consistency, Org, Paging, Problem, Query, Reply, Time};
 use crate::service::Exported;

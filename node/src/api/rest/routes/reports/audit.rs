@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::formats::in_range;
+use crate::api::rest::routes::formats::in_range;
 use crate::api::rest::{
     Api, Call, ChangeResult, Consistency, Json, Org, Page, Paging, Path, Problem, Query, Reply,
     Time, Write, Written,

@@ -15,14 +15,14 @@ use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::assignments::{self, Assignments, assign, given, normalised};
 use super::credentials::{Credentials, created_with_secret};
-use super::fields::{
+use crate::api::rest::representation::Creation;
+use crate::api::rest::routes::fields::{
     changed, enumeration, external_id, filtered, immutable, sorted, unexpected, valid_list,
 };
-use super::generated_ids::{or_generated, required};
-use super::roles::{AssignedRolePath, RoleAssignment};
-use crate::api::rest::representation::Creation;
+use crate::api::rest::routes::generated_ids::{or_generated, required};
+use crate::api::rest::routes::staff::assignments::{self, Assignments, assign, given, normalised};
+use crate::api::rest::routes::staff::roles::{AssignedRolePath, RoleAssignment};
 use crate::api::rest::types::replacing;
 use crate::api::rest::{
     Api, Call, Created, Description, Editable, Edits, Kind, Metadata, NoFilter, Org, Patch,

@@ -16,9 +16,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::fields::enumeration;
 use crate::api::rest::input::IF_NONE_MATCH;
 use crate::api::rest::representation::{Creation, MergePatch, Replacement};
+use crate::api::rest::routes::fields::enumeration;
 use crate::api::rest::written::{Submitted, describe_created};
 use crate::api::rest::{
     Api, Call, Consistency, Created, Deleted, Org, Page, Paging, Path, Problem, Reading, Reply,

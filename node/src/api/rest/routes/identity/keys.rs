@@ -14,8 +14,8 @@ use serde::Deserialize;
 use super::applications::{Applications, new_key};
 use super::credentials::{Credential, Credentials, NewCredential, after, new_credential};
 use super::directories::Directories;
-use super::generated_ids::or_generated;
-use super::users::{UserPath, Users};
+use crate::api::rest::routes::generated_ids::or_generated;
+use crate::api::rest::routes::staff::users::{UserPath, Users};
 use crate::api::rest::{
     Api, Call, Consistency, Created, Json, Kind, Page, Paging, Path, Problem, Reply, Target,
     Update, Valid, Write,

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::fields::unexpected;
+use crate::api::rest::routes::fields::unexpected;
 use crate::api::rest::{
     Api, Call, Deleted, Edits, Json, Kind, Patch, Path, Problem, Query, Reading, Shown, Tagged,
     Target, Time, Update, Written,

@@ -11,8 +11,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::assignments::{Assignment, bounds};
-use super::fields::{OriginFilter, changed, sorted, unexpected, valid_list};
-use super::generated_ids::{self, OptionalId, required};
+use crate::api::rest::routes::fields::{OriginFilter, changed, sorted, unexpected, valid_list};
+use crate::api::rest::routes::generated_ids::{self, OptionalId, required};
 use crate::api::rest::{Api, Description, Editable, Edits, Kind, Metadata, Problem, Time, Valid};
 use crate::service::Entry;
 

@@ -21,7 +21,7 @@ use bailiwick_rpc::call::ZoneGroupsRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::formats::{self, CsvLayout, Paged};
+use crate::api::rest::routes::formats::{self, CsvLayout, Paged};
 use crate::api::rest::{Api, Call, Consistency, Json, Org, Paging, Problem, Query, Reply, Time};
 use crate::service::UPLOAD_BYTES_MAX;
 

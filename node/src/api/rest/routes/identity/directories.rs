@@ -17,8 +17,8 @@ use serde::{Deserialize, Serialize};
 
 use super::applications::{new_key, rename};
 use super::credentials::{Credentials, created_with_secret};
-use super::fields::{changed, filtered, sorted, unexpected, valid_list};
 use crate::api::rest::representation::Creation;
+use crate::api::rest::routes::fields::{changed, filtered, sorted, unexpected, valid_list};
 use crate::api::rest::written::Submitted;
 use crate::api::rest::{
     Api, Call, Consistency, Created, Deleted, Editable, Edits, Kind, Metadata, Org, Problem, Query,

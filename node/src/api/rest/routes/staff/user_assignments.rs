@@ -12,10 +12,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::assignments::{Assignment, Assignments, bounds};
-use super::fields::{sorted, valid_list};
 use super::members::members_command;
 use super::roles::{AssignedRolePath, RoleAssignment};
 use super::users::Users;
+use crate::api::rest::routes::fields::{sorted, valid_list};
 use crate::api::rest::{Edits, NoFilter, Problem, Time, Valid};
 use crate::service::Entry;
 

@@ -7,7 +7,7 @@ use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::differences::{keep, omit};
+use crate::api::rest::routes::differences::{keep, omit};
 use crate::api::rest::types::replacing;
 use crate::api::rest::{Api, Editable, Edits, Kind, Metadata, NoFilter, Problem, Valid};
 use crate::service::Entry;

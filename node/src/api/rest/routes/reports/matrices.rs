@@ -10,7 +10,7 @@ use bailiwick_rpc::api::MatrixRequest;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use super::formats::{self, CSV, TableOutput};
+use crate::api::rest::routes::formats::{self, CSV, TableOutput};
 use crate::api::rest::table::Output;
 use crate::api::rest::types::Where;
 use crate::api::rest::{Api, Call, Consistency, Org, Path, Problem, Query, Reply, Valid};

@@ -13,10 +13,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::assignments::bounds;
-use super::fields::sorted;
 use super::members::{change_many, group_entry};
 use super::user_groups::{UserGroupPath, UserGroups};
 use super::users::Users;
+use crate::api::rest::routes::fields::sorted;
 use crate::api::rest::{
     Api, Call, ChangeResult, Consistency, Json, Kind, Org, Page, Paging, Path, Problem, Query,
     Reading, Reply, Tagged, Target, Time, Valid, Write, Written,

@@ -11,8 +11,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::directories::{Directories, DirectoryPath, act, settings};
-use super::user_groups::UserGroups;
-use super::users::Users;
+use crate::api::rest::routes::staff::user_groups::UserGroups;
+use crate::api::rest::routes::staff::users::Users;
 use crate::api::rest::{
     Api, Call, ChangeResult, Consistency, Json, Kind, Page, Paging, Path, Problem, Reply, Target,
     Update, Valid, Written,

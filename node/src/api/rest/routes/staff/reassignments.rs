@@ -10,8 +10,8 @@ use bailiwick_policy::reassignment::{Reassignment, Transferable};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::fields::sorted;
 use super::users::UserType;
+use crate::api::rest::routes::fields::sorted;
 use crate::api::rest::types::{ShortText, replacing};
 use crate::api::rest::{Api, Call, ChangeResult, Json, Org, Problem, Valid, Write, Written};
 
