@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::import_options::imported;
+use super::importing::import_options::imported;
 use super::in_acme::done;
 use crate::testing::Fake;
 

@@ -1,7 +1,7 @@
 //! Times in flags: the store's own day, and the warning about a day in UTC.
 
+use super::access_rules::rules::{field, shop};
 use super::in_acme::done;
-use super::rules::{field, shop};
 use super::{Exit, shelled};
 use crate::testing::Fake;
 

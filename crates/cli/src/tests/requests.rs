@@ -1,7 +1,7 @@
 //! A refused change leads to its request, or names someone who can make it.
 
+use super::access_rules::rules::{assert_fails, field, may_refund, shop, signed_in};
 use super::in_acme::{done, run};
-use super::rules::{assert_fails, field, may_refund, shop, signed_in};
 use super::{assert_has, shelled};
 use crate::exit::Exit;
 

@@ -25,7 +25,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, 
 use serde_json::json;
 
 use crate::conditions::apply;
-use crate::temporary_places::advance;
+use crate::staff::temporary_places::advance;
 
 pub fn parts(state: &State, follower: &Follower) -> [Part; 2] {
     let projector = Projector::new(state, &state.orgs["acme"]);

@@ -19,7 +19,7 @@ use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest,
 use serde_json::json;
 
 use crate::app::set_platform;
-use crate::document::{acme, content};
+use crate::documents::document::{acme, content};
 
 fn put(issuer: Issuer) -> Command {
     Command::PutIssuer { org: id("acme"), issuer }

@@ -22,7 +22,7 @@ use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::document::difference;
+use crate::documents::document::difference;
 
 const SCOPES: [&str; 5] = [
     "order.order_read",

@@ -4,9 +4,9 @@ use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::version::ClusterVersion;
 
 use super::driver::Driver;
-use super::preview_jobs::apply_all;
 use super::records::{id, staffed};
 use super::reports::apply;
+use super::tasks::preview_jobs::apply_all;
 use super::who_can::{as_nora, assert_shows, hire};
 use super::world::ORG;
 use crate::console::screen::View;

@@ -5,7 +5,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::ApiError;
 
 use super::driver::Driver;
-use super::limit_jobs::signed_in_with;
+use super::tasks::limit_jobs::signed_in_with;
 use super::who_can::assert_shows;
 use crate::console::abilities::may_open;
 use crate::console::screen::View;

@@ -4,7 +4,7 @@ use crossterm::event::Event;
 
 use super::driver::{Driver, STORES};
 use super::reports::apply;
-use super::stores_jobs::{import, with_refunds};
+use super::tasks::stores_jobs::{import, with_refunds};
 use super::who_can::assert_shows;
 use super::world::ORG;
 use crate::console::effect::Msg;

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::*;
 use crate::conditions::apply;
-use crate::document::difference;
+use crate::documents::document::difference;
 
 const LIMITED: [&str; 3] = ["resource.amount in 0..50", "creator != subject", "store is open"];
 

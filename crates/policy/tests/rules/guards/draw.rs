@@ -32,8 +32,9 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;
+use crate::documents::document;
 use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, draw_command, pick, verb};
-use crate::{directory_histories, document, erasure};
+use crate::{directory_histories, erasure};
 
 /// The names that user groups pass around.
 pub const NAMES: [&str; 3] = ["Leads", "Cover", "Former"];

@@ -1,0 +1,12 @@
+//! Imports and exports of CSV files, workbooks and OpenAPI documents.
+
+pub(crate) mod exchange;
+pub(crate) mod import_options;
+pub(crate) mod imports;
+pub(crate) mod openapi;
+pub(crate) mod staff_lists;
+pub(crate) mod staff_sync;
+pub(crate) mod store_sheets;
+pub(crate) mod user_files;
+pub(crate) mod users;
+pub(crate) mod workbooks;

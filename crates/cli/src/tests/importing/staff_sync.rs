@@ -1,0 +1,197 @@
+//! `import users --sync`: its report, its exceptions and its limit on leavers (UM-18).
+
+use serde_json::json;
+
+use super::import_options::{imported, refused};
+use super::staff_lists::jobs;
+use crate::testing::Fake;
+use crate::tests::access_rules::rules::{field, shop, signed_in};
+use crate::tests::in_acme::done;
+
+const HEADER: &str = "id,Name,Store,Group,Status\n";
+const MISSING: &str = "users --sync --missing suspend --where zone:north";
+
+fn list(rows: &[&str]) -> String {
+    format!("{HEADER}{}\n", rows.join("\n"))
+}
+
+fn cashiers(count: usize) -> String {
+    let rows: String =
+        (0..count).map(|n| format!("c{n},C {n},north-7,Cashiers,Active\n")).collect();
+    format!("{HEADER}kim,Kim,north-7,Cashiers,Active\n{rows}")
+}
+
+fn is_active(fake: &Fake, id: &str) -> bool {
+    fake.org("acme").users[id].active
+}
+
+#[test]
+fn um_18_a_sync_reports_joiners_movers_leavers_and_rehires() {
+    let fake = shop();
+    let first = ["lea,Lea,north-7,Cashiers,Active", "rey,Rey,north-7,Managers,Active"];
+    imported(&fake, "users --sync", &list(&first));
+    done(&fake, "suspend user rey");
+
+    let text = list(&[
+        "jo,Jo,north-7,Cashiers,Active",
+        "kim,Kim,east-1,Managers,Active",
+        "lea,Lea,north-7,Cashiers,Terminated",
+        "rey,Rey,east-1,Cashiers,Active",
+        "ada,Ada,east-1,Cashiers,Terminated",
+    ]);
+    let dry_run = imported(&fake, "users --sync --dry-run", &text).stderr;
+    assert!(dry_run.contains("1 joiner, 1 mover, 1 leaver, 1 rehire"), "{dry_run}");
+    assert!(
+        dry_run.contains("`bailiwick user resume rey`") && is_active(&fake, "lea"),
+        "{dry_run}"
+    );
+
+    let users = imported(&fake, "users --sync --json", &text).json()["notes"]["users"].take();
+    let expected = json!({
+        "joiners": ["jo"], "movers": ["kim"], "leavers": ["lea"], "rehires": ["rey"],
+        "suspended": ["lea"], "skipped": ["ada"],
+    });
+    assert_eq!(users, expected);
+    let all = ["jo", "kim", "lea", "rey"].map(|id| (jobs(&fake, id), is_active(&fake, id)));
+    let expected = [
+        ("cashiers@north-7", true),
+        ("managers@east-1", true),
+        ("", false),
+        ("cashiers@east-1", false),
+    ];
+    assert_eq!(all, expected.map(|(jobs, is_active)| (jobs.to_owned(), is_active)));
+
+    let again = imported(&fake, "users --sync", &text).stdout;
+    assert!(again.starts_with("nothing to change · 5 rows"), "{again}");
+}
+
+#[test]
+fn um_18_a_truncated_file_dismisses_nobody() {
+    let fake = shop();
+    imported(&fake, MISSING, &cashiers(79));
+
+    refused(
+        &fake,
+        &format!("{MISSING} --yes"),
+        &cashiers(70),
+        &["9 of 80 people", "`--max-leavers 9`"],
+    );
+    refused(&fake, MISSING, HEADER, &["lists nobody"]);
+    refused(&fake, "users --sync", &cashiers(79).replace("Cashiers", ""), &["too many leavers"]);
+
+    imported(&fake, MISSING, &cashiers(71));
+    imported(&fake, &format!("{MISSING} --max-leavers 71"), &cashiers(0));
+    assert_eq!(["c0", "kim", "max"].map(|id| is_active(&fake, id)), [false, true, true]);
+}
+
+#[test]
+fn um_18_a_sync_keeps_what_the_file_cannot_say() {
+    let fake = shop();
+    for line in [
+        "user-group create Wardens",
+        "user-group members add Wardens kim",
+        "user-group members add Cashiers kim --until 2024-06-30",
+        "user-group members add Managers kim --place store:north-8 --until 7d",
+        "user create zed --place store:north-7",
+        "user remove zed",
+    ] {
+        done(&fake, line);
+    }
+
+    let text =
+        list(&["kim,Kim,east-1,Cashiers,", "max,Max,east-1,Cashiers,", "zed,Zed,east-1,Cashiers,"]);
+    let warnings = imported(&fake, "users --sync --keep-group wardens", &text).stderr;
+    assert!(warnings.contains("members remove managers kim --place store:north-8`"), "{warnings}");
+    assert!(warnings.contains("a removed user: zed"), "{warnings}");
+    assert_eq!(jobs(&fake, "kim"), "cashiers@east-1 wardens@east-1 managers@north-8");
+    assert_eq!(field(&fake, "user show kim", "groups")[0]["until"], "2024-07-01T00:00:00Z");
+    assert_eq!(field(&fake, "user show max", "places"), json!(["store:north-7"]));
+
+    imported(&fake, "users --sync --end-loans", &text);
+    assert_eq!(jobs(&fake, "kim"), "cashiers@east-1");
+}
+
+#[test]
+fn um_18_a_proposed_sync_suspends_at_once_and_hires_on_approval() {
+    let fake = shop();
+    for line in [
+        "user create eve --type owner",
+        "credential create user eve-key --user eve",
+        "credential create user ada-key --user ada",
+        "org settings --approval required",
+    ] {
+        done(&fake, line);
+    }
+    let fake = signed_in(fake, "ada");
+    let path = fake.jobs.path().join("staff.csv");
+
+    for (flag, hire, status) in [("", "jo", "Active"), ("--sync", "lou", "Terminated")] {
+        let hired = format!("{hire},New,east-1,Cashiers,Active");
+        std::fs::write(&path, list(&[&hired, &format!("kim,kim,north-7,Cashiers,{status}")]))
+            .unwrap();
+        done(&fake, &format!("propose import users {} {flag}", path.display()));
+        assert!(!fake.org("acme").users.contains_key(hire));
+    }
+    assert!(!is_active(&fake, "kim"));
+
+    let fake = signed_in(fake, "eve");
+    for id in fake.org("acme").proposals.keys() {
+        done(&fake, &format!("proposal approve {id}"));
+    }
+    assert_eq!(
+        ["jo", "lou", "kim"].map(|id| jobs(&fake, id)),
+        ["cashiers@east-1", "cashiers@east-1", ""]
+    );
+}
+
+#[test]
+fn um_18_a_sync_refuses_what_it_cannot_do() {
+    let fake = shop();
+    for (flags, text, error) in [
+        ("--reactivate", cashiers(1), "never resumes anyone"),
+        ("--missing suspend", cashiers(1), "--where"),
+        ("--keep-group Cashier", cashiers(1), "user group `Cashier` not found"),
+        ("", "id,Store\nkim,east-1\n".to_owned(), "a sync requires a column `Group`"),
+        ("", list(&["kim,Kim,east-1,Cashiers,", "kim,Kim,,Managers,"]), ":3: accessibleEntities"),
+    ] {
+        refused(&fake, &format!("users --sync {flags}"), &text, &[error]);
+    }
+}
+
+#[test]
+fn um_18_a_new_job_does_not_apply_at_a_temporary_place() {
+    let fake = shop();
+    done(&fake, "user-group members add Cashiers kim --widen-to store:east-1");
+
+    let text = list(&["kim,Kim,north-7,Cashiers,", "kim,Kim,north-7,Managers,"]);
+    imported(&fake, "users --sync", &text);
+    assert_eq!(jobs(&fake, "kim"), "cashiers@east-1 cashiers@north-7 managers@north-7");
+    assert_eq!(imported(&fake, "users --sync --json", &text).field("changed"), "false");
+}
+
+#[test]
+fn um_18_a_sync_says_what_it_may_have_misread() {
+    let fake = shop();
+    done(&fake, "user-group members add Cashiers kim --place store:east-1 --until 7d");
+
+    let text = "id,Store,Group,End date,Employment status\n\
+                kim,north-7,Cashiers,,Terminated\nkim,east-1,Cashiers,2019-06-30,\n";
+    let seen = imported(&fake, "users --sync", text).stderr;
+    for part in ["`Employment status` is not read", "a loan ends, or ends earlier: kim"] {
+        assert!(seen.contains(part), "{seen}");
+    }
+}
+
+#[test]
+fn um_18_staff_elsewhere_do_not_raise_the_limit_on_leavers() {
+    let fake = shop();
+    let east: String = (0..70).map(|n| format!("e{n},E {n},east-1,Cashiers,Active\n")).collect();
+    imported(&fake, MISSING, &(cashiers(6) + &east));
+    refused(&fake, MISSING, &(cashiers(0) + &east), &["6 of 7 people"]);
+}
+
+#[test]
+fn um_18_a_joiner_without_a_name_is_reported() {
+    let rows = list(&["kim,Kim,north-7,Cashiers,Active", "jo,,north-7,Cashiers,Active"]);
+    refused(&shop(), "users --sync", &rows, &[":3: ", "`jo` is new and requires a name"]);
+}

@@ -1,0 +1,5 @@
+//! Policy files.
+
+pub(crate) mod document;
+pub(crate) mod document_files;
+pub(crate) mod document_omissions;

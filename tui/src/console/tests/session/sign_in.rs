@@ -1,0 +1,28 @@
+//! The sign-in form.
+
+use bailiwick_rpc::token::Token;
+
+use crate::cli::SignIn;
+use crate::console::tests::home::{assert_shows, console};
+use crate::console::tests::world::retailer;
+
+#[test]
+fn the_console_ends_with_a_valid_code_and_a_profile() {
+    let (mut driver, code) = (console(retailer(), (100, 30)), Token::generate());
+    driver.press("ctrl-o").type_text("not a code").press("enter enter");
+    assert_shows(&driver, &["Invitation code: "]);
+    driver.press("esc ctrl-o").type_text(code.reveal()).press("enter enter");
+    assert_shows(&driver, &["New profile is required"]);
+    assert!(!driver.model.quit);
+    driver.type_text("kit").press("enter");
+    assert_eq!(driver.model.sign_in.submitted, Some(SignIn { code, profile: "kit".to_owned() }));
+    assert!(driver.model.quit);
+}
+
+#[test]
+fn pending_changes_are_not_lost_to_a_sign_in() {
+    let mut driver = console(retailer(), (100, 30));
+    driver.press("2 A ctrl-o");
+    assert_shows(&driver, &["apply or discard the pending changes first"]);
+    assert!(driver.model.overlay.is_none());
+}

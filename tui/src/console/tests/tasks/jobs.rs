@@ -1,0 +1,213 @@
+//! Imports that are typed as commands, and exports. An import starts with a dry run.
+
+use std::collections::VecDeque;
+
+use bailiwick_policy::command::Command;
+
+use crate::console::effect::{Effect, Msg};
+use crate::console::screen::View;
+use crate::console::screens::answers;
+use crate::console::stage::Risk;
+use crate::console::tests::driver::{Driver, event_of};
+use crate::console::tests::reports::apply;
+use crate::console::tests::world::ORG;
+use crate::console::widgets::dialog::Overlay;
+
+/// Types an import, up to the key that has the file tried.
+fn name_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("stores.csv");
+    std::fs::write(&file, rows).expect("written");
+    driver.press(":jobs");
+    assert_eq!(driver.model.view, View::Jobs);
+    driver.press("! ctrl-u").type_text(&format!("import stores {}", file.display()));
+    folder
+}
+
+fn try_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
+    let folder = name_file(driver, rows);
+    driver.press("enter");
+    folder
+}
+
+/// Has a file tried, and holds the answer back.
+fn begin_trial(driver: &mut Driver, rows: &str) -> (tempfile::TempDir, VecDeque<Effect>) {
+    let folder = name_file(driver, rows);
+    driver.send(Msg::Input(event_of("enter")));
+    let trial = driver.hold(answers::TRIAL);
+    assert_eq!(trial.len(), 1);
+    (folder, trial)
+}
+
+fn has_store(driver: &Driver, code: &str) -> bool {
+    driver.world.org(ORG).stores.contains_key(code)
+}
+
+#[test]
+fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
+    let mut driver = Driver::settled();
+    let _file =
+        try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\npier-2,Pier Two,north\n");
+    let screen = driver.screen();
+    assert!(
+        screen.contains("dry run: press enter to import") && !has_store(&driver, "pier-1"),
+        "{screen}"
+    );
+    driver.press("enter n");
+    assert!(!has_store(&driver, "pier-1"), "it was cancelled");
+    driver.press("enter y");
+    assert!(has_store(&driver, "pier-1") && has_store(&driver, "pier-2"), "{}", driver.screen());
+    assert!(driver.screen().contains("the import finished"), "{}", driver.screen());
+}
+
+#[test]
+fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_run() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("stores.csv");
+    std::fs::write(&file, "code,name\npier-1,Pier One\n").expect("written");
+    for (flag, org) in [("--org rival", "rival"), ("--dry-run", ORG)] {
+        let mut driver = Driver::settled();
+        let [name, owner_name] = ["Rival", "Mia"].map(|name| name.parse().expect("a name"));
+        driver.world.given(Command::CreateOrg {
+            org: "rival".parse().expect("a code"),
+            name,
+            owner: "mia".parse().expect("an id"),
+            owner_name,
+        });
+        driver
+            .press("!")
+            .type_text(&format!("import stores {} {flag}", file.display()))
+            .press("enter enter y");
+        let holders = [ORG, "rival"]
+            .into_iter()
+            .filter(|org| driver.world.org(org).stores.contains_key("pier-1"));
+        assert_eq!(holders.collect::<Vec<_>>(), [org], "{flag}: {}", driver.screen());
+    }
+}
+
+#[test]
+fn a_faulty_file_is_told_by_line_and_never_sent() {
+    let mut driver = Driver::settled();
+    let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,nowhere\n");
+    let screen = driver.screen();
+    assert!(screen.contains("line 2") || screen.contains(":2"), "{screen}");
+    driver.press("enter");
+    assert!(driver.model.overlay.is_none() && !has_store(&driver, "pier-1"), "{}", driver.screen());
+}
+
+#[test]
+fn the_file_before_cannot_be_imported_while_another_is_tried() {
+    let mut driver = Driver::settled();
+    let _one = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
+    let (_other, trial) = begin_trial(&mut driver, "code,name,zone\npier-2,Pier Two,north\n");
+    assert!(
+        driver.screen().contains("dry run in progress")
+            && !driver.screen().contains("press enter to import"),
+        "{}",
+        driver.screen()
+    );
+    driver.press("enter y");
+    assert!(driver.model.overlay.is_none() && !has_store(&driver, "pier-1"), "{}", driver.screen());
+    driver.waiting.extend(trial);
+    driver.settle();
+    driver.press("enter y");
+    assert!(has_store(&driver, "pier-2") && !has_store(&driver, "pier-1"), "{}", driver.screen());
+}
+
+#[test]
+fn a_long_trial_goes_on_beside_other_work() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter y");
+    let (_file, trial) = begin_trial(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
+    driver.press("1 z");
+    apply(&mut driver);
+    driver.size(119, 30);
+    driver.wait(1_500).press("esc 3 n");
+    assert!(matches!(driver.model.overlay, Some(Overlay::Form(_))), "{}", driver.screen());
+    assert!(
+        driver.model.asked.contains_key(&answers::TRIAL),
+        "neither the undo nor the size nor esc has ended it or begun it anew"
+    );
+    driver.waiting.extend(trial);
+    driver.settle();
+    assert!(
+        driver.model.view == View::Users && driver.screen().contains("dry run finished: open Jobs"),
+        "{}",
+        driver.screen()
+    );
+    driver.press("esc :jobs");
+    assert!(driver.screen().contains("press enter to import"), "{}", driver.screen());
+}
+
+#[test]
+fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
+    let mut driver = Driver::settled();
+    let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
+    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n")
+        .expect("written");
+    driver.press("enter y");
+    assert!(!has_store(&driver, "pier-1") && !has_store(&driver, "pier-9"));
+    assert!(driver.screen().contains("has changed since the dry run"), "{}", driver.screen());
+}
+
+#[test]
+fn an_export_replaces_no_file() {
+    let mut driver = Driver::settled();
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("stores.csv");
+    std::fs::write(&file, "mine").expect("written");
+    let path = file.to_str().expect("a path");
+    driver.press(":jobs X enter").type_text(path).press("enter");
+    assert!(
+        matches!(driver.model.overlay, Some(Overlay::Form(_)))
+            && driver.screen().contains("already"),
+        "{}",
+        driver.screen()
+    );
+    assert_eq!(std::fs::read_to_string(&file).expect("a file"), "mine");
+    driver.type_text("-2").press("enter");
+    assert!(folder.path().join("stores.csv-2").is_file(), "{}", driver.screen());
+}
+
+#[test]
+fn an_import_that_takes_access_starts_on_cancel() {
+    let mut driver = Driver::settled();
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("one.csv");
+    std::fs::write(&file, "store,access_group\neast-1,Pop-up\n").expect("written");
+    driver
+        .press("!")
+        .type_text(&format!("import allocations {}", file.display()))
+        .press("enter enter");
+    let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else {
+        panic!("{}", driver.screen())
+    };
+    assert_eq!(confirm.risk, Risk::Loss, "{}", driver.screen());
+}
+
+#[test]
+fn the_change_before_an_import_is_not_undone_in_its_place() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter y");
+    let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
+    driver.press("enter y z");
+    assert!(
+        has_store(&driver, "pier-1") && driver.model.stage.edits.is_empty(),
+        "{}",
+        driver.screen()
+    );
+    assert!(driver.screen().contains("press 7 for the audit log"), "{}", driver.screen());
+}
+
+#[test]
+fn quitting_asks_while_an_import_is_under_way() {
+    let mut driver = Driver::settled();
+    let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
+    driver.press("enter");
+    ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
+    assert!(
+        !driver.model.quit && driver.screen().contains("The running import will stop"),
+        "{}",
+        driver.screen()
+    );
+}

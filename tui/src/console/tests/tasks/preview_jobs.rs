@@ -1,0 +1,228 @@
+//! Previews, and applying several changes with one confirmation.
+
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, ZoneRow};
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
+
+use super::first_day::require_approval;
+use crate::api::{CallError, SubmitOutcome};
+use crate::console::effect::{Effect, Msg};
+use crate::console::screen::View;
+use crate::console::stage::{Risk, Staged, pipeline};
+use crate::console::tests::driver::{Driver, event_of};
+use crate::console::tests::records::id;
+use crate::console::tests::who_can::assert_shows;
+use crate::console::tests::world::{ORG, retailer};
+use crate::console::widgets::dialog::Overlay;
+
+/// Applies all staged changes with one confirmation.
+pub fn apply_all(driver: &mut Driver) {
+    driver.press("p *");
+    let Some(Overlay::Confirm(confirm)) = driver.model.overlay.clone() else {
+        panic!("no confirmation:\n{}", driver.screen())
+    };
+    match confirm.risk {
+        Risk::Plain | Risk::Loss => driver.press("y"),
+        Risk::Typed(text) => driver.type_text(&text).press("enter"),
+    };
+}
+
+fn allocate(store: &str, group: &str) -> Command {
+    Command::Allocate {
+        org: id(ORG),
+        stores: vec![id(store)],
+        tills: Vec::new(),
+        group: Some(group.into()),
+        observe: false,
+    }
+}
+
+fn with_staged<const N: usize>(commands: [Command; N]) -> Driver {
+    let mut driver = Driver::settled();
+    pipeline::stage(&mut driver.model, commands.map(|command| Staged::new("change", command)));
+    driver
+}
+
+fn three_allocations() -> Driver {
+    with_staged(["north-8", "north-12", "north-16"].map(|store| allocate(store, "Admin")))
+}
+
+/// Confirms all changes, and stops as soon as the first is committed.
+fn apply_first(driver: &mut Driver) {
+    driver.press("p *").send(Msg::Input(event_of("y")));
+    while driver.sent.is_empty() {
+        let effect = driver.waiting.pop_front().expect("the run continues");
+        driver.carry_out(effect);
+    }
+}
+
+#[test]
+fn more_stores_than_fit_into_a_batch_are_allocated_with_one_confirmation() {
+    let world = retailer();
+    let store = |n| StoreRow { name: Some(id("Pier")), ..StoreRow::new(id(&format!("pier-{n}"))) };
+    for rows in Vec::from_iter((0..ALLOCATE_STORES_MAX).map(store)).chunks(500) {
+        world.given(Command::PutStores {
+            org: id(ORG),
+            mode: PutMode::Create,
+            rows: rows.to_vec(),
+        });
+    }
+    let mut driver = Driver::over(world);
+    driver.press("2 *").seconds(1).press("a").type_text("pop-up").press("enter p *");
+    assert_shows(&driver, &["Allocate Pop-up to 2212 stores"], &[]);
+
+    driver.type_text(ORG).press("enter");
+
+    assert_shows(&driver, &["2 of 2 changes applied"], &[]);
+    assert!(driver.world.org(ORG).stores.values().all(|store| store.group == Some(id("pop-up"))));
+    assert_eq!(driver.model.last_commit, None, "an undo would take back only one batch");
+}
+
+#[test]
+fn a_store_waits_for_its_new_zone() {
+    let zone = ZoneRow { code: id("isles"), name: Some(id("Isles")), parent: Field::Keep };
+    let store = StoreRow {
+        name: Some(id("Skye")),
+        zone: Field::To(id("isles")),
+        ..StoreRow::new(id("skye"))
+    };
+    let mut driver = with_staged([
+        Command::PutZones { org: id(ORG), mode: PutMode::Create, rows: vec![zone] },
+        Command::PutStores { org: id(ORG), mode: PutMode::Create, rows: vec![store] },
+    ]);
+    driver.press("p down");
+    assert_shows(&driver, &["depends on an earlier one"], &["rejected"]);
+
+    driver.press("enter y");
+    assert!(driver.world.org(ORG).stores.contains_key("skye"), "{}", driver.screen());
+}
+
+#[test]
+fn nothing_is_sent_if_the_impact_changes_during_the_confirmation() {
+    let mut driver = three_allocations();
+    driver.press("p *");
+    driver.world.given(allocate("north-16", "Pop-up"));
+
+    driver.press("y");
+
+    assert!(driver.sent.is_empty());
+    assert_shows(&driver, &["0 of 3 changes applied, 3 changes still pending"], &[]);
+}
+
+#[test]
+fn a_change_by_someone_else_stops_the_run_only_at_the_batch_that_it_affects() {
+    let mut driver = three_allocations();
+    apply_first(&mut driver);
+    driver.world.given(allocate("north-16", "Pop-up"));
+
+    driver.seconds(1);
+
+    assert_shows(&driver, &["2 of 3 changes applied, 1 change still pending"], &[]);
+    assert_eq!(driver.world.org(ORG).stores["north-16"].group, Some(id("pop-up")));
+}
+
+#[test]
+fn a_failed_batch_leaves_the_rest_to_be_applied_later() {
+    let mut driver = three_allocations();
+    apply_first(&mut driver);
+    driver.write_fate = Some(SubmitOutcome::Failed(CallError::NoNode("no leader".into())));
+    driver.seconds(12);
+    assert_shows(&driver, &["1 of 3 changes applied, 2 changes still pending"], &[]);
+
+    driver.write_fate = None;
+    apply_all(&mut driver);
+    assert_eq!((driver.sent.len(), driver.model.stage.edits.len()), (3, 0));
+}
+
+#[test]
+fn nothing_follows_a_batch_whose_outcome_is_unknown() {
+    let mut driver = three_allocations();
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
+    apply_all(&mut driver);
+    driver.write_fate = None;
+    assert!(driver.seconds(2).sent.is_empty());
+
+    driver.press("ctrl-r");
+    assert_eq!(driver.sent.len(), 3, "{}", driver.screen());
+}
+
+#[test]
+fn where_approval_is_required_one_confirmation_proposes_all_changes() {
+    let mut driver = three_allocations();
+    require_approval(&driver);
+    let stores = driver.world.org(ORG).stores.clone();
+
+    driver.press("p *");
+    assert_shows(&driver, &["Propose all 3 changes"], &[]);
+    driver.press("y");
+
+    assert_shows(&driver, &["3 of 3 changes sent (3 not yet in effect)"], &["changes applied"]);
+    assert_eq!(driver.world.org(ORG).proposals.len(), 3);
+    assert_eq!(driver.world.org(ORG).stores, stores);
+    assert_eq!(driver.model.last_commit, None);
+}
+
+#[test]
+fn a_loss_of_access_that_overtakes_a_proposal_is_confirmed_by_itself() {
+    let suspend = || Command::Suspend { target: ObjectId::Store(id(ORG), id("north-12")) };
+    let is_active = |driver: &Driver| driver.world.org(ORG).stores["north-12"].active;
+
+    let mut driver = with_staged([suspend(), allocate("north-8", "Admin")]);
+    require_approval(&driver);
+    apply_all(&mut driver);
+    assert_shows(&driver, &["2 of 2 changes sent (1 not yet in effect)"], &[]);
+    assert!(!is_active(&driver));
+
+    let mut driver = with_staged([allocate("north-8", "Admin"), suspend()]);
+    require_approval(&driver);
+    apply_all(&mut driver);
+    assert_shows(&driver, &["1 of 2 changes sent", "confirm it by itself"], &[]);
+    assert!(is_active(&driver));
+
+    driver.press("enter y");
+    assert!(!is_active(&driver), "{}", driver.screen());
+}
+
+#[test]
+fn nothing_is_proposed_if_a_change_depends_on_an_earlier_proposal() {
+    let group = Command::CreateGroup {
+        org: id(ORG),
+        name: id("Kiosk two"),
+        description: Default::default(),
+        grants: Vec::new(),
+    };
+    let mut driver = with_staged([group, allocate("north-8", "Kiosk two")]);
+    require_approval(&driver);
+
+    driver.press("p *");
+
+    assert!(driver.model.overlay.is_none() && driver.sent.is_empty(), "{}", driver.screen());
+    assert_shows(&driver, &["may need an earlier one to take effect first"], &[]);
+}
+
+#[test]
+fn all_changes_are_discarded_only_after_a_question() {
+    let mut driver = three_allocations();
+    assert_eq!(driver.press("p ctrl-x enter").model.stage.edits.len(), 3);
+
+    driver.press("ctrl-x y");
+    assert!(driver.model.stage.edits.is_empty() && driver.sent.is_empty());
+}
+
+#[test]
+fn an_unreached_shop_is_mentioned_until_the_offline_shops_are_opened() {
+    let mut driver = three_allocations();
+    driver.press("p enter y enter").send(Msg::Input(event_of("y")));
+    assert!(driver.waiting.iter().any(|effect| matches!(effect, Effect::Write(_))));
+    driver.write_fate = Some(SubmitOutcome::Committed {
+        receipt: driver.model.receipt.clone().expect("the first change is applied"),
+        revision: driver.world.revision(),
+        changed: true,
+        warnings: vec!["this change cannot reach 1 follower now: `dover`".to_owned()],
+    });
+
+    driver.seconds(12).press("1");
+    assert_shows(&driver, &["did not reach every shop"], &[]);
+    driver.open(View::Followers);
+    assert_shows(driver.press("1"), &[], &["did not reach every shop"]);
+}

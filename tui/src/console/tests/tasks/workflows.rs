@@ -1,0 +1,960 @@
+//! An operator's workflows, from key presses to the submitted change.
+
+use bailiwick_policy::access::{Class, Levels};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{GroupId, ResourceId};
+use bailiwick_rpc::api::decode_command;
+use crossterm::event::Event;
+
+use crate::api::{Api, Health, SubmitOutcome};
+use crate::console::effect::{Effect, Msg, Read, Response};
+use crate::console::query::{QueryKey, REST_MS};
+use crate::console::screen::View;
+use crate::console::screens::home;
+use crate::console::screens::stores::marks_hidden;
+use crate::console::stage::Phase;
+use crate::console::tests::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, STORES, event_of, now};
+use crate::console::tests::reports::apply;
+use crate::console::tests::world::{ORG, retailer};
+use crate::console::update::update;
+use crate::console::widgets::dialog::Overlay;
+use crate::testing::Fake;
+
+fn group(id: &str) -> GroupId {
+    id.parse().expect("an id")
+}
+
+fn resource(id: &str) -> ResourceId {
+    id.parse().expect("a resource")
+}
+
+fn levels(driver: &Driver, id: &str, of: &str, class: Class) -> Levels {
+    let org = driver.world.org(ORG);
+    org.groups.get(id).expect("the group").levels(&resource(of), class)
+}
+
+#[test]
+fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
+    let mut driver = Driver::settled();
+    driver.press("4 /").type_text("self").press("enter");
+    assert_eq!(driver.model.rows(GROUPS).len(), 1);
+    driver.press("enter");
+    assert_eq!(
+        (driver.model.view, driver.sheet()),
+        (View::Grants, Some("self-checkout".to_owned()))
+    );
+    driver.press("/").type_text("points").press("enter b");
+    assert!(driver.screen().contains("±Read+Write"), "{}", driver.screen());
+    driver.press("p");
+    assert!(driver.screen().contains("gain Read+Write on Points (Data)"), "{}", driver.screen());
+    // Nobody loses anything: Enter on Apply, with Cancel focused first.
+    driver.press("enter n");
+    assert!(driver.sent.is_empty(), "it was cancelled");
+    driver.press("enter y");
+    assert_eq!(driver.sent.len(), 1);
+    assert_eq!(levels(&driver, "self-checkout", "Points", Class::Data), Levels::all());
+    assert!(driver.model.stage.edits.is_empty());
+    let toast = driver.model.toast.clone().expect("it is told");
+    assert!(
+        toast.text.starts_with(&format!("revision {}", driver.world.revision())),
+        "{}",
+        toast.text
+    );
+}
+
+#[test]
+fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
+    let mut driver = Driver::settled();
+    driver.press("2 f").type_text("north").press("enter");
+    assert_eq!(driver.model.filter_text(View::Allocate), "zone:north");
+    assert!(driver.model.rows(STORES).iter().all(|row| row.key().starts_with("north-")));
+    for _ in 0..10 {
+        driver.press("space");
+    }
+    driver.press("a").type_text("click").press("enter");
+    assert_eq!(driver.model.stage.edits.len(), 1);
+    driver.press("p enter y");
+    let sent = driver.sent.first().expect("it was sent");
+    match decode_command(&sent.command).expect("it decodes") {
+        Command::Allocate { stores, group: Some(to), .. } => {
+            assert_eq!((stores.len(), &*to.0), (10, "click-and-collect"))
+        }
+        other => panic!("{other:?}"),
+    }
+    let org = driver.world.org(ORG);
+    assert_eq!(org.stores_explicit(&group("click-and-collect")), 10);
+}
+
+#[test]
+fn what_is_sent_is_what_was_previewed() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p");
+    let staged = driver.model.stage.edits.first().expect("staged").clone();
+    let Phase::Previewed(previewed) = staged.phase else { panic!("{:?}", staged.phase) };
+    driver.press("enter y");
+    let sent = driver.sent.first().expect("sent");
+    assert_eq!((&sent.command, &sent.reads), (&previewed.command, &previewed.reply.reads));
+    assert_eq!(sent.expect.as_ref(), Some(&previewed.reply.digest));
+}
+
+#[test]
+fn an_edit_after_the_preview_is_previewed_again_before_it_can_be_sent() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p");
+    driver.press("- down w");
+    assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Staged)));
+    driver.press("p enter");
+    assert!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))));
+}
+
+#[test]
+fn enter_before_the_preview_is_there_confirms_once_it_is() {
+    for (then, confirms) in [("", true), ("down", false)] {
+        let mut driver = Driver::settled();
+        driver.press("4 end enter down b");
+        ["p", "enter", then]
+            .iter()
+            .filter(|key| !key.is_empty())
+            .for_each(|key| driver.send(Msg::Input(event_of(key))));
+        assert!(driver.model.overlay.is_none(), "there is no preview yet");
+        driver.settle();
+        assert_eq!(
+            matches!(driver.model.overlay, Some(Overlay::Confirm(_))),
+            confirms,
+            "another key was pressed: {then:?}"
+        );
+    }
+}
+
+#[test]
+fn a_loss_starts_on_cancel() {
+    let mut driver = Driver::settled();
+    driver
+        .press("4 /")
+        .type_text("self")
+        .press("enter enter /")
+        .type_text("coupon")
+        .press("enter d p enter");
+    driver.press("enter");
+    assert!(driver.sent.is_empty(), "Enter is on Cancel");
+    driver.press("enter y");
+    assert_eq!(driver.sent.len(), 1);
+}
+
+#[test]
+fn ag_21_a_new_default_wants_the_code_of_the_org_typed() {
+    let mut driver = Driver::settled();
+    driver.press("4 /").type_text("self").press("enter = p enter");
+    driver.type_text("harb").press("enter");
+    assert!(driver.sent.is_empty(), "half a code is none");
+    driver.press("enter").type_text(ORG).press("enter");
+    assert_eq!(driver.sent.len(), 1);
+    let org = driver.world.org(ORG);
+    assert_eq!(org.org.default_group, Some(group("self-checkout")));
+}
+
+#[test]
+fn ag_11_a_built_in_shows_why_it_cannot_be_edited() {
+    let mut driver = Driver::settled();
+    driver.press("4 /").type_text("pos").press("enter enter w");
+    assert!(driver.model.stage.edits.is_empty());
+    assert!(driver.screen().contains("built-in groups are read-only"), "{}", driver.screen());
+}
+
+#[test]
+fn nothing_is_sent_from_a_read_only_console() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter");
+    // Even a confirmation that was open already stops at the boundary.
+    driver.model.read_only = true;
+    driver.press("enter");
+    assert!(driver.sent.is_empty());
+    assert_eq!(driver.model.stage.edits.len(), 1, "it stays staged");
+    assert!(driver.screen().contains("READ-ONLY"));
+}
+
+#[test]
+fn a_conflict_keeps_the_edit() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter");
+    let other = Command::EditGroup {
+        widen: Vec::new(),
+        org: ORG.parse().expect("a code"),
+        group: "Self-checkout".into(),
+        name: None,
+        description: Some("changed by somebody else".into()),
+        cells: Vec::new(),
+    };
+    driver.world.given(other);
+    driver.press("enter");
+    assert_eq!(driver.sent.len(), 1);
+    let staged = driver.model.stage.edits.first().expect("it stays staged");
+    assert!(matches!(staged.phase, Phase::Conflict { .. }), "{:?}", staged.phase);
+    driver.press("R");
+    assert!(matches!(
+        driver.model.stage.edits.first().map(|s| &s.phase),
+        Some(Phase::Previewed(_))
+    ));
+}
+
+#[test]
+fn an_unknown_outcome_is_asked_for_until_it_is_known() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter");
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
+    driver.press("enter");
+    let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
+    let Phase::Sent { not_applied, sent, unknown, .. } = staged.phase else {
+        panic!("{:?}", staged.phase)
+    };
+    assert!(not_applied, "a node has said that it isn't applied so far");
+    assert_eq!(unknown.as_deref(), Some("the connection broke"), "the cause stays visible");
+    assert!(driver.screen().contains("outcome unknown, checking"), "{}", driver.screen());
+    driver.press("d");
+    assert_eq!(driver.model.stage.edits.len(), 1, "what was sent can't be discarded");
+    // It did arrive after all.
+    let request = bailiwick_rpc::api::SubmitRequest {
+        request_id: sent.id,
+        command: sent.command.clone(),
+        reads: Vec::new(),
+        expect: None,
+        reason: None,
+        job: None,
+    };
+    let _written = now(driver.world.submit(request));
+    driver.write_fate = None;
+    driver.waiting.push_back(Effect::AskOutcome { id: sent.id, delay_ms: 0 });
+    driver.settle();
+    assert!(driver.model.stage.edits.is_empty(), "now it is known");
+}
+
+#[test]
+fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter");
+    driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
+    driver.press("enter");
+    let id = driver
+        .model
+        .stage
+        .edits
+        .first()
+        .and_then(|staged| staged.phase.request())
+        .expect("it was sent");
+    driver.write_fate = None;
+    driver.press("ctrl-r");
+    assert_eq!(driver.sent.iter().map(|r| r.request_id).collect::<Vec<_>>(), [id]);
+    assert!(driver.model.stage.edits.is_empty());
+}
+
+#[test]
+fn stale_answers_are_dropped() {
+    let mut driver = Driver::settled();
+    driver.press("4 /");
+    let mut asked = Vec::new();
+    for key in ["s", "e"] {
+        let effects = update(&mut driver.model, Msg::Input(event_of(key)));
+        asked.extend(effects.into_iter().filter_map(|effect| match effect {
+            Effect::Read { ticket, read, delay_ms } if ticket.key == GROUPS => {
+                Some((ticket, read, delay_ms))
+            }
+            _ => None,
+        }));
+    }
+    assert_eq!(asked.len(), 2);
+    assert!(asked.iter().all(|(.., delay)| *delay == REST_MS), "filters wait for the next key");
+    // The second comes back first; the first, late, changes nothing.
+    for (ticket, read, _) in asked.iter().rev() {
+        let result = driver.answer(read).expect("an answer");
+        driver.send(Msg::Reply { ticket: *ticket, result });
+    }
+    let Read::List(last, _) = &asked.last().expect("two").1 else { panic!("a list") };
+    assert_eq!(driver.model.lists.get(&GROUPS).expect("the groups").query.text, last.text);
+    assert_eq!(driver.model.rows(GROUPS).len(), 1, "those with `se` in them: Self-checkout");
+}
+
+#[test]
+fn keys_typed_ahead_of_a_list_wait_for_it() {
+    let mut driver = Driver::settled();
+    driver.press("2");
+    // The filter's answer is still on its way when the first mark is typed: it must not hit a row
+    // of the old list.
+    for key in ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "space", "a"] {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    assert!(driver.model.marks(View::Allocate).is_empty() && driver.model.typeahead.len() == 3);
+    driver.settle();
+    assert!(driver.model.typeahead.is_empty());
+    assert_eq!(
+        driver
+            .model
+            .marks(View::Allocate)
+            .keys()
+            .filter(|code| code.as_str().starts_with("west-"))
+            .count(),
+        2
+    );
+    assert!(matches!(driver.model.overlay, Some(Overlay::Picker { .. })));
+}
+
+#[test]
+fn keys_typed_ahead_of_marks_wait_for_them() {
+    let mut driver = Driver::settled();
+    driver.press("2 /").type_text("zone:west").press("enter");
+    for key in ["*", "a"] {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    driver.settle();
+    assert!(
+        matches!(driver.model.overlay, Some(Overlay::Picker { .. }))
+            && driver.model.marks(View::Allocate).len() > 1,
+        "{}",
+        driver.screen()
+    );
+}
+
+#[test]
+fn keys_typed_ahead_of_the_audit_wait_for_it() {
+    let mut driver = Driver::settled();
+    for key in ["7", "down"] {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    assert_eq!((driver.model.cursor(View::Audit).at, driver.model.typeahead.len()), (0, 1));
+    driver.settle();
+    assert_eq!((driver.model.cursor(View::Audit).at, driver.model.typeahead.len()), (1, 0));
+}
+
+#[test]
+fn enter_typed_ahead_in_a_picker_chooses_what_was_typed() {
+    let mut driver = Driver::settled();
+    driver.press("2 a");
+    for key in ["i", "n", "s", "t", "o", "enter", "p"] {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    assert!(driver.model.stage.edits.is_empty(), "the list still has every group, Admin on top");
+    driver.settle();
+    assert_eq!(driver.model.view, View::Pending, "what was typed behind it came behind it");
+    assert!(driver.screen().contains("Allocate Instore to 1 store"), "{}", driver.screen());
+    // Esc gives up waiting, and nothing is chosen later.
+    driver.press("2 a");
+    for key in ["p", "o", "s", "enter", "esc"] {
+        driver.send(Msg::Input(event_of(key)));
+    }
+    driver.settle();
+    assert!(driver.model.overlay.is_none() && driver.model.stage.edits.len() == 1);
+}
+
+#[test]
+fn a_paste_waits_behind_the_keys_typed_before_it() {
+    let mut driver = Driver::settled();
+    ["2", "a"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
+    driver.send(Msg::Input(Event::Paste("self-checkout".into())));
+    driver.send(Msg::Input(event_of("enter")));
+    driver.settle();
+    let title = driver.model.stage.edits.first().map(|staged| staged.title());
+    assert!(title.is_some_and(|title| title.contains("Self-checkout")), "{}", driver.screen());
+}
+
+#[test]
+fn marks_hidden_by_a_filter_are_counted() {
+    let mut driver = Driver::settled();
+    driver.press("2 /").type_text("zone:east").press("enter space space");
+    driver.press("esc /").type_text("zone:west").press("enter space");
+    assert_eq!((driver.model.marks(View::Allocate).len(), marks_hidden(&driver.model)), (3, 2));
+    assert!(driver.screen().contains("2 hidden by the filter"), "{}", driver.screen());
+    driver.press("*");
+    assert_eq!(driver.model.marks(View::Allocate).len(), 2 + 53);
+}
+
+#[test]
+fn stores_are_filtered_by_the_name_of_a_group_too() {
+    let mut driver = Driver::settled();
+    driver.press("2 /").type_text("group:Self-checkout").press("enter space");
+    assert_eq!(
+        (driver.model.rows(STORES).len(), marks_hidden(&driver.model)),
+        (11, 0),
+        "{}",
+        driver.screen()
+    );
+}
+
+#[test]
+fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
+    let world = retailer();
+    world.given(Command::DeactivateGroup {
+        org: ORG.parse().expect("a code"),
+        group: "pop-up".into(),
+    });
+    let mut driver = Driver::over(world);
+    driver.size(200, 50);
+    driver.press("2 a");
+    let offered: Vec<String> =
+        driver.model.rows(QueryKey::Picker).iter().map(|row| row.key()).collect();
+    assert!(offered.len() == 5 && !offered.contains(&"pop-up".to_owned()), "{offered:?}");
+    driver.type_text("self").press("enter");
+    assert!(driver.screen().contains("POS → Self-checkout"), "{}", driver.screen());
+}
+
+#[test]
+fn a_range_marks_both_ends_and_what_lies_between() {
+    let mut driver = Driver::settled();
+    driver.press("2 down down space up up v down down down up esc");
+    assert_eq!(
+        driver.model.marks(View::Allocate).len(),
+        1,
+        "what was marked before the range stays"
+    );
+    driver.press("u home down v down down down v");
+    assert_eq!(driver.model.marks(View::Allocate).len(), 4);
+    driver.press("u");
+    assert!(driver.model.marks(View::Allocate).is_empty());
+}
+
+#[test]
+fn rows_columns_and_ranges_of_the_matrix_are_filled() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter | w");
+    let staged = |driver: &Driver| {
+        let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
+        cells.map_or(0, |cells| cells.cells.len())
+    };
+    let whole = driver.model.rows(RESOURCES).len();
+    assert_eq!(staged(&driver), whole - 1, "one holds just that already: it is no change");
+    driver.press("| u u");
+    driver.press("| u esc home v down down right r");
+    assert!(staged(&driver) >= 5, "{:?}", driver.model.stage.edits);
+}
+
+#[test]
+fn a_selected_row_or_column_is_that_of_the_cursor() {
+    let edited = |keys: &str| -> Vec<(String, u8)> {
+        let mut driver = Driver::settled();
+        driver.press("4 end enter").press(keys);
+        let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
+        cells.into_iter().flat_map(|cells| cells.cells.keys().cloned()).collect()
+    };
+    let columns: Vec<u8> = edited("| right w").into_iter().map(|(_, column)| column).collect();
+    assert_eq!(columns, [1; 8], "Config alone");
+    assert_eq!(edited("V down down r"), [("OTP".to_owned(), 0), ("OTP".to_owned(), 1)]);
+}
+
+#[test]
+fn setting_a_cell_back_unstages_it() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down w");
+    assert_eq!(driver.model.stage.edits.len(), 1);
+    driver.press("u");
+    assert!(driver.model.stage.edits.is_empty());
+}
+
+#[test]
+fn failover_is_seen_and_nothing_typed_is_lost() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b").press("4 n").type_text("Night shift");
+    driver.cut();
+    driver.settle();
+    assert!(driver.screen().contains("not connected"), "{}", driver.screen());
+    driver.type_text(" tills");
+    driver.world.down.set(None);
+    driver.send(Msg::Health(Health {
+        node: Some(3),
+        connected: true,
+        leader: Some(3),
+        down: vec![1],
+        ..Health::default()
+    }));
+    driver.settle();
+    assert!(driver.screen().contains("Night shift tills"), "{}", driver.screen());
+    assert_eq!(driver.model.stage.edits.len(), 1);
+    driver.press("enter enter");
+    assert_eq!(driver.model.stage.edits.len(), 2);
+}
+
+#[test]
+fn esc_stops_waiting_after_a_second() {
+    let mut driver = Driver::settled();
+    driver.send(Msg::Input(event_of("4")));
+    driver.drop_reads(GROUPS);
+    driver.settle();
+    driver.wait(1_500);
+    assert!(driver.screen().contains("esc cancels"), "{}", driver.screen());
+    let effects = update(&mut driver.model, Msg::Input(event_of("esc")));
+    assert!(
+        effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Cancel(ticket) if ticket.key == GROUPS))
+    );
+}
+
+#[test]
+fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
+    let mut driver = Driver::settled();
+    driver.press("4").seconds(2);
+    let rename = |name: &str| Command::EditGroup {
+        widen: Vec::new(),
+        org: ORG.parse().expect("a code"),
+        group: "pop-up".into(),
+        name: Some(name.parse().expect("a name")),
+        description: None,
+        cells: Vec::new(),
+    };
+    driver.world.given(rename("Weekend stalls"));
+    driver.wake();
+    driver.settle();
+    assert!(driver.screen().contains("Weekend stalls"), "{}", driver.screen());
+    driver.press("F").seconds(1);
+    let latest =
+        |driver: &Driver| home::changes(&driver.model).first().map(|change| change.revision);
+    let frozen = latest(&driver);
+    driver.world.given(rename("Market stalls"));
+    driver.wake();
+    driver.seconds(3);
+    assert!(!driver.screen().contains("Market stalls") && driver.screen().contains("FROZEN"));
+    assert_eq!(latest(&driver), frozen, "nor does it come into Home");
+    driver.press("F");
+    assert!(driver.screen().contains("Market stalls"));
+    assert_eq!(latest(&driver), Some(driver.world.revision()));
+}
+
+#[test]
+fn a_resource_is_found_by_its_endpoint_and_shows_it() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter /").type_text("redeem").press("enter");
+    let found: Vec<String> = driver.model.rows(RESOURCES).iter().map(|row| row.key()).collect();
+    assert_eq!(found, ["Coupon", "Points"]);
+    driver.press("enter");
+    assert_eq!((driver.model.view, driver.model.rows(ENDPOINTS).len()), (View::Endpoints, 1));
+}
+
+#[test]
+fn ag_10_a_resource_that_the_catalogue_lacks_is_shown_inert() {
+    let mut driver = Driver::settled();
+    driver.press("4 /").type_text("pos").press("enter enter");
+    assert!(driver.screen().contains("no effect (not in the catalogue)"), "{}", driver.screen());
+}
+
+#[test]
+fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
+    let mut driver = Driver::settled();
+    driver.press("2 A");
+    assert_eq!(driver.model.stage.edits.len(), 1);
+    driver.press("A");
+    assert!(driver.model.stage.edits.is_empty());
+    driver.press("A p enter y");
+    assert_eq!(driver.sent.len(), 1);
+}
+
+#[test]
+fn what_is_to_be_suspended_says_so_in_its_row() {
+    for view in ["2", ":tills", "3"] {
+        let mut driver = Driver::settled();
+        driver.press(view).press("A");
+        let screen = driver.screen();
+        assert!(
+            screen.contains("→ suspend") && screen.contains("; press p to preview"),
+            "{screen}"
+        );
+    }
+}
+
+#[test]
+fn a_store_that_is_to_be_moved_says_so_in_its_row() {
+    let mut driver = Driver::settled();
+    driver.press("2 m").type_text("west").press("enter");
+    let row = |driver: &Driver| {
+        driver.screen().lines().find(|line| line.contains("± east-1 ")).map(str::to_owned)
+    };
+    assert!(row(&driver).is_some_and(|row| row.contains("→ west")), "{}", driver.screen());
+}
+
+#[test]
+fn marked_stores_are_suspended_or_moved_as_one_change() {
+    let mut driver = Driver::settled();
+    let sent = |driver: &Driver| driver.sent.last().map(|sent| decode_command(&sent.command));
+    driver.press("2 space space up A");
+    assert!(driver.model.marks(View::Allocate).is_empty(), "{}", driver.screen());
+    driver.press("A");
+    assert_eq!(
+        driver.model.stage.edits.len(),
+        1,
+        "one of them alone isn't taken back: {}",
+        driver.screen()
+    );
+    driver.press("p");
+    apply(&mut driver);
+    assert!(
+        matches!(sent(&driver), Some(Ok(Command::SetStoresActive { active: false, stores, .. })) if stores.len() == 2),
+        "{:?}",
+        sent(&driver)
+    );
+    driver.press("2 home space space m").type_text("west").press("enter p");
+    apply(&mut driver);
+    assert!(
+        matches!(sent(&driver), Some(Ok(Command::PutStores { rows, .. })) if rows.len() == 2),
+        "{:?}",
+        sent(&driver)
+    );
+    let org = driver.world.org(ORG);
+    assert_eq!(
+        org.stores
+            .get("east-1")
+            .and_then(|store| store.zone.clone())
+            .map(|zone| zone.to_string())
+            .as_deref(),
+        Some("west")
+    );
+}
+
+#[test]
+fn pending_starts_on_what_was_staged_or_extended_last() {
+    let mut driver = Driver::settled();
+    driver.press("2 a").type_text("pop-up").press("enter A p");
+    assert_eq!(driver.model.cursor(View::Pending).at, 1, "{}", driver.screen());
+    driver.press("2 down a").type_text("pop-up").press("enter p");
+    assert_eq!(
+        (driver.model.stage.edits.len(), driver.model.cursor(View::Pending).at),
+        (2, 0),
+        "{}",
+        driver.screen()
+    );
+}
+
+#[test]
+fn quitting_asks_while_anything_is_staged() {
+    let mut driver = Driver::settled();
+    driver.press("2 A q");
+    assert!(!driver.model.quit);
+    driver.press("enter");
+    assert!(!driver.model.quit, "Cancel has the focus");
+    driver.press("q y");
+    assert!(driver.model.quit);
+}
+
+/// The retailer, with so many more stores.
+fn with_stores(count: u32) -> Fake {
+    let world = retailer();
+    let rows = (0..count).map(|n| {
+        let mut row = bailiwick_policy::command::StoreRow::new(
+            format!("bulk-{n:05}").parse().expect("a code"),
+        );
+        row.name = Some(format!("Bulk {n}").parse().expect("a name"));
+        row
+    });
+    for rows in rows.collect::<Vec<_>>().chunks(2_000) {
+        let mode = bailiwick_policy::command::PutMode::Create;
+        world.given(Command::PutStores {
+            org: ORG.parse().expect("a code"),
+            mode,
+            rows: rows.to_vec(),
+        });
+    }
+    world
+}
+
+#[test]
+fn a_long_list_is_a_window() {
+    let mut driver = Driver::over(with_stores(1_900));
+    driver.press("2");
+    for _ in 0..60 {
+        driver.press("pgdn");
+        let list = driver.model.lists.get(&STORES).expect("the stores");
+        assert!(list.rows.len() <= 600 && list.cursor < list.rows.len());
+    }
+    let list = driver.model.lists.get(&STORES).expect("the stores");
+    assert_eq!((list.position(), list.total), (Some(60 * 31 + 1), Some(2_112)));
+    let here = list.current().map(|row| row.key());
+    driver.press("end");
+    assert_eq!(driver.model.lists.get(&STORES).and_then(|list| list.position()), Some(2_112));
+    driver.send(Msg::Input(event_of("home")));
+    let asked = |effect: &Effect| matches!(effect, Effect::Read { read: Read::List(query, _), ticket, .. } if ticket.key == STORES && query.limit == 100);
+    assert!(driver.waiting.iter().any(asked), "no more rows are asked for than are kept");
+    driver.settle();
+    assert_eq!(driver.model.lists.get(&STORES).and_then(|list| list.position()), Some(1));
+    for _ in 0..60 {
+        driver.press("pgdn");
+    }
+    assert_eq!(driver.model.row(STORES).map(|row| row.key()), here);
+}
+
+#[test]
+fn a_long_branch_of_the_tree_is_a_window_too() {
+    let mut driver = Driver::over(with_stores(3_000));
+    let here = |driver: &Driver| driver.model.item().map(|row| row.key());
+    // The stores in no zone.
+    driver.press("2 tab end enter down");
+    for (key, times, store) in [("pgdn", 90, "bulk-02790"), ("pgup", 45, "bulk-01395")] {
+        for _ in 0..times {
+            driver.press(key);
+        }
+        assert_eq!(here(&driver).as_deref(), Some(store), "{}", driver.screen());
+    }
+    driver.press("home");
+    assert!(
+        driver.screen().contains("bulk-00000 "),
+        "no store is left out below the heading: {}",
+        driver.screen()
+    );
+    // Those behind the last one lie in zones.
+    driver.press("end");
+    for _ in 0..6 {
+        assert!(driver.screen().contains("Press enter to load more"), "{}", driver.screen());
+        driver.press("enter");
+    }
+    assert_eq!(here(&driver).as_deref(), Some("bulk-02999"), "{}", driver.screen());
+}
+
+#[test]
+fn a_range_whose_start_is_out_of_reach_does_nothing() {
+    let world = with_stores(1_900);
+    for key in ["space", "a", "C", "o", "A", "m"] {
+        let mut driver = Driver::over(world.copy());
+        driver.press("2 space v end").press(key);
+        assert!(driver.screen().contains("the range is too long"), "{key}: {}", driver.screen());
+        assert!(
+            driver.model.stage.edits.is_empty()
+                && driver.model.overlay.is_none()
+                && driver.model.marks(View::Allocate).len() == 1,
+            "{key}"
+        );
+        driver.press("v");
+        assert!(driver.screen().contains("no range was marked"), "{key}: {}", driver.screen());
+        driver.press("space");
+        assert_eq!(
+            driver.model.marks(View::Allocate).len(),
+            2,
+            "{key}: marks are set one by one again"
+        );
+    }
+}
+
+#[test]
+fn a_key_behind_a_jump_waits_for_the_rows_there() {
+    let mut driver = Driver::over(with_stores(1_900));
+    driver.press("2");
+    ["end", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
+    assert!(driver.model.marks(View::Allocate).is_empty(), "the last row isn't there yet");
+    driver.settle();
+    let marked = |driver: &Driver| {
+        driver.model.marks(View::Allocate).keys().map(ToString::to_string).collect::<Vec<_>>()
+    };
+    assert_eq!(
+        marked(&driver),
+        driver.model.row(STORES).map(|row| row.key()).into_iter().collect::<Vec<_>>()
+    );
+    assert_eq!(driver.model.lists.get(&STORES).and_then(|list| list.position()), Some(2_112));
+    // The first row never comes: the key behind the jump is dropped, and Esc gives the keys back to
+    // the rows that are there.
+    ["home", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
+    driver.drop_reads(STORES);
+    driver.wait(1_500);
+    assert!(
+        driver.model.typeahead.is_empty() && driver.screen().contains("is loading too slowly"),
+        "{}",
+        driver.screen()
+    );
+    driver.press("esc up space");
+    assert_eq!(marked(&driver).len(), 2, "{}", driver.screen());
+}
+
+#[test]
+fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line() {
+    let mut driver = Driver::settled();
+    driver.send(Msg::Input(Event::Paste("q".into())));
+    assert!(!driver.model.quit);
+    driver.press("4 /");
+    driver.send(Msg::Input(Event::Paste("self\u{1b}[31m\n".into())));
+    assert_eq!(driver.model.filter_text(View::Groups), "self [31m");
+    driver.send(Msg::Input(Event::Paste("north-12 ".repeat(500))));
+    assert!(
+        driver.model.filter_text(View::Groups) == "self [31m"
+            && driver.screen().contains("cannot paste"),
+        "{}",
+        driver.screen()
+    );
+}
+
+#[test]
+fn a_command_line_replaces_no_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [old, list] = ["old", "stores.csv"].map(|name| folder.path().join(name));
+    [&old, &list].iter().for_each(|file| std::fs::write(file, "code,name\n").expect("written"));
+    for line in [
+        format!("audit export {}", old.display()),
+        format!("import stores {} --dry-run --errors {}", list.display(), old.display()),
+    ] {
+        let mut driver = Driver::settled();
+        driver.press("!").type_text(&line).press("enter");
+        assert!(driver.screen().contains("already exists"), "{line}: {}", driver.screen());
+    }
+    assert_eq!(std::fs::read_to_string(old).expect("there"), "code,name\n");
+}
+
+#[test]
+fn command_lines_that_the_console_cannot_run_are_refused() {
+    let refused = [
+        ("bailiwick --profile staging default set Instore", "--profile cannot be used here"),
+        (
+            "default set Instore --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
+            "--request-id cannot be used here",
+        ),
+        ("watch", "streaming commands cannot run in the console"),
+        ("denies --follow", "streaming commands cannot run in the console"),
+        ("audit list --follow", "streaming commands cannot run in the console"),
+        ("apply -", "cannot read from standard input"),
+    ];
+    for (line, said) in refused {
+        let mut driver = Driver::settled();
+        driver.press("!").type_text(line).press("enter");
+        assert!(
+            driver.model.stage.edits.is_empty() && driver.screen().contains(said),
+            "{line}: {}",
+            driver.screen()
+        );
+    }
+}
+
+#[test]
+fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let log = folder.path().join("calls.csv");
+    std::fs::write(&log, "method,path\nGET,/v2/customers/1\nGET,/v9/nothing\n").expect("written");
+    let mut driver = Driver::settled();
+    driver
+        .press("!")
+        .type_text(&format!("suggest access-group --log {} --name Hut --create", log.display()))
+        .press("enter");
+    assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
+    let told = driver.model.toast.as_ref().map(|toast| toast.text.as_str());
+    assert!(
+        told.is_some_and(|told| told.starts_with("no access group can permit 1 distinct call")),
+        "{told:?}"
+    );
+}
+
+#[test]
+fn a_refused_receipt_is_dropped_whatever_the_message_says() {
+    let keeps_receipt = |code: &str, message: &str| {
+        let mut driver = Driver::settled();
+        driver.press("4 end enter down b p enter y");
+        assert!(driver.model.receipt.is_some());
+        driver.world.down.set(Some(crate::api::CallError::new(code, message)));
+        driver.press("3");
+        driver.model.receipt.is_some()
+    };
+    assert!(!keeps_receipt("bad_request", "a backup was restored"));
+    assert!(keeps_receipt("behind", "receipt `test.1.9` is ahead of this node"));
+}
+
+#[test]
+fn what_is_committed_is_read_back_at_its_receipt() {
+    let mut driver = Driver::settled();
+    driver.press("4 end enter down b p enter y");
+    let receipt = driver.model.receipt.clone().expect("a receipt");
+    let effects = update(&mut driver.model, Msg::Input(event_of("2")));
+    let mut lists = effects.iter().filter_map(|effect| match effect {
+        Effect::Read { read: Read::List(_, at), .. } => Some(at),
+        _ => None,
+    });
+    assert!(lists.all(|at| *at == bailiwick_rpc::api::At::AtLeast(receipt.clone())));
+}
+
+#[test]
+fn an_answer_of_another_kind_than_asked_for_is_harmless() {
+    let mut driver = Driver::settled();
+    let effects = update(&mut driver.model, Msg::Input(event_of("4")));
+    for effect in effects {
+        if let Effect::Read { ticket, .. } = effect {
+            driver.send(Msg::Reply { ticket, result: Ok(Response::ListAll(Vec::new(), false)) });
+        }
+    }
+    driver.settle();
+    assert_eq!(driver.model.view, View::Groups);
+}
+
+#[test]
+fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
+    let mut driver = Driver::settled();
+    driver.press("2");
+    let keys =
+        |driver: &Driver| driver.model.rows(STORES).iter().map(|row| row.key()).collect::<Vec<_>>();
+    let plain = keys(&driver);
+    assert_eq!(
+        plain.get(..4),
+        Some(&["east-1", "east-5", "east-9", "east-13"].map(str::to_owned)[..])
+    );
+    driver.press("down s");
+    assert!(driver.screen().contains("name↑"), "{}", driver.screen());
+    let sorted = keys(&driver);
+    assert!(sorted != plain && sorted.len() == plain.len());
+    assert_eq!(
+        driver.model.row(STORES).map(|row| row.key()).as_deref(),
+        Some("east-5"),
+        "the cursor stays on its row"
+    );
+    driver.press("S");
+    assert!(driver.screen().contains("name↓") && keys(&driver) != sorted, "{}", driver.screen());
+}
+
+#[test]
+fn a_list_too_long_to_hold_says_how_to_sort_it() {
+    let mut driver = Driver::over(with_stores(900));
+    driver.press("2 s");
+    assert!(driver.screen().contains("too long to sort; filter it first"), "{}", driver.screen());
+    driver.press("/").type_text("zone:east").press("enter s");
+    assert!(driver.screen().contains("name↑"), "{}", driver.screen());
+}
+
+#[test]
+fn a_store_has_a_page_of_its_own() {
+    let mut driver = Driver::settled();
+    driver.press("2 /").type_text("group:=self-checkout").press("enter enter");
+    assert_eq!(driver.model.view, View::Allocate);
+    assert!(
+        driver.screen().contains("Access group  Self-checkout")
+            && driver.screen().contains("explicit allocation"),
+        "{}",
+        driver.screen()
+    );
+    driver.press("right tab");
+    assert!(driver.screen().contains("Front till 1"), "{}", driver.screen());
+    driver.press("tab");
+    assert!(driver.screen().contains("ines"), "the owner may manage it: {}", driver.screen());
+}
+
+#[test]
+fn enter_goes_from_a_group_to_the_tills_of_its_store() {
+    let mut driver = Driver::settled();
+    driver.press("4 end right tab enter");
+    assert!(
+        driver.model.view == View::Groups && driver.screen().contains("Self-checkout › north-4"),
+        "{}",
+        driver.screen()
+    );
+}
+
+#[test]
+fn a_till_is_made_where_the_tills_of_a_store_are() {
+    let mut driver = Driver::settled();
+    driver
+        .press("2 enter right tab n")
+        .type_text("t9")
+        .press("enter")
+        .type_text("Back till")
+        .press("enter");
+    let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
+    assert!(
+        title.starts_with("Create till") && title.contains("east-1/t9"),
+        "{title}: {}",
+        driver.screen()
+    );
+}
+
+#[test]
+fn who_could_do_something_then_is_asked_by_its_revision() {
+    let mut driver = Driver::settled();
+    let who_can = "who-can --action GET --resource /v2/customers/42 --place store:west-7";
+    driver.press("1 !").type_text(&format!("{who_can} --at at_exactly=12")).press("enter");
+    assert!(driver.screen().contains("POS (default group)"), "{}", driver.screen());
+    driver.press("!").type_text(who_can).press("enter");
+    assert!(driver.screen().contains("Admin (access group)"), "{}", driver.screen());
+}
