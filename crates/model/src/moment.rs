@@ -3,11 +3,18 @@
 
 mod days;
 
+use jiff::SignedDuration;
+use jiff::civil::Date;
+
 pub use self::days::{describe_day, describe_end};
 use crate::ids::Tick;
 
 const SECOND_MS: u64 = 1_000;
 const DAY_S: i64 = 86_400;
+const EPOCH: Date = Date::constant(1970, 1, 1);
+/// The period after which the Gregorian calendar repeats.
+const CYCLE_YEARS: i64 = 400;
+const CYCLE_DAYS: i64 = 146_097;
 /// 9999-12-31T23:59:59Z: RFC 3339 has no later year, and many people write this day for "never".
 const LAST_MS: u64 = 253_402_300_799_000;
 
@@ -125,13 +132,16 @@ fn number(text: &str, digits: usize) -> Option<i64> {
     (text.len() == digits && text.bytes().all(|b| b.is_ascii_digit())).then(|| text.parse().ok())?
 }
 
+/// The days from 1970 to a date such as `2026-05-01`.
 fn days_of(date: &str) -> Option<i64> {
-    let mut parts = date.split('-');
-    let (year, month, day) =
-        (number(parts.next()?, 4)?, number(parts.next()?, 2)?, number(parts.next()?, 2)?);
-    let days = days_from_civil(year, month, day);
-    // A date that changes in the conversion doesn't exist, such as the 30th of February.
-    (parts.next().is_none() && civil_from_days(days) == (year, month, day)).then_some(days)
+    let (year, rest) = date.split_once('-')?;
+    let (month, day) = rest.split_once('-')?;
+
+    let year = i16::try_from(number(year, 4)?).ok()?;
+    let month = i8::try_from(number(month, 2)?).ok()?;
+    let day = i8::try_from(number(day, 2)?).ok()?;
+
+    Some(Date::new(year, month, day).ok()?.duration_since(EPOCH).as_secs() / DAY_S)
 }
 
 /// Seconds of the day, milliseconds, and the offset from UTC in seconds.
@@ -164,25 +174,12 @@ fn time_of(text: &str) -> Option<(i64, u64, i64)> {
     parts.next().is_none().then_some((hours * 3_600 + minutes * 60 + seconds, millis, offset))
 }
 
-/// Days since 1970 of a day of the proleptic Gregorian calendar (Howard Hinnant's algorithm).
-fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let of_era = year.rem_euclid(400);
-    let of_year = (153 * (month + if month > 2 { -3 } else { 9 }) + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
-}
+/// The year, month and day that lie a number of days after 1970. A tick can exceed jiff's last year.
+fn civil_from_days(days: i64) -> (i64, i8, i8) {
+    let cycles = days.div_euclid(CYCLE_DAYS);
+    let date = EPOCH.saturating_add(SignedDuration::from_hours(24 * days.rem_euclid(CYCLE_DAYS)));
 
-/// The day for a number of days since 1970: year, month and day.
-fn civil_from_days(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let (era, of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let shifted = (5 * of_year + 2) / 153;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let year = year + era * 400 + i64::from(month <= 2);
-    (year, month, of_year - (153 * shifted + 2) / 5 + 1)
+    (i64::from(date.year()) + cycles * CYCLE_YEARS, date.month(), date.day())
 }
 
 /// A moment in UTC as in RFC 3339, to the second.
