@@ -87,7 +87,7 @@ impl PendingRows {
 /// runtime's threads.
 #[derive(Clone)]
 pub struct AuditReader {
-    present: Arc<CurrentEngine>,
+    current_engine: Arc<CurrentEngine>,
     pending: Arc<PendingRows>,
     views: Views,
 }
@@ -97,11 +97,11 @@ type EachRow<'a> = &'a mut dyn FnMut(Revision, &[u8]) -> Result<(), Fault>;
 
 impl AuditReader {
     pub(crate) fn new(
-        present: Arc<CurrentEngine>,
+        current_engine: Arc<CurrentEngine>,
         pending: Arc<PendingRows>,
         views: Views,
     ) -> Self {
-        Self { present, pending, views }
+        Self { current_engine, pending, views }
     }
 
     /// Rows from a revision on, oldest first.
@@ -134,7 +134,7 @@ impl AuditReader {
         let pending = self
             .pending
             .matching(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         let floor = self.floor_head(&*engine)?.0;
         let (low, high) = match page.order {
             Order::Up => (page.from.max(floor), head),
@@ -216,13 +216,13 @@ impl AuditReader {
             return Ok(Some(chained.clone()));
         }
         let key = keys::audit::key(revision);
-        let value = self.present.load().get(Space::Audit, &key)?;
+        let value = self.current_engine.load().get(Space::Audit, &key)?;
         value.map(|value| keys::audit::decode(&key, &value).map(Arc::new)).transpose()
     }
 
     /// The approximate size of the rows and their index on disk, in bytes.
     pub fn size(&self) -> Result<u64, Fault> {
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         Ok(engine.size(Space::Audit)? + engine.size(Space::AuditIndex)?)
     }
 
@@ -231,7 +231,7 @@ impl AuditReader {
         if !self.pending.is_pruned.swap(false, Ordering::Relaxed) {
             return Ok(());
         }
-        self.present.load().reclaim(Space::Audit, &keys::audit::key(self.floor()?))
+        self.current_engine.load().reclaim(Space::Audit, &keys::audit::key(self.floor()?))
     }
 
     /// The erasure that last changed the row of a revision, if that row is redacted.
@@ -317,7 +317,7 @@ impl AuditReader {
         let mut jobs = self.pending.redactions.jobs();
         jobs.retain(|job| job.erasure.revision <= as_of);
         let pending = self.pending.matching(|row| row.revision >= from && row.revision <= upto);
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         let mut visit_redacted = |revision: Revision, value: &[u8]| {
             let redacted = redaction::redact_value(&jobs, &previous, revision, value, as_of)?;
             previous = keys::audit::head(value)?;
@@ -346,7 +346,7 @@ impl AuditReader {
     /// The floor at which the newest rows up to a revision take at most so many bytes, and the head
     /// before it. The newest row is included whatever its size.
     pub(crate) fn newest(&self, upto: Revision, bytes_max: u64) -> Result<(Revision, Head), Fault> {
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         let floor = self.floor_head(&*engine)?;
         let mut bytes = 0u64;
         let mut cut = None;
@@ -374,7 +374,7 @@ impl AuditReader {
 
     /// The floor, and the head before it.
     pub(crate) fn start(&self) -> Result<(Revision, Head), Fault> {
-        self.floor_head(&*self.present.load())
+        self.floor_head(&*self.current_engine.load())
     }
 
     /// Whether this node has applied a revision.

@@ -1,4 +1,4 @@
-//! Files that are there whole or not at all: temporary name, sync, rename, folder sync. And how
+//! Files that are there whole or not at all: temporary name, sync, rename, directory sync. And how
 //! full the disk is.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -24,7 +24,7 @@ const NEAR_FULL_FILES: u64 = 256;
 /// With this many bytes free, logs may grow although the alarm is raised.
 const SPARE_BYTES: u64 = 1 << 30;
 
-/// How much room the device of a data folder has.
+/// How much room the device of a data directory has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DiskSpace {
     /// Bytes that an unprivileged process may still write.
@@ -83,7 +83,7 @@ impl DiskSpace {
     /// Whether so many bytes fit for a while, as those of a snapshot do, and leave the log and the
     /// state room to go on.
     pub fn spares(&self, bytes: u64) -> bool {
-        self.free_bytes >= bytes.saturating_add(least(self.total_bytes, NEAR_FULL_BYTES) / 2)
+        self.free_bytes >= bytes.saturating_add(reserve(self.total_bytes, NEAR_FULL_BYTES) / 2)
     }
 
     /// Whether data that matters less than the policy, such as a log, may grow. It stops before
@@ -101,16 +101,16 @@ impl DiskSpace {
 /// How much growth leaves free. On a large device the fixed margin alone counts: five percent of it
 /// may be more than all policy. On a small one only the share counts, or it would be full from the
 /// first day.
-fn least(total: u64, margin: u64) -> u64 {
+fn reserve(total: u64, margin: u64) -> u64 {
     if total > margin * 4 { margin } else { total / 100 * NEAR_FULL_PERCENT }
 }
 
 fn room(free: u64, total: u64, margin: u64) -> Room {
-    let least = least(total, margin);
+    let reserve = reserve(total, margin);
     match free {
-        free if free < least / 8 => Room::Nothing,
-        free if free < least / 4 => Room::Urgent,
-        free if free < least => Room::Small,
+        free if free < reserve / 8 => Room::Nothing,
+        free if free < reserve / 4 => Room::Urgent,
+        free if free < reserve => Room::Small,
         free if free < total / 100 * NEAR_FULL_PERCENT => Room::Growth,
         _enough => Room::Plenty,
     }
@@ -130,16 +130,16 @@ pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
 
 /// Refuses so many bytes more, if they would take the room without which the log and the state
 /// can't go on.
-pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
-    match disk_free(folder) {
+pub(crate) fn ensure_space(directory: &Path, bytes: u64) -> io::Result<()> {
+    match disk_free(directory) {
         Ok(space) if !space.spares(bytes) => {
-            let told = format!(
+            let message = format!(
                 "not enough disk space to write {} MiB and keep the reserve for the Raft log and \
                  the state: {} MiB free",
                 bytes.div_ceil(1 << 20),
                 space.free_bytes >> 20
             );
-            Err(io::Error::new(io::ErrorKind::StorageFull, told))
+            Err(io::Error::new(io::ErrorKind::StorageFull, message))
         }
         // Where the room can't be determined, nothing is refused.
         Ok(_) | Err(_) => Ok(()),
@@ -167,27 +167,27 @@ pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
 pub(crate) fn publish(from: &Path, to: &Path) -> Result<(), Fault> {
     fs::rename(from, to).map_err(|e| Fault::io(to.display().to_string(), &e))?;
     match to.parent() {
-        Some(folder) => sync_folder(folder),
+        Some(directory) => sync_folder(directory),
         None => Ok(()),
     }
 }
 
-/// Makes the names in a folder survive the loss of power.
-pub fn sync_folder(folder: &Path) -> Result<(), Fault> {
-    let fault = |e| Fault::io(folder.display().to_string(), &e);
-    File::open(folder).map_err(fault)?.sync_all().map_err(fault)
+/// Makes the names in a directory survive the loss of power.
+pub fn sync_folder(directory: &Path) -> Result<(), Fault> {
+    let fault = |e| Fault::io(directory.display().to_string(), &e);
+    File::open(directory).map_err(fault)?.sync_all().map_err(fault)
 }
 
-/// Makes a folder that only its owner may read, and its name in the one above. One that is there
+/// Makes a directory that only its owner may read, and its name in the one above. One that is there
 /// stays as it is.
-pub fn make_folder(folder: &Path) -> Result<(), Fault> {
+pub fn make_folder(directory: &Path) -> Result<(), Fault> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
-        .create(folder)
-        .map_err(|e| Fault::io(folder.display().to_string(), &e))?;
-    sync_folder(folder)?;
-    match folder.parent() {
+        .create(directory)
+        .map_err(|e| Fault::io(directory.display().to_string(), &e))?;
+    sync_folder(directory)?;
+    match directory.parent() {
         Some(above) if !above.as_os_str().is_empty() => sync_folder(above),
         Some(_) | None => Ok(()),
     }
@@ -202,13 +202,13 @@ pub fn read_if_there(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     }
 }
 
-/// Whether a folder is missing or empty.
+/// Whether a directory is missing or empty.
 #[cfg(feature = "rocksdb")]
-pub(crate) fn is_empty(folder: &Path) -> Result<bool, Fault> {
-    match fs::read_dir(folder) {
+pub(crate) fn is_empty(directory: &Path) -> Result<bool, Fault> {
+    match fs::read_dir(directory) {
         Ok(mut names) => Ok(names.next().is_none()),
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(true),
-        Err(e) => Err(Fault::io(folder.display().to_string(), &e)),
+        Err(e) => Err(Fault::io(directory.display().to_string(), &e)),
     }
 }
 
@@ -255,7 +255,10 @@ mod tests {
             );
         }
         assert!(disk_free(Path::new("/")).unwrap().total_bytes > 0);
-        assert_eq!(spare(Path::new("/"), u64::MAX).unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(
+            ensure_space(Path::new("/"), u64::MAX).unwrap_err().kind(),
+            io::ErrorKind::StorageFull
+        );
     }
 
     #[test]
@@ -278,7 +281,7 @@ mod tests {
     fn a_new_folder_is_its_owners_alone_and_one_that_is_there_stays_as_it_is() {
         use std::os::unix::fs::PermissionsExt;
         let above = tempfile::tempdir().unwrap();
-        let mode = |folder: &Path| fs::metadata(folder).unwrap().permissions().mode() & 0o777;
+        let mode = |directory: &Path| fs::metadata(directory).unwrap().permissions().mode() & 0o777;
         let data = above.path().join("data");
         make_folder(&data.join("state")).unwrap();
         assert_eq!((mode(&data), mode(&data.join("state"))), (0o700, 0o700));
@@ -289,11 +292,11 @@ mod tests {
 
     #[test]
     fn a_file_is_replaced_whole() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("name");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("name");
         write_whole(&path, b"one").unwrap();
         write_whole(&path, b"two").unwrap();
         assert_eq!(read_if_there(&path), Ok(Some(b"two".to_vec())));
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no temporary file is left");
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1, "no temporary file is left");
     }
 }

@@ -14,7 +14,7 @@ pub enum FaultKind {
     Corrupt,
     /// Something that must be there is not.
     Missing,
-    /// The folder belongs to another node or another cluster.
+    /// The directory belongs to another node or another cluster.
     Stranger,
     /// Written by a newer version than this one.
     Newer,

@@ -1,4 +1,4 @@
-//! Which data folder each node of the cluster runs on. A node that comes back on another folder, or
+//! Which data directory each node of the cluster runs on. A node that comes back on another directory, or
 //! on an older copy of its own, has forgotten what it voted for and what it acknowledged: the
 //! others know it by this, and don't let it take part.
 
@@ -15,21 +15,21 @@ use crate::codec::{frame, strict};
 use crate::disk;
 use crate::fault::{Fault, FaultKind};
 
-/// The file's name in a data folder.
+/// The file's name in a data directory.
 const FILE: &str = "folders";
 const VERSION: u16 = 1;
 
-/// Starts whose numbers a folder keeps, and tells.
-const KEPT: usize = 256;
+/// Starts whose numbers a directory keeps, and tells.
+const NONCES_KEPT: usize = 256;
 
-/// A data folder at one of its starts.
+/// A data directory at one of its starts.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Folder {
     /// Chosen by chance when it was first served from.
     id: String,
     /// How often a node has started on it.
     starts: u64,
-    /// Numbers chosen by chance at each start, the last one at the end. A folder and its copy have
+    /// Numbers chosen by chance at each start, the last one at the end. A directory and its copy have
     /// the same up to the moment when the copy was made, and others from then on.
     #[serde(default)]
     numbers: Vec<u32>,
@@ -53,8 +53,8 @@ impl Folder {
         })
     }
 
-    /// Whether this is the folder that was met before, at the same start or a later one.
-    fn goes_on_from(&self, met: &Self) -> bool {
+    /// Whether this is the directory that was met before, at the same start or a later one.
+    fn continues(&self, met: &Self) -> bool {
         let Some(since) =
             self.starts.checked_sub(met.starts).and_then(|since| usize::try_from(since).ok())
         else {
@@ -78,14 +78,14 @@ impl fmt::Display for Folder {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Record {
     own: Folder,
-    /// The folder's inode: a copy has another.
+    /// The directory's inode: a copy has another.
     inode: u64,
     /// The other nodes', as they were last met.
     others: BTreeMap<u64, Folder>,
     /// Whether another node has refused this one for having forgotten something.
     #[serde(default)]
     refused: bool,
-    /// Why the state in this folder can't be right.
+    /// Why the state in this directory can't be right.
     #[serde(default)]
     wrong: Option<String>,
     /// The incarnation of the cluster in which each of the others was met; none before it had a
@@ -95,7 +95,7 @@ struct Record {
 }
 
 impl Record {
-    /// The folder that a node was last met on, for one that is in this incarnation. Who was met
+    /// The directory that a node was last met on, for one that is in this incarnation. Who was met
     /// before the cluster was restored is another node than now.
     fn known(&self, node: u64, own: u64) -> Option<&Folder> {
         let is_of_before = self.incarnations.get(&node).is_some_and(|met| *met != own);
@@ -123,12 +123,13 @@ pub struct Folders {
 }
 
 impl Folders {
-    /// Counts a start on a folder. One that was copied is refused, unless it is said to have been
+    /// Counts a start on a directory. One that was copied is refused, unless it is said to have been
     /// `moved` whole.
-    pub fn start(folder: &Path, moved: bool) -> Result<Self, Fault> {
-        let file = folder.join(FILE);
-        let inode =
-            fs::metadata(folder).map_err(|e| Fault::io(folder.display().to_string(), &e))?.ino();
+    pub fn start(directory: &Path, moved: bool) -> Result<Self, Fault> {
+        let file = directory.join(FILE);
+        let inode = fs::metadata(directory)
+            .map_err(|e| Fault::io(directory.display().to_string(), &e))?
+            .ino();
         let mut record = match read(&file)? {
             Some(record) => record,
             None => Record {
@@ -149,18 +150,18 @@ impl Folders {
                 the node has acknowledged: remove the node, and add it under an unused node ID. \
                 If the whole directory was moved while the node was stopped, start once with \
                 --moved";
-            return Err(Fault::new(FaultKind::Stranger, folder.display().to_string(), told));
+            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), told));
         }
         if record.refused && !moved {
             let told = "another node has refused this data directory: it is an older copy that \
                 lacks writes that this node has acknowledged. Start the node on its original data \
                 directory, or remove it and add it under an unused node ID";
-            return Err(Fault::new(FaultKind::Stranger, folder.display().to_string(), told));
+            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), told));
         }
         (record.inode, record.refused) = (inode, false);
         record.own.starts += 1;
         record.own.numbers.push(rand::random());
-        let surplus = record.own.numbers.len().saturating_sub(KEPT);
+        let surplus = record.own.numbers.len().saturating_sub(NONCES_KEPT);
         record.own.numbers.drain(..surplus);
         disk::write_whole(&file, &encode(&record))?;
         Ok(Self {
@@ -172,18 +173,18 @@ impl Folders {
         })
     }
 
-    /// Why the state in a stopped node's folder can't be right, if a majority of the nodes has
+    /// Why the state in a stopped node's directory can't be right, if a majority of the nodes has
     /// found so.
-    pub fn wrong_in(folder: &Path) -> Result<Option<String>, Fault> {
-        Ok(read(&folder.join(FILE))?.and_then(|record| record.wrong))
+    pub fn wrong_in(directory: &Path) -> Result<Option<String>, Fault> {
+        Ok(read(&directory.join(FILE))?.and_then(|record| record.wrong))
     }
 
-    /// Forgets all of it, for a cluster that starts again on a stopped node's folder: none of the
+    /// Forgets all of it, for a cluster that starts again on a stopped node's directory: none of the
     /// others that it tells of is in that cluster.
-    pub fn forget(folder: &Path) -> Result<(), Fault> {
-        let file = folder.join(FILE);
+    pub fn forget(directory: &Path) -> Result<(), Fault> {
+        let file = directory.join(FILE);
         match fs::remove_file(&file) {
-            Ok(()) => disk::sync_folder(folder),
+            Ok(()) => disk::sync_folder(directory),
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
             Err(e) => Err(Fault::io(file.display().to_string(), &e)),
         }
@@ -194,7 +195,7 @@ impl Folders {
         &self.own
     }
 
-    /// Why the state in this folder can't be right, if a majority of the nodes has found so.
+    /// Why the state in this directory can't be right, if a majority of the nodes has found so.
     pub fn wrong(&self) -> Option<String> {
         self.record.lock().wrong.clone()
     }
@@ -238,17 +239,17 @@ impl Folders {
         record.others.keys().copied().filter(|node| record.known(*node, own).is_some()).collect()
     }
 
-    /// Whether another node says that it has started again since it was met, on the folder that it
+    /// Whether another node says that it has started again since it was met, on the directory that it
     /// had. A copy of its disk says the same. `own` is the incarnation that this node is in.
     pub fn has_started_again(&self, node: u64, told: &str, own: u64) -> bool {
         let Some(theirs) = Folder::parse(told) else { return false };
         let record = self.record.lock();
         record.known(node, own).is_some_and(|known| {
-            known.id == theirs.id && known.starts < theirs.starts && theirs.goes_on_from(known)
+            known.id == theirs.id && known.starts < theirs.starts && theirs.continues(known)
         })
     }
 
-    /// Takes in what another node says of its folder. Refuses one that has forgotten something,
+    /// Takes in what another node says of its directory. Refuses one that has forgotten something,
     /// with what to do. The incarnations of the cluster are this node's and the other's, 0 for one
     /// without a state.
     ///
@@ -258,7 +259,7 @@ impl Folders {
         let mut record = self.record.lock();
         let what = match record.known(node, own) {
             Some(known) if known.id != theirs.id => "a different data directory than before",
-            Some(known) if !theirs.goes_on_from(known) => "an older copy of its data directory",
+            Some(known) if !theirs.continues(known) => "an older copy of its data directory",
             Some(known) if known.starts == theirs.starts => return Ok(()),
             Some(_) | None => {
                 theirs.numbers = theirs.numbers.pop().into_iter().collect();
@@ -287,8 +288,8 @@ fn encode(record: &Record) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    fn started(folder: &Path) -> Folders {
-        Folders::start(folder, false).unwrap()
+    fn started(directory: &Path) -> Folders {
+        Folders::start(directory, false).unwrap()
     }
 
     #[test]
@@ -334,7 +335,7 @@ mod tests {
             }
             fs::write(theirs.path().join(FILE), original).unwrap();
         }
-        for _ in 0..2 * KEPT {
+        for _ in 0..2 * NONCES_KEPT {
             started(theirs.path());
         }
         assert_eq!(
@@ -346,24 +347,24 @@ mod tests {
 
     #[test]
     fn who_was_refused_does_not_start_again_unless_it_is_said_to_be_whole() {
-        let folder = tempfile::tempdir().unwrap();
-        started(folder.path()).refused().unwrap();
-        let fault = Folders::start(folder.path(), false).unwrap_err();
+        let directory = tempfile::tempdir().unwrap();
+        started(directory.path()).refused().unwrap();
+        let fault = Folders::start(directory.path(), false).unwrap_err();
         assert!(
             fault.kind == FaultKind::Stranger && fault.to_string().contains("has refused"),
             "{fault}"
         );
-        Folders::start(folder.path(), true).unwrap();
-        started(folder.path());
+        Folders::start(directory.path(), true).unwrap();
+        started(directory.path());
     }
 
     #[test]
     fn a_cluster_that_begins_anew_on_a_folder_starts_there_whoever_refused_it() {
-        let folder = tempfile::tempdir().unwrap();
-        started(folder.path()).refused().unwrap();
-        Folders::forget(folder.path()).unwrap();
-        started(folder.path());
-        Folders::forget(&folder.path().join("new")).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        started(directory.path()).refused().unwrap();
+        Folders::forget(directory.path()).unwrap();
+        started(directory.path());
+        Folders::forget(&directory.path().join("new")).unwrap();
     }
 
     #[test]
@@ -378,7 +379,7 @@ mod tests {
                 && !us.has_started_again(2, &first, 1)
                 && !us.has_started_again(2, "", 1)
         );
-        assert!(!us.has_started_again(2, us.own(), 1), "another folder");
+        assert!(!us.has_started_again(2, us.own(), 1), "another directory");
         us.meet(2, &second, (1, 1)).unwrap();
         assert!(
             !us.has_started_again(2, &second, 1) && !us.has_started_again(2, &first, 1),
@@ -431,12 +432,12 @@ mod tests {
 
     #[test]
     fn a_wrong_state_is_known_to_be_so_at_the_next_start() {
-        let folder = tempfile::tempdir().unwrap();
-        started(folder.path()).set_wrong(Some("its history differs")).unwrap();
-        let again = started(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        started(directory.path()).set_wrong(Some("its history differs")).unwrap();
+        let again = started(directory.path());
         assert_eq!(again.wrong().as_deref(), Some("its history differs"));
-        assert_eq!(Folders::wrong_in(folder.path()).unwrap(), again.wrong());
+        assert_eq!(Folders::wrong_in(directory.path()).unwrap(), again.wrong());
         again.set_wrong(None).unwrap();
-        assert_eq!(started(folder.path()).wrong(), None);
+        assert_eq!(started(directory.path()).wrong(), None);
     }
 }

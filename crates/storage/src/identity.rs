@@ -9,14 +9,14 @@ use crate::codec::{frame, strict};
 use crate::disk;
 use crate::fault::{Fault, FaultKind};
 
-/// The file's name in a data folder.
+/// The file's name in a data directory.
 pub(crate) const FILE: &str = "identity";
 /// Format of data folders that is written here, and the newest that is read.
 pub const FORMAT_VERSION: u32 = 1;
 
 const VERSION: u16 = 1;
 
-/// Whom a data folder is expected to belong to.
+/// Whom a data directory is expected to belong to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IdentityExpectation {
     /// The cluster's id.
@@ -25,22 +25,22 @@ pub struct IdentityExpectation {
     pub node: u64,
 }
 
-/// Whom a data folder belongs to.
+/// Whom a data directory belongs to.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Identity {
     /// The cluster's id.
     pub cluster: String,
     /// The node's id.
     pub node: u64,
-    /// That in which the folder was made, always 1. The cluster's own is in the state, and is
+    /// That in which the directory was made, always 1. The cluster's own is in the state, and is
     /// raised when a backup is restored.
     pub incarnation: u64,
-    /// Format of the folder.
+    /// Format of the directory.
     pub format: u32,
 }
 
 impl Identity {
-    /// That of a new folder.
+    /// That of a new directory.
     pub fn new(expected: &IdentityExpectation) -> Self {
         Self {
             cluster: expected.cluster.clone(),
@@ -50,16 +50,16 @@ impl Identity {
         }
     }
 
-    /// Reads a folder's identity; none if it has no such file.
-    pub fn read(folder: &Path) -> Result<Option<Self>, Fault> {
-        let path = folder.join(FILE);
+    /// Reads a directory's identity; none if it has no such file.
+    pub fn read(directory: &Path) -> Result<Option<Self>, Fault> {
+        let path = directory.join(FILE);
         let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
         Self::decode(&path.display().to_string(), &bytes).map(Some)
     }
 
-    /// Writes a folder's identity, whole.
-    pub fn write(&self, folder: &Path) -> Result<(), Fault> {
-        disk::write_whole(&folder.join(FILE), &self.encode())
+    /// Writes a directory's identity, whole.
+    pub fn write(&self, directory: &Path) -> Result<(), Fault> {
+        disk::write_whole(&directory.join(FILE), &self.encode())
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -79,13 +79,13 @@ impl Identity {
     }
 
     /// Refuses a stranger's disk.
-    pub fn check(&self, folder: &Path, expected: &IdentityExpectation) -> Result<(), Fault> {
+    pub fn check(&self, directory: &Path, expected: &IdentityExpectation) -> Result<(), Fault> {
         if self.cluster == expected.cluster && self.node == expected.node {
             return Ok(());
         }
         Err(Fault::new(
             FaultKind::Stranger,
-            folder.join(FILE).display().to_string(),
+            directory.join(FILE).display().to_string(),
             format_args!(
                 "this data directory belongs to node {} of cluster `{}`, not to node {} of \
                  cluster `{}`",
@@ -105,13 +105,13 @@ mod tests {
 
     #[test]
     fn a_strangers_disk_is_refused_by_name() {
-        let folder = tempfile::tempdir().unwrap();
-        assert_eq!(Identity::read(folder.path()), Ok(None));
-        Identity::new(&expected("c1", 2)).write(folder.path()).unwrap();
-        let found = Identity::read(folder.path()).unwrap().unwrap();
-        assert_eq!(found.check(folder.path(), &expected("c1", 2)), Ok(()));
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!(Identity::read(directory.path()), Ok(None));
+        Identity::new(&expected("c1", 2)).write(directory.path()).unwrap();
+        let found = Identity::read(directory.path()).unwrap().unwrap();
+        assert_eq!(found.check(directory.path(), &expected("c1", 2)), Ok(()));
         for stranger in [expected("c1", 3), expected("c2", 2)] {
-            let fault = found.check(folder.path(), &stranger).unwrap_err();
+            let fault = found.check(directory.path(), &stranger).unwrap_err();
             assert_eq!(fault.kind, FaultKind::Stranger);
             assert!(fault.cause.contains("node 2 of cluster `c1`"), "{fault}");
         }

@@ -11,7 +11,7 @@ use crate::fault::{Fault, FaultKind};
 use crate::identity::{Identity, IdentityExpectation};
 use crate::log;
 use crate::open::{Opened, Parts, Storage, open_parts};
-use crate::state::generations::Home;
+use crate::state::generations::Generations;
 use crate::state::persist;
 use crate::worker::Driver;
 
@@ -19,8 +19,8 @@ use crate::worker::Driver;
 #[derive(Clone)]
 pub struct MemoryDisk {
     raft: Arc<MemoryEngine>,
-    home: Arc<MemoryHome>,
-    folder: Arc<TemporaryFolder>,
+    generations: Arc<MemoryGenerations>,
+    directory: Arc<TemporaryDirectory>,
     identity: Identity,
 }
 
@@ -34,11 +34,11 @@ impl Storage {
     pub fn open_disk(disk: &MemoryDisk, driver: Driver) -> Result<Opened, Fault> {
         open_parts(Parts {
             engine: disk.raft.clone(),
-            home: disk.home.clone(),
-            folder: disk.folder.0.clone(),
+            generations: disk.generations.clone(),
+            directory: disk.directory.0.clone(),
             identity: disk.identity.clone(),
             driver,
-            temporary: Some(disk.folder.clone()),
+            temporary: Some(disk.directory.clone()),
         })
     }
 }
@@ -53,22 +53,22 @@ impl MemoryDisk {
         Self::create(std::env::temp_dir().join(name), &owner, || Ok(()), || Ok(()))
     }
 
-    /// Creates an empty disk whose files are in `folder`, which is deleted with the disk.
+    /// Creates an empty disk whose files are in `directory`, which is deleted with the disk.
     pub fn create(
-        folder: PathBuf,
+        directory: PathBuf,
         owner: &IdentityExpectation,
         on_log_sync: SyncHook,
         on_state_sync: SyncHook,
     ) -> Result<Self, Fault> {
         let (raft, state) = (MemoryEngine::new(on_log_sync), MemoryEngine::new(on_state_sync));
-        log::found(&raft)?;
-        persist::found(&state)?;
-        std::fs::create_dir_all(&folder)
-            .map_err(|error| Fault::io(folder.display().to_string(), &error))?;
+        log::init(&raft)?;
+        persist::init(&state)?;
+        std::fs::create_dir_all(&directory)
+            .map_err(|error| Fault::io(directory.display().to_string(), &error))?;
         Ok(Self {
             raft: Arc::new(raft),
-            home: MemoryHome::new(state),
-            folder: Arc::new(TemporaryFolder(folder)),
+            generations: MemoryGenerations::new(state),
+            directory: Arc::new(TemporaryDirectory(directory)),
             identity: Identity::new(owner),
         })
     }
@@ -83,12 +83,16 @@ impl MemoryDisk {
     pub fn after_crash(&self, survivors: impl Fn(Database, usize) -> usize) -> Result<Self, Fault> {
         let raft = self.raft.after_crash(|unsynced| survivors(Database::Raft, unsynced));
         let state = self.state()?.after_crash(|unsynced| survivors(Database::State, unsynced));
-        Ok(Self { raft: Arc::new(raft), home: MemoryHome::new(state), ..self.clone() })
+        Ok(Self {
+            raft: Arc::new(raft),
+            generations: MemoryGenerations::new(state),
+            ..self.clone()
+        })
     }
 
     /// The directory that holds the files.
     pub fn folder(&self) -> &Path {
-        &self.folder.0
+        &self.directory.0
     }
 
     /// The engine of the log.
@@ -98,24 +102,24 @@ impl MemoryDisk {
 
     /// The engine of the state's current generation.
     pub fn state(&self) -> Result<Arc<MemoryEngine>, Fault> {
-        self.home.engine()
+        self.generations.engine()
     }
 
     /// Lets the next installed snapshot take over, and then fails.
     #[cfg(test)]
     pub(crate) fn fail_after_next_install(&self, fault: Fault) {
-        *self.home.fail_next.lock() = Some(fault);
+        *self.generations.fail_next.lock() = Some(fault);
     }
 }
 
 /// The generations of the state.
-struct MemoryHome {
+struct MemoryGenerations {
     current: Mutex<Arc<MemoryEngine>>,
     unpublished: Mutex<Option<Arc<MemoryEngine>>>,
     fail_next: Mutex<Option<Fault>>,
 }
 
-impl MemoryHome {
+impl MemoryGenerations {
     fn new(engine: MemoryEngine) -> Arc<Self> {
         let current = Mutex::new(Arc::new(engine));
         Arc::new(Self { current, unpublished: Mutex::default(), fail_next: Mutex::default() })
@@ -131,7 +135,7 @@ impl MemoryHome {
     }
 }
 
-impl Home for MemoryHome {
+impl Generations for MemoryGenerations {
     fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault> {
         Ok(Some(self.engine()?))
     }
@@ -151,9 +155,9 @@ impl Home for MemoryHome {
 }
 
 /// A directory that is deleted when this is dropped.
-pub(crate) struct TemporaryFolder(PathBuf);
+pub(crate) struct TemporaryDirectory(PathBuf);
 
-impl Drop for TemporaryFolder {
+impl Drop for TemporaryDirectory {
     fn drop(&mut self) {
         drop(std::fs::remove_dir_all(&self.0));
     }

@@ -1,10 +1,10 @@
-//! Opens a data folder: whose it is, then what is in it, then whether its parts belong together. A
-//! folder that is damaged is refused; nothing is repaired by guessing. Only a snapshot that is
+//! Opens a data directory: whose it is, then what is in it, then whether its parts belong together. A
+//! directory that is damaged is refused; nothing is repaired by guessing. Only a snapshot that is
 //! damaged or unreadable is left out, if the state has all that was in it.
 //!
 //! ```text
 //! identity            read before anything else
-//! folders             which folder each node runs on
+//! folders             which directory each node runs on
 //! confirmation        how old the state is
 //! raft/               log, vote, marks
 //! state/current       which generation
@@ -30,10 +30,10 @@ use crate::health::Health;
 use crate::identity::Identity;
 use crate::keys::watermark::Watermark;
 use crate::log::{self, LogShared, LogStore};
-use crate::memory_disk::TemporaryFolder;
-use crate::progress::Marks;
+use crate::memory_disk::TemporaryDirectory;
+use crate::progress::FlushTracker;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
-use crate::state::generations::{CurrentEngine, Home};
+use crate::state::generations::{CurrentEngine, Generations};
 use crate::state::load::{Loaded, load};
 use crate::state::persist::{self, Persister};
 use crate::state::{Shared, StateMachine};
@@ -42,7 +42,7 @@ use crate::views::{View, Views};
 use crate::worker::{Driver, Worker};
 use crate::{older_rows, redaction};
 
-/// Everything that opening a data folder gives.
+/// Everything that opening a data directory gives.
 pub struct Opened {
     /// Raft's log, to be handed to openraft.
     pub log: LogStore,
@@ -59,9 +59,9 @@ pub struct Opened {
 /// The handle by which a process watches its storage (health, progress, room) and closes it.
 pub struct Storage {
     identity: Identity,
-    folder: PathBuf,
+    directory: PathBuf,
     health: Health,
-    marks: Arc<Marks>,
+    flush_tracker: Arc<FlushTracker>,
     log: Arc<LogShared>,
     views: Views,
     snapshots: Arc<SnapshotStore>,
@@ -71,30 +71,30 @@ pub struct Storage {
     machine_alive: watch::Receiver<()>,
     compact: Box<dyn Fn() -> Result<bool, Fault> + Send + Sync>,
     close: Box<dyn Fn() + Send + Sync>,
-    _temporary: Option<Arc<TemporaryFolder>>,
+    _temporary: Option<Arc<TemporaryDirectory>>,
 }
 
 impl Storage {
-    /// Opens the data folder of this node of this cluster, or makes it if the folder is new.
+    /// Opens the data directory of this node of this cluster, or makes it if the directory is new.
     #[cfg(feature = "rocksdb")]
-    pub fn open(folder: &Path, expected: &crate::IdentityExpectation) -> Result<Opened, Fault> {
+    pub fn open(directory: &Path, expected: &crate::IdentityExpectation) -> Result<Opened, Fault> {
         use crate::engine::RocksEngine;
-        use crate::state::generations::FolderHome;
+        use crate::state::generations::DiskGenerations;
 
-        let identity = match Identity::read(folder)? {
+        let identity = match Identity::read(directory)? {
             Some(identity) => {
-                rocks::made(folder)?;
+                rocks::made(directory)?;
                 identity
             }
-            None => rocks::make(folder, expected)?,
+            None => rocks::make(directory, expected)?,
         };
-        identity.check(folder, expected)?;
-        let engine = Arc::new(RocksEngine::open(&folder.join(rocks::RAFT), Database::Raft)?);
-        let home = Arc::new(FolderHome::new(&folder.join(rocks::STATE)));
+        identity.check(directory, expected)?;
+        let engine = Arc::new(RocksEngine::open(&directory.join(rocks::RAFT), Database::Raft)?);
+        let generations = Arc::new(DiskGenerations::new(&directory.join(rocks::STATE)));
         let parts = Parts {
             engine,
-            home,
-            folder: folder.to_owned(),
+            generations,
+            directory: directory.to_owned(),
             identity,
             driver: Driver::Thread,
             temporary: None,
@@ -102,7 +102,7 @@ impl Storage {
         open_parts(parts)
     }
 
-    /// Whose folder it is.
+    /// Whose directory it is.
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
@@ -127,7 +127,7 @@ impl Storage {
     /// The number of the write to the log's disk that is in progress. The same number again and
     /// again is a disk that hangs.
     pub fn log_write(&self) -> Option<u64> {
-        self.log.write_under_way()
+        self.log.write_in_progress()
     }
 
     /// How many writes of the log the disk has confirmed, and how many microseconds they took, all
@@ -143,12 +143,12 @@ impl Storage {
 
     /// Index of the last applied entry that is in the state's database.
     pub fn persisted(&self) -> Option<u64> {
-        self.marks.persisted()
+        self.flush_tracker.persisted()
     }
 
     /// Index of the last applied entry that would survive there without the log.
     pub fn flushed(&self) -> Option<u64> {
-        self.marks.flushed()
+        self.flush_tracker.flushed()
     }
 
     /// Waits until the state's database has come as far as this entry.
@@ -156,17 +156,17 @@ impl Storage {
         tokio::select! {
             biased;
             fault = self.health.failed() => Err(fault),
-            () = self.marks.persisted_to(index) => Ok(()),
+            () = self.flush_tracker.persisted_to(index) => Ok(()),
         }
     }
 
     /// Flushes the state as far as this entry and waits for it.
     pub async fn flush_to(&self, index: u64) -> Result<(), Fault> {
-        self.marks.want(index);
+        self.flush_tracker.request_flush(index);
         tokio::select! {
             biased;
             fault = self.health.failed() => Err(fault),
-            () = self.marks.flushed_to(index) => Ok(()),
+            () = self.flush_tracker.flushed_to(index) => Ok(()),
         }
     }
 
@@ -206,23 +206,23 @@ impl Storage {
     /// Why a snapshot couldn't be written or received lately. The node goes on without, and tries
     /// again.
     pub fn snapshot_trouble(&self) -> Option<Fault> {
-        self.snapshots.trouble()
+        self.snapshots.recent_failure()
     }
 
     /// Notes that one couldn't be received.
     pub fn note_snapshot_trouble(&self, fault: &Fault) {
-        self.snapshots.note(fault);
+        self.snapshots.record_failure(fault);
     }
 
     /// Where received snapshots belong: [`crate::snapshot::Receiving::create`].
     pub fn snapshot_folder(&self) -> &Path {
-        self.snapshots.folder()
+        self.snapshots.directory()
     }
 
     /// The room on the device. When it is near full, growth is to be refused by the writer; apply
     /// looks at nothing local.
     pub fn disk_free(&self) -> Result<DiskSpace, Fault> {
-        disk::disk_free(&self.folder)
+        disk::disk_free(&self.directory)
     }
 
     /// Waits until every entry that this node knows to be committed is applied, so that a clean stop
@@ -255,31 +255,31 @@ impl Storage {
 /// What a store is put together from.
 pub(crate) struct Parts {
     pub engine: Arc<dyn Engine>,
-    pub home: Arc<dyn Home>,
-    pub folder: PathBuf,
+    pub generations: Arc<dyn Generations>,
+    pub directory: PathBuf,
     pub identity: Identity,
     pub driver: Driver,
-    pub temporary: Option<Arc<TemporaryFolder>>,
+    pub temporary: Option<Arc<TemporaryDirectory>>,
 }
 
 pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
-    let Parts { engine, home, folder, identity, driver, temporary } = parts;
-    let state_engine = home.current()?.ok_or_else(|| {
+    let Parts { engine, generations, directory, identity, driver, temporary } = parts;
+    let state_engine = generations.current()?.ok_or_else(|| {
         Fault::new(
             FaultKind::Missing,
-            folder.join("state").display().to_string(),
+            directory.join("state").display().to_string(),
             "the state database is missing",
         )
     })?;
 
-    let (log_shared, loaded, snapshots) = load_parts(&*engine, &*state_engine, &folder)?;
+    let (log_shared, loaded, snapshots) = load_parts(&*engine, &*state_engine, &directory)?;
     let snapshots = Arc::new(snapshots);
-    check_ends(&log_shared, &loaded.mark, &folder)?;
+    check_ends(&log_shared, &loaded.mark, &directory)?;
     check_snapshot(&snapshots, &loaded.mark)?;
     log::check_rules(&*engine, loaded.mark.applied)?;
 
     let health = Health::default();
-    let marks = Arc::new(Marks::new(loaded.mark.applied.map(|id| id.index)));
+    let flush_tracker = Arc::new(FlushTracker::new(loaded.mark.applied.map(|id| id.index)));
     let index = Index::build(&loaded.state);
     let views = Views::new(first_view(&loaded, &index));
     let pending = Arc::new(PendingRows::default());
@@ -287,14 +287,14 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         views.announce_erasure(&job.redactor);
         pending.redactions.add(Arc::new(job));
     }
-    let present = Arc::new(CurrentEngine::new(state_engine));
-    let compact = compaction(Arc::downgrade(&engine), Arc::downgrade(&present));
-    let audit = AuditReader::new(present.clone(), pending.clone(), views.clone());
+    let current_engine = Arc::new(CurrentEngine::new(state_engine));
+    let compact = compaction(Arc::downgrade(&engine), Arc::downgrade(&current_engine));
+    let audit = AuditReader::new(current_engine.clone(), pending.clone(), views.clone());
 
     let step = Persister::new(
-        present,
+        current_engine,
         pending.clone(),
-        marks.clone(),
+        flush_tracker.clone(),
         health.clone(),
         views.clone(),
         loaded.mark.clone(),
@@ -302,21 +302,22 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     );
     let persister = Arc::new(Worker::start(driver, step, health.clone())?);
     let poked = Arc::downgrade(&persister);
-    marks.on_wanted(move || {
+    flush_tracker.on_flush_request(move || {
         if let Some(persister) = poked.upgrade() {
-            persister.poke(persist::Request::Wake);
+            persister.try_send(persist::Request::Wake);
         }
     });
-    let (log, handle) = LogStore::start(engine, log_shared, marks.clone(), health.clone(), driver)?;
+    let (log, handle) =
+        LogStore::start(engine, log_shared, flush_tracker.clone(), health.clone(), driver)?;
 
     let shared = Arc::new(Shared {
         views: views.clone(),
         log: handle.shared.clone(),
-        marks: marks.clone(),
+        flush_tracker: flush_tracker.clone(),
         health: health.clone(),
         persister: persister.clone(),
         pending: pending.clone(),
-        home,
+        generations,
         snapshots: snapshots.clone(),
         audit: audit.clone(),
         driver,
@@ -324,9 +325,9 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     let (alive, machine_alive) = watch::channel(());
     let storage = Storage {
         identity,
-        folder,
+        directory,
         health,
-        marks,
+        flush_tracker,
         log: handle.shared,
         views: views.clone(),
         snapshots,
@@ -357,17 +358,17 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
 fn load_parts(
     log_engine: &dyn Engine,
     state_engine: &dyn Engine,
-    folder: &Path,
+    directory: &Path,
 ) -> Result<(LogShared, Loaded, SnapshotStore), Fault> {
     let (log_shared, loaded, snapshots) = thread::scope(|scope| {
         let log = scope.spawn(|| log::load(log_engine));
-        let snapshots = scope.spawn(|| SnapshotStore::open(&folder.join("snapshots")));
+        let snapshots = scope.spawn(|| SnapshotStore::open(&directory.join("snapshots")));
         let loaded = load(state_engine);
         let log = log.join().unwrap_or_else(|panic| resume_unwind(panic));
         (log, loaded, snapshots.join().unwrap_or_else(|panic| resume_unwind(panic)))
     });
 
-    let newer = |fault| log::perhaps_newer(log_engine, fault);
+    let newer = |fault| log::reclassify_if_newer(log_engine, fault);
     Ok((log_shared.map_err(newer)?, loaded.map_err(newer)?, snapshots?))
 }
 
@@ -412,11 +413,11 @@ fn first_view(loaded: &Loaded, index: &Index) -> View {
 
 /// Whether log and state belong together. Tolerating a torn tail opens after any loss of power; a
 /// log that has lost more than that, or a state that has, shows here.
-fn check_ends(log: &LogShared, mark: &Watermark, folder: &Path) -> Result<(), Fault> {
+fn check_ends(log: &LogShared, mark: &Watermark, directory: &Path) -> Result<(), Fault> {
     let (purged, last) = log.ends();
     let committed = log.committed();
     let fault = |part: &str, cause: String| {
-        Err(Fault::corrupt(folder.join(part).display().to_string(), cause))
+        Err(Fault::corrupt(directory.join(part).display().to_string(), cause))
     };
     let text = |id: Option<LogId>| id.map_or("nothing".to_owned(), |id| id.to_string());
     let index = |id: Option<LogId>| id.map(|id| id.index);
@@ -453,19 +454,22 @@ mod rocks {
     use crate::engine::{Database, RocksEngine};
     use crate::fault::{Fault, FaultKind};
     use crate::identity::{FILE, Identity, IdentityExpectation};
-    use crate::state::generations::{FolderHome, Home};
+    use crate::state::generations::{DiskGenerations, Generations};
     use crate::state::persist;
     use crate::{disk, log};
 
     pub(super) const RAFT: &str = "raft";
     pub(super) const STATE: &str = "state";
-    /// Stands in a folder that is being made: what a crash left half made may be made again.
+    /// Stands in a directory that is being made: what a crash left half made may be made again.
     const MAKING: &str = "making";
 
-    /// Makes a new data folder. The identity comes last: a folder with one is whole.
-    pub(super) fn make(folder: &Path, expected: &IdentityExpectation) -> Result<Identity, Fault> {
-        let making = folder.join(MAKING);
-        let parts = [folder.join(RAFT), folder.join(STATE)];
+    /// Makes a new data directory. The identity comes last: a directory with one is whole.
+    pub(super) fn make(
+        directory: &Path,
+        expected: &IdentityExpectation,
+    ) -> Result<Identity, Fault> {
+        let making = directory.join(MAKING);
+        let parts = [directory.join(RAFT), directory.join(STATE)];
         if disk::read_if_there(&making)?.is_some() {
             for part in &parts {
                 if part.exists() {
@@ -478,7 +482,7 @@ mod rocks {
                 if !disk::is_empty(part)? {
                     return Err(Fault::new(
                         FaultKind::Missing,
-                        folder.join(FILE).display().to_string(),
+                        directory.join(FILE).display().to_string(),
                         format_args!(
                             "the identity file is missing, but `{}` contains data",
                             part.display()
@@ -487,26 +491,26 @@ mod rocks {
                 }
             }
         }
-        disk::make_folder(folder)?;
+        disk::make_folder(directory)?;
         disk::write_whole(&making, b"")?;
         let [raft, state] = &parts;
-        log::found(&RocksEngine::create(raft, Database::Raft)?)?;
+        log::init(&RocksEngine::create(raft, Database::Raft)?)?;
         disk::make_folder(state)?;
-        let home = FolderHome::new(state);
-        let (generation, engine) = home.create()?;
-        persist::found(&*engine)?;
-        home.publish(generation)?;
+        let generations = DiskGenerations::new(state);
+        let (generation, engine) = generations.create()?;
+        persist::init(&*engine)?;
+        generations.publish(generation)?;
         let identity = Identity::new(expected);
-        identity.write(folder)?;
-        made(folder)?;
+        identity.write(directory)?;
+        made(directory)?;
         Ok(identity)
     }
 
-    /// Notes that a folder is whole: if its identity is lost later, it isn't made again.
-    pub(super) fn made(folder: &Path) -> Result<(), Fault> {
-        let making = folder.join(MAKING);
+    /// Notes that a directory is whole: if its identity is lost later, it isn't made again.
+    pub(super) fn made(directory: &Path) -> Result<(), Fault> {
+        let making = directory.join(MAKING);
         match std::fs::remove_file(&making) {
-            Ok(()) => disk::sync_folder(folder),
+            Ok(()) => disk::sync_folder(directory),
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
             Err(e) => Err(Fault::io(making.display().to_string(), &e)),
         }

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 type Hook = Box<dyn Fn() + Send + Sync>;
 
 /// The log indexes up to which the state is written and durable. `None` is before the first entry.
-pub(crate) struct Marks {
+pub(crate) struct FlushTracker {
     /// The last applied entry that is written to the state's database, but may not be durable.
     persisted: watch::Sender<Option<u64>>,
     /// The last applied entry whose effects would survive a power loss.
@@ -21,7 +21,7 @@ pub(crate) struct Marks {
     flush_request_hook: OnceLock<Hook>,
 }
 
-impl Marks {
+impl FlushTracker {
     pub(crate) fn new(applied: Option<u64>) -> Self {
         Self {
             persisted: watch::Sender::new(applied),
@@ -58,7 +58,7 @@ impl Marks {
     }
 
     /// Requests a flush as soon as the state is persisted up to `index`.
-    pub(crate) fn want(&self, index: u64) {
+    pub(crate) fn request_flush(&self, index: u64) {
         self.flush_requests.lock().insert(index);
         if let Some(hook) = self.flush_request_hook.get() {
             hook();
@@ -75,7 +75,7 @@ impl Marks {
 
     /// Registers the hook that runs after every flush request. It wakes the persister. Only the
     /// first registration takes effect.
-    pub(crate) fn on_wanted(&self, hook: impl Fn() + Send + Sync + 'static) {
+    pub(crate) fn on_flush_request(&self, hook: impl Fn() + Send + Sync + 'static) {
         drop(self.flush_request_hook.set(Box::new(hook)));
     }
 

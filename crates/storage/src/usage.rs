@@ -16,9 +16,9 @@ use crate::engine::{Batch, Engine, MemoryEngine, Order, Space, Visit};
 use crate::fault::Fault;
 use crate::keys::{self, usage as family};
 
-/// The folder in a data folder.
+/// The directory in a data directory.
 #[cfg(feature = "rocksdb")]
-const FOLDER: &str = "usage";
+const DIRECTORY: &str = "usage";
 
 /// When a grant was used, in minutes since 1970, by the node's clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,22 +62,22 @@ pub struct UsageRead {
 pub struct UsageStore {
     engine: Option<Arc<dyn Engine>>,
     /// Where it is on the disk; none if it is in memory only.
-    folder: Option<PathBuf>,
+    directory: Option<PathBuf>,
 }
 
 impl UsageStore {
-    /// That of a data folder, made if it isn't there, started again if it is damaged; in memory if
+    /// That of a data directory, made if it isn't there, started again if it is damaged; in memory if
     /// even that can't be.
     #[cfg(feature = "rocksdb")]
     pub fn open(data: &Path, now: Tick) -> (Self, UsageRead) {
         use crate::engine::{Database, RocksEngine};
         use crate::fault::FaultKind;
 
-        let folder = data.join(FOLDER);
-        let opened = RocksEngine::open(&folder, Database::Usage)
+        let directory = data.join(DIRECTORY);
+        let opened = RocksEngine::open(&directory, Database::Usage)
             .and_then(|engine| Self::load(Arc::new(engine), now));
         let fault = match opened {
-            Ok((store, read)) => return (Self { folder: Some(folder), ..store }, read),
+            Ok((store, read)) => return (Self { directory: Some(directory), ..store }, read),
             Err(fault) => fault,
         };
         let recreated = match fault.kind {
@@ -90,14 +90,14 @@ impl UsageStore {
             | FaultKind::Rules
             | FaultKind::Stopped
             | FaultKind::Misuse => {
-                if folder.exists() {
+                if directory.exists() {
                     tracing::warn!(
                         error = %fault,
                         "cannot read the grant usage data: resetting it"
                     );
                 }
-                begin_anew(&folder)
-                    .and_then(|()| RocksEngine::create(&folder, Database::Usage))
+                remove_database(&directory)
+                    .and_then(|()| RocksEngine::create(&directory, Database::Usage))
                     .and_then(|engine| Self::load(Arc::new(engine), now))
             }
         };
@@ -107,19 +107,22 @@ impl UsageStore {
                 "cannot store grant usage data: resetting it and keeping it in memory until it can \
                  be written"
             );
-            (Self { engine: None, folder: None }, Self::memory(now).1)
+            (Self { engine: None, directory: None }, Self::memory(now).1)
         });
-        (Self { folder: Some(folder), ..store }, read)
+        (Self { directory: Some(directory), ..store }, read)
     }
 
     #[cfg(feature = "rocksdb")]
     fn reopened(&self) -> Result<Arc<dyn Engine>, Fault> {
         use crate::engine::{Database, RocksEngine};
 
-        let folder = self.folder.as_deref().unwrap_or(Path::new(FOLDER));
-        let open =
-            if folder.join("CURRENT").exists() { RocksEngine::open } else { RocksEngine::create };
-        Ok(Arc::new(open(folder, Database::Usage)?))
+        let directory = self.directory.as_deref().unwrap_or(Path::new(DIRECTORY));
+        let open = if directory.join("CURRENT").exists() {
+            RocksEngine::open
+        } else {
+            RocksEngine::create
+        };
+        Ok(Arc::new(open(directory, Database::Usage)?))
     }
 
     #[cfg(not(feature = "rocksdb"))]
@@ -131,7 +134,7 @@ impl UsageStore {
     pub fn memory(now: Tick) -> (Self, UsageRead) {
         let window = UsageWindow { since: now, missed: 0 };
         (
-            Self { engine: Some(Arc::new(MemoryEngine::default())), folder: None },
+            Self { engine: Some(Arc::new(MemoryEngine::default())), directory: None },
             UsageRead { window, rows: Vec::new() },
         )
     }
@@ -157,7 +160,7 @@ impl UsageStore {
             rows.push(UsageRow { org, grant, mark });
             Ok(Visit::On)
         })?;
-        Ok((Self { engine: Some(engine), folder: None }, UsageRead { window, rows }))
+        Ok((Self { engine: Some(engine), directory: None }, UsageRead { window, rows }))
     }
 
     /// Drops forgotten marks from the database's files.
@@ -184,7 +187,7 @@ impl UsageStore {
         let engine = self.engine.take().map_or_else(|| self.reopened(), Ok)?;
         let written = engine.write(batch, true);
         // After a write that has failed, RocksDB takes no other until it is opened again.
-        if written.is_ok() || self.folder.is_none() {
+        if written.is_ok() || self.directory.is_none() {
             self.engine = Some(engine);
         }
         written
@@ -192,11 +195,11 @@ impl UsageStore {
 }
 
 #[cfg(feature = "rocksdb")]
-fn begin_anew(folder: &Path) -> Result<(), Fault> {
-    match std::fs::remove_dir_all(folder) {
+fn remove_database(directory: &Path) -> Result<(), Fault> {
+    match std::fs::remove_dir_all(directory) {
         Ok(()) => Ok(()),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(Fault::io(folder.display().to_string(), &error)),
+        Err(error) => Err(Fault::io(directory.display().to_string(), &error)),
     }
 }
 
@@ -293,7 +296,7 @@ mod tests {
         let (store, read) = UsageStore::open(data.path(), later);
         assert_eq!((read.window.since, read.rows.len()), (NOW, 1));
         drop(store);
-        std::fs::write(data.path().join(FOLDER).join("CURRENT"), "nonsense").unwrap();
+        std::fs::write(data.path().join(DIRECTORY).join("CURRENT"), "nonsense").unwrap();
         let (_store, read) = UsageStore::open(data.path(), later);
         assert_eq!(
             read,
@@ -305,13 +308,13 @@ mod tests {
     #[test]
     fn what_could_not_be_opened_is_written_once_it_can_be() {
         let data = tempfile::tempdir().unwrap();
-        std::fs::write(data.path().join(FOLDER), "in the way").unwrap();
+        std::fs::write(data.path().join(DIRECTORY), "in the way").unwrap();
         let (mut store, read) = UsageStore::open(data.path(), NOW);
         let mut write = || {
             store.write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 2 }))])
         };
         assert!(write().is_err());
-        std::fs::remove_file(data.path().join(FOLDER)).unwrap();
+        std::fs::remove_file(data.path().join(DIRECTORY)).unwrap();
         write().unwrap();
         drop(store);
         assert_eq!(UsageStore::open(data.path(), Tick(NOW.0 + 60_000)).1.rows.len(), 1);

@@ -67,7 +67,7 @@ pub type Progress = (Option<u64>, Revision);
 pub struct Views(Arc<Inner>);
 
 struct Inner {
-    present: ArcSwap<View>,
+    current: ArcSwap<View>,
     /// Older ones and the present one, oldest first, one for each revision.
     kept: Mutex<VecDeque<Kept>>,
     progress: watch::Sender<Progress>,
@@ -107,7 +107,7 @@ impl Views {
                 view: first.clone(),
                 row_bytes: 0,
             }])),
-            present: ArcSwap::new(first),
+            current: ArcSwap::new(first),
             progress: watch::Sender::new(progress),
             epoch: AtomicU64::new(0),
             erased_at: Mutex::default(),
@@ -117,12 +117,12 @@ impl Views {
 
     /// The present view: one pointer, no lock.
     pub fn load(&self) -> Arc<View> {
-        self.0.present.load_full()
+        self.0.current.load_full()
     }
 
     /// The policy of the current view. Takes no lock.
     pub fn policy(&self) -> Arc<PolicyView> {
-        self.0.present.load().policy.clone()
+        self.0.current.load().policy.clone()
     }
 
     /// The view at exactly this revision, if it is kept. A revision in the middle of a batch was
@@ -187,7 +187,7 @@ impl Views {
         self.keep(&view, row_bytes, installed);
 
         // The view is stored first, so that a reader who sees the new epoch or progress finds it.
-        self.0.present.store(view);
+        self.0.current.store(view);
         if installed {
             self.0.epoch.fetch_add(1, Ordering::SeqCst);
         }

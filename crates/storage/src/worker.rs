@@ -104,7 +104,7 @@ impl<S: Step> Worker<S> {
     }
 
     /// Asks if there is room. If there is none, the step is about to run anyway.
-    pub(crate) fn poke(&self, request: S::Request) {
+    pub(crate) fn try_send(&self, request: S::Request) {
         match &self.0 {
             Inner::Inline(step) => drop(inline(step, request)),
             Inner::Thread { tx, .. } => {

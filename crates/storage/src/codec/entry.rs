@@ -55,7 +55,7 @@ pub fn encode_entry(entry: &Entry) -> Bytes {
 }
 
 /// Judges the checksum of an encoded entry.
-pub(crate) fn judge_entry(bytes: &[u8]) -> Result<(), Fault> {
+pub(crate) fn verify_entry(bytes: &[u8]) -> Result<(), Fault> {
     frame::unwrap(PLACE, VERSION, bytes).map(|_payload| ())
 }
 

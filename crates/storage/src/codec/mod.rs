@@ -12,7 +12,7 @@ pub mod strict;
 pub use effects::{
     EncodedStep, STEP_BYTES_MAX, STEP_INFLATED_BYTES_MAX, StepError, encode_effects,
 };
-pub(crate) use entry::judge_entry;
+pub(crate) use entry::verify_entry;
 pub use entry::{decode_entry, encode_entry};
 pub use envelope::{ENVELOPE_VERSION, decode_envelope, encode_envelope};
 pub(crate) use payload::is_command;

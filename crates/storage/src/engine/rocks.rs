@@ -41,17 +41,17 @@ const COMPACTED_BYTES_MAX: u64 = 256 << 20;
 
 /// A database of RocksDB.
 pub struct RocksEngine {
-    // Closed before the folder is removed: fields are dropped in this order.
+    // Closed before the directory is removed: fields are dropped in this order.
     db: DB,
-    folder: Folder,
+    directory: Directory,
 }
 
-struct Folder {
+struct Directory {
     path: PathBuf,
     retired: AtomicBool,
 }
 
-impl Drop for Folder {
+impl Drop for Directory {
     fn drop(&mut self) {
         if self.retired.load(Ordering::Acquire)
             && let Err(error) = std::fs::remove_dir_all(&self.path)
@@ -77,7 +77,7 @@ impl RocksEngine {
             ));
         }
         // Earlier versions let every user of the machine read some folders. Only the owner of a
-        // folder can change that.
+        // directory can change that.
         drop(std::fs::set_permissions(path, Permissions::from_mode(0o700)));
         Self::open_with(path, which, false)
     }
@@ -137,8 +137,8 @@ impl RocksEngine {
         let default = ColumnFamilyDescriptor::new("default", Options::default());
         let db = DB::open_cf_descriptors(&options, path, families.chain([default]))
             .map_err(|e| fault(path, &e))?;
-        let folder = Folder { path: path.to_owned(), retired: AtomicBool::new(false) };
-        Ok(Self { db, folder })
+        let directory = Directory { path: path.to_owned(), retired: AtomicBool::new(false) };
+        Ok(Self { db, directory })
     }
 
     fn family(&self, space: Space) -> Result<&ColumnFamily, Fault> {
@@ -152,7 +152,7 @@ impl RocksEngine {
     }
 
     fn fault(&self, error: &rocksdb::Error) -> Fault {
-        fault(&self.folder.path, error)
+        fault(&self.directory.path, error)
     }
 }
 
@@ -163,7 +163,7 @@ fn fault(path: &Path, error: &rocksdb::Error) -> Fault {
     } else {
         match error.kind() {
             rocksdb::ErrorKind::Corruption => FaultKind::Corrupt,
-            // A file that the manifest names and the folder lacks.
+            // A file that the manifest names and the directory lacks.
             rocksdb::ErrorKind::NotFound => FaultKind::Missing,
             rocksdb::ErrorKind::IOError if text.contains("No such file") => FaultKind::Missing,
             _other => FaultKind::Io,
@@ -174,7 +174,7 @@ fn fault(path: &Path, error: &rocksdb::Error) -> Fault {
 
 impl Engine for RocksEngine {
     fn place(&self) -> String {
-        self.folder.path.display().to_string()
+        self.directory.path.display().to_string()
     }
 
     fn get(&self, space: Space, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
@@ -261,13 +261,13 @@ impl Engine for RocksEngine {
     }
 
     fn retire(&self) {
-        self.folder.retired.store(true, Ordering::Release);
+        self.directory.retired.store(true, Ordering::Release);
     }
 }
 
 impl std::fmt::Debug for RocksEngine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("RocksEngine").field("path", &self.folder.path).finish_non_exhaustive()
+        f.debug_struct("RocksEngine").field("path", &self.directory.path).finish_non_exhaustive()
     }
 }
 
@@ -278,12 +278,12 @@ mod tests {
     #[test]
     fn only_its_owner_may_read_its_folder() {
         let above = tempfile::tempdir().unwrap();
-        let folder = above.path().join("raft");
-        let mode = || std::fs::metadata(&folder).unwrap().permissions().mode() & 0o777;
-        drop(RocksEngine::create(&folder, Database::Raft).unwrap());
+        let directory = above.path().join("raft");
+        let mode = || std::fs::metadata(&directory).unwrap().permissions().mode() & 0o777;
+        drop(RocksEngine::create(&directory, Database::Raft).unwrap());
         assert_eq!(mode(), 0o700);
-        std::fs::set_permissions(&folder, Permissions::from_mode(0o755)).unwrap();
-        drop(RocksEngine::open(&folder, Database::Raft).unwrap());
+        std::fs::set_permissions(&directory, Permissions::from_mode(0o755)).unwrap();
+        drop(RocksEngine::open(&directory, Database::Raft).unwrap());
         assert_eq!(mode(), 0o700);
     }
 
@@ -291,8 +291,8 @@ mod tests {
     /// written.
     #[test]
     fn a_last_write_that_a_loss_of_power_has_torn_is_left_out_and_damage_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let db = RocksEngine::create(folder.path(), Database::Raft).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let db = RocksEngine::create(directory.path(), Database::Raft).unwrap();
         for key in [1, 2, 3] {
             let mut batch = Batch::default();
             batch.put(Space::Log, vec![key], vec![key; 100_000]);
@@ -302,7 +302,8 @@ mod tests {
         // copy.
         let after = |at: f64, value: fn(u8) -> u8| {
             let copy = tempfile::tempdir().unwrap();
-            for file in std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path())
+            for file in
+                std::fs::read_dir(directory.path()).unwrap().map(|entry| entry.unwrap().path())
             {
                 let mut bytes = std::fs::read(&file).unwrap();
                 if file.extension().is_some_and(|end| end == "log") && !bytes.is_empty() {
@@ -326,19 +327,19 @@ mod tests {
 
     #[test]
     fn its_own_log_is_bounded_in_files_and_in_bytes() {
-        let folder = tempfile::tempdir().unwrap();
-        drop(RocksEngine::create(folder.path(), Database::Raft).unwrap());
-        let files = std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path());
+        let directory = tempfile::tempdir().unwrap();
+        drop(RocksEngine::create(directory.path(), Database::Raft).unwrap());
+        let files = std::fs::read_dir(directory.path()).unwrap().map(|entry| entry.unwrap().path());
         let options = files
             .filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("OPTIONS-"))
             .max()
             .unwrap();
-        let told = std::fs::read_to_string(options).unwrap();
+        let text = std::fs::read_to_string(options).unwrap();
         for option in [
             format!("keep_log_file_num={INFO_LOGS_KEPT}\n"),
             format!("max_log_file_size={INFO_LOG_BYTES_MAX}\n"),
         ] {
-            assert!(told.contains(&option), "no {option} in {told}");
+            assert!(text.contains(&option), "no {option} in {text}");
         }
     }
 }

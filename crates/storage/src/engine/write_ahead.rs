@@ -63,11 +63,11 @@ fn is_torn(log: &[u8]) -> bool {
     is_missing && !(end + 1..log.len()).any(begins)
 }
 
-/// Whether nothing is wrong with the write-ahead logs in a folder, but for the last batch, which is
+/// Whether nothing is wrong with the write-ahead logs in a directory, but for the last batch, which is
 /// torn. No write that waits for the disk was confirmed then.
-pub(super) fn is_only_torn(folder: &Path) -> io::Result<bool> {
+pub(super) fn is_only_torn(directory: &Path) -> io::Result<bool> {
     let mut logs: Vec<PathBuf> =
-        std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
+        std::fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
     // Their names are numbers of the same length; RocksDB's own log is `LOG`.
     logs.retain(|path| path.extension().is_some_and(|end| end == "log"));
     logs.sort();

@@ -16,8 +16,8 @@ pub(crate) fn value(entry: &Entry) -> Vec<u8> {
 }
 
 /// The index of a row whose checksum is right. What the entry says isn't looked at.
-pub(crate) fn judge(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
-    codec::judge_entry(value)?;
+pub(crate) fn verify(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
+    codec::verify_entry(value)?;
     let index = key.try_into().map_err(|_length| {
         Fault::corrupt("log entry", format_args!("invalid key length ({} bytes)", key.len()))
     })?;

@@ -17,7 +17,7 @@ use crate::engine::{Database, Engine, Order, Space, Visit};
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
 use crate::keys;
-use crate::progress::Marks;
+use crate::progress::FlushTracker;
 use crate::types::{Entry, EntryPayload, LogId, Types, Vote};
 use crate::worker::{Driver, Worker};
 use shared::Found;
@@ -38,7 +38,7 @@ struct Core {
     engine: Arc<dyn Engine>,
     shared: Arc<LogShared>,
     writer: Arc<Worker<Writer>>,
-    marks: Arc<Marks>,
+    flush_tracker: Arc<FlushTracker>,
     health: Health,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct LogHandle {
 }
 
 /// Makes the records without which a log is damaged.
-pub(crate) fn found(engine: &dyn Engine) -> Result<(), Fault> {
+pub(crate) fn init(engine: &dyn Engine) -> Result<(), Fault> {
     let mut batch = crate::engine::Batch::default();
     batch.put(Space::Marks, keys::mark::COMMITTED, keys::mark::value(None));
     batch.put(Space::Marks, keys::mark::PURGED, keys::mark::value(None));
@@ -58,7 +58,7 @@ pub(crate) fn found(engine: &dyn Engine) -> Result<(), Fault> {
 }
 
 /// Tells what a newer version wrote from what is damaged: both can't be read.
-pub(crate) fn perhaps_newer(engine: &dyn Engine, fault: Fault) -> Fault {
+pub(crate) fn reclassify_if_newer(engine: &dyn Engine, fault: Fault) -> Fault {
     let is_newer =
         fault.kind == FaultKind::Corrupt && rules(engine).is_ok_and(|written| written > RULES);
     Fault { kind: if is_newer { FaultKind::Newer } else { fault.kind }, ..fault }
@@ -124,7 +124,7 @@ pub(crate) fn load(engine: &dyn Engine) -> Result<LogShared, Fault> {
     let shared = LogShared::new(vote, committed, purged);
     let here = |fault| Fault { place: format!("{} log", engine.place()), ..fault };
     engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, value| {
-        let index = keys::log::judge(key, value).map_err(here)?;
+        let index = keys::log::verify(key, value).map_err(here)?;
         // Mark and deletion of a purge are one batch, so an entry below the mark is a fault like a
         // hole.
         shared
@@ -145,25 +145,29 @@ impl LogStore {
     pub(crate) fn start(
         engine: Arc<dyn Engine>,
         shared: LogShared,
-        marks: Arc<Marks>,
+        flush_tracker: Arc<FlushTracker>,
         health: Health,
         driver: Driver,
     ) -> Result<(Self, LogHandle), Fault> {
         debug_assert_eq!(Database::Raft.spaces(), &[Space::Log, Space::Marks]);
         let shared = Arc::new(shared);
-        let step = Writer::new(engine.clone(), shared.clone(), marks.clone(), health.clone());
+        let step =
+            Writer::new(engine.clone(), shared.clone(), flush_tracker.clone(), health.clone());
         let writer = Arc::new(Worker::start(driver, step, health.clone())?);
         let poked = Arc::downgrade(&writer);
-        marks.on_flushed(move || {
+        flush_tracker.on_flushed(move || {
             if let Some(writer) = poked.upgrade() {
-                writer.poke(Request::Wake);
+                writer.try_send(Request::Wake);
             }
         });
         let handle = LogHandle { shared: shared.clone(), writer: writer.clone() };
-        Ok((Self { core: Arc::new(Core { engine, shared, writer, marks, health }) }, handle))
+        Ok((
+            Self { core: Arc::new(Core { engine, shared, writer, flush_tracker, health }) },
+            handle,
+        ))
     }
 
-    async fn ask(&self, request: impl FnOnce(Done) -> Request) -> Result<(), Fault> {
+    async fn call(&self, request: impl FnOnce(Done) -> Request) -> Result<(), Fault> {
         self.core.health.check()?;
         let (tx, rx) = oneshot::channel();
         let done: Done = Box::new(move |result| drop(tx.send(result)));
@@ -177,17 +181,17 @@ impl LogStore {
 
     /// A jump past the end (after a snapshot was installed) must be on disk before anything is
     /// appended behind it, or a crash would leave a hole.
-    async fn wait_for_jump(&self) -> Result<(), Fault> {
+    async fn wait_for_pending_gap(&self) -> Result<(), Fault> {
         tokio::select! {
             biased;
             fault = self.core.health.failed() => Err(fault),
-            () = self.core.shared.no_jump() => Ok(()),
+            () = self.core.shared.gap_on_disk() => Ok(()),
         }
     }
 
     async fn append_entries(&self, entries: Vec<Entry>, done: Done) -> Result<(), Fault> {
         self.core.health.check()?;
-        self.wait_for_jump().await?;
+        self.wait_for_pending_gap().await?;
         let Some(seq) = self
             .core
             .shared
@@ -308,9 +312,9 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
         let is_promised =
             self.core.shared.vote().is_some_and(|saved| saved.leader_id == vote.leader_id);
         if is_promised && vote.committed {
-            self.ask(|done| Request::VoteCommitted { vote, done }).await?;
+            self.call(|done| Request::VoteCommitted { vote, done }).await?;
         } else {
-            self.ask(|done| Request::Vote { vote, done }).await?;
+            self.call(|done| Request::Vote { vote, done }).await?;
         }
         self.core.shared.set_vote(vote);
         Ok(())
@@ -318,7 +322,7 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         self.core.shared.set_committed(committed);
-        self.core.writer.poke(Request::Wake);
+        self.core.writer.try_send(Request::Wake);
         Ok(())
     }
 
@@ -340,7 +344,7 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> Result<(), io::Error> {
         let from = last_log_id.map_or(0, |id| id.index.saturating_add(1));
         if self.core.shared.truncate(from, last_log_id) {
-            self.ask(|done| Request::Truncate { last: last_log_id, done }).await?;
+            self.call(|done| Request::Truncate { last: last_log_id, done }).await?;
         }
         Ok(())
     }
@@ -352,8 +356,8 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
         if !self.core.shared.purge(log_id) {
             return Ok(());
         }
-        self.core.marks.want(log_id.index);
-        self.ask(|done| Request::Purge { upto: log_id, done }).await?;
+        self.core.flush_tracker.request_flush(log_id.index);
+        self.call(|done| Request::Purge { upto: log_id, done }).await?;
         Ok(())
     }
 }
@@ -381,6 +385,6 @@ impl LogStore {
 
     /// How far the state is flushed; purges wait for it.
     pub fn flushed(&self) -> Option<u64> {
-        self.core.marks.flushed()
+        self.core.flush_tracker.flushed()
     }
 }

@@ -47,7 +47,7 @@ struct Inner {
     tail_bytes: u64,
     seq: u64,
     /// A purge past the end that is not on disk yet.
-    jump: Option<LogId>,
+    pending_gap: Option<LogId>,
 }
 
 /// Where the entries of a range are: on disk from `from` to, not including, `disk_to`, and the rest
@@ -83,7 +83,7 @@ impl LogShared {
                 tail: VecDeque::new(),
                 tail_bytes: 0,
                 seq: 0,
-                jump: None,
+                pending_gap: None,
             }),
             synced: watch::Sender::new(0),
             purged_on_disk: watch::Sender::new(purged),
@@ -115,7 +115,7 @@ impl LogShared {
     }
 
     /// The number of the write that is in progress.
-    pub(crate) fn write_under_way(&self) -> Option<u64> {
+    pub(crate) fn write_in_progress(&self) -> Option<u64> {
         Some(self.writes.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
     }
 
@@ -211,7 +211,8 @@ impl LogShared {
             }
         }
         if inner.last.is_none_or(|last| last.index <= upto.index) {
-            inner.jump = inner.last.is_none_or(|last| last.index < upto.index).then_some(upto);
+            inner.pending_gap =
+                inner.last.is_none_or(|last| last.index < upto.index).then_some(upto);
             inner.last = Some(upto);
         }
         inner.purged = Some(upto);
@@ -222,8 +223,8 @@ impl LogShared {
     pub(crate) fn set_purged_on_disk(&self, upto: LogId) {
         {
             let mut inner = self.inner();
-            if inner.jump.is_some_and(|jump| jump.index <= upto.index) {
-                inner.jump = None;
+            if inner.pending_gap.is_some_and(|gap| gap.index <= upto.index) {
+                inner.pending_gap = None;
             }
         }
         self.purged_on_disk.send_replace(Some(upto));
@@ -234,9 +235,9 @@ impl LogShared {
     }
 
     /// Waits until no jump is on its way to the disk.
-    pub(crate) async fn no_jump(&self) {
+    pub(crate) async fn gap_on_disk(&self) {
         let mut purged = self.purged_on_disk.subscribe();
-        drop(purged.wait_for(|_| self.inner().jump.is_none()).await);
+        drop(purged.wait_for(|_| self.inner().pending_gap.is_none()).await);
     }
 
     pub(crate) fn entries(&self, from: u64, to: u64) -> Found {

@@ -12,7 +12,7 @@ use crate::engine::{Batch, Engine, Space};
 use crate::fault::Fault;
 use crate::health::Health;
 use crate::planted_bugs::Planted;
-use crate::progress::Marks;
+use crate::progress::FlushTracker;
 use crate::types::{Entry, LogId, Vote};
 use crate::worker::Step;
 use crate::{failpoint, keys};
@@ -54,7 +54,7 @@ struct Plan {
 pub(crate) struct Writer {
     engine: Arc<dyn Engine>,
     shared: Arc<LogShared>,
-    marks: Arc<Marks>,
+    flush_tracker: Arc<FlushTracker>,
     health: Health,
     /// A purge that waits for the state to be flushed.
     deferred_purge: Option<LogId>,
@@ -139,12 +139,12 @@ impl Writer {
     pub(crate) fn new(
         engine: Arc<dyn Engine>,
         shared: Arc<LogShared>,
-        marks: Arc<Marks>,
+        flush_tracker: Arc<FlushTracker>,
         health: Health,
     ) -> Self {
         let committed = shared.committed();
         let (_, last) = shared.ends();
-        Self { engine, shared, marks, health, deferred_purge: None, last, committed }
+        Self { engine, shared, flush_tracker, health, deferred_purge: None, last, committed }
     }
 
     /// The committed mark for a log that ends at `last`. Other nodes may have committed entries
@@ -220,7 +220,7 @@ impl Step for Writer {
 
     fn step(&mut self, requests: Vec<Request>) {
         let Plan { batch, last, seq, purged, has_vote, unsynced, done } =
-            plan(requests, self.last, &mut self.deferred_purge, self.marks.flushed());
+            plan(requests, self.last, &mut self.deferred_purge, self.flush_tracker.flushed());
         let needs_sync = batch.ops.len() > unsynced;
 
         self.shared.write_begins_or_ends();
@@ -328,7 +328,7 @@ mod tests {
         let mut writer = Writer::new(
             engine.clone(),
             shared.clone(),
-            Arc::new(Marks::new(None)),
+            Arc::new(FlushTracker::new(None)),
             Health::default(),
         );
         let (_, before) = engine.counts();
@@ -345,8 +345,12 @@ mod tests {
         let disk = MemoryDisk::new().unwrap();
         let engine = disk.raft();
         let shared = Arc::new(crate::log::load(&*engine).unwrap());
-        let mut writer =
-            Writer::new(engine, shared.clone(), Arc::new(Marks::new(None)), Health::default());
+        let mut writer = Writer::new(
+            engine,
+            shared.clone(),
+            Arc::new(FlushTracker::new(None)),
+            Health::default(),
+        );
         let entry = |index| sample::entry(1, 1, index, b"x".to_vec());
         let append =
             |index| Request::Append { seq: index, entries: vec![entry(index)], done: nobody() };

@@ -6,11 +6,11 @@ use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 
 use super::format::Writer;
-use super::{SnapshotFile, SnapshotStore, Temporary};
+use super::{SnapshotFile, SnapshotStore, TemporaryFile};
 use crate::fault::{Fault, FaultKind};
 use crate::planted_bugs::{self, Planted};
 use crate::state::Shared;
-use crate::state::persist::mark_of;
+use crate::state::persist::watermark_of;
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
 use crate::{disk, failpoint};
@@ -25,15 +25,15 @@ const BUFFER_BYTES: usize = 1 << 20;
 
 /// Builds a snapshot of a view and publishes it, unless a newer one is there.
 pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snapshot, Fault> {
-    if let Some(present) = shared.snapshots.current()
-        && present.meta.last_log_id >= view.applied
+    if let Some(current) = shared.snapshots.current()
+        && current.meta.last_log_id >= view.applied
     {
-        return Ok(present);
+        return Ok(current);
     }
     // Before the state is flushed, which takes room too.
-    let folder = shared.snapshots.folder();
-    disk::spare(folder, shared.snapshots.expected())
-        .map_err(|e| Fault::io(folder.display().to_string(), &e))?;
+    let directory = shared.snapshots.directory();
+    disk::ensure_space(directory, shared.snapshots.expected_bytes())
+        .map_err(|e| Fault::io(directory.display().to_string(), &e))?;
     flush(shared, &view).await?;
     let task = shared.clone();
     let build = move || task.snapshots.adopt(write(&task, &view, Kind::Snapshot)?);
@@ -64,11 +64,11 @@ pub(crate) fn is_outdated(shared: &Shared, view: &View) -> bool {
 
 async fn flush(shared: &Shared, view: &View) -> Result<(), Fault> {
     let Some(index) = view.applied_index() else { return Ok(()) };
-    shared.marks.want(index);
+    shared.flush_tracker.request_flush(index);
     tokio::select! {
         biased;
         fault = shared.health.failed() => Err(fault),
-        () = shared.marks.flushed_to(index) => Ok(()),
+        () = shared.flush_tracker.flushed_to(index) => Ok(()),
         () = async {}, if Planted::PurgeBeforeFlush.is_active() => Ok(()),
     }
 }
@@ -80,20 +80,20 @@ enum Kind {
 }
 
 /// A file that grows only while the device has room to spare.
-struct Sparing<'a> {
+struct SpaceCheckedFile<'a> {
     file: File,
     kind: Kind,
     written: u64,
     store: &'a SnapshotStore,
 }
 
-impl Write for Sparing<'_> {
+impl Write for SpaceCheckedFile<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        disk::spare(self.store.folder(), bytes.len() as u64)?;
+        disk::ensure_space(self.store.directory(), bytes.len() as u64)?;
         let written = self.file.write(bytes)?;
         self.written += written as u64;
         if self.kind == Kind::Snapshot {
-            self.store.expect(self.written);
+            self.store.raise_expected_bytes(self.written);
         }
         Ok(written)
     }
@@ -106,7 +106,7 @@ impl Write for Sparing<'_> {
 fn write(shared: &Shared, view: &View, kind: Kind) -> Result<SnapshotFile, Fault> {
     failpoint::at("snapshot_write.before");
     let store = &*shared.snapshots;
-    let (temporary, file) = Temporary::create(store.folder(), "building")?;
+    let (temporary, file) = TemporaryFile::create(store.directory(), "building")?;
     let place = temporary.0.display().to_string();
     let fault = |e| Fault::io(&place, &e);
     let applied = match view.applied {
@@ -115,8 +115,9 @@ fn write(shared: &Shared, view: &View, kind: Kind) -> Result<SnapshotFile, Fault
         }
         applied => applied,
     };
-    let mark = mark_of(&view.state, applied, &view.membership);
-    let out = BufWriter::with_capacity(BUFFER_BYTES, Sparing { file, kind, written: 0, store });
+    let mark = watermark_of(&view.state, applied, &view.membership);
+    let out =
+        BufWriter::with_capacity(BUFFER_BYTES, SpaceCheckedFile { file, kind, written: 0, store });
     let (mut writer, digest) = Writer::state(&place, out, &view.state, &mark)?;
 
     let (floor, head) = match kind {

@@ -219,13 +219,13 @@ fn checksum(kind: u8, length: u32, payload: &[u8]) -> u32 {
 }
 
 /// Judges the blocks, the digest and the chain without making a state.
-pub(crate) fn skim(place: &str, source: impl Read) -> Result<Summary, Fault> {
+pub(crate) fn verify(place: &str, source: impl Read) -> Result<Summary, Fault> {
     scan(place, source, &mut |_, _, _| Ok(())).map(|(summary, ..)| summary)
 }
 
 /// Judges every block, and the digest, but not the chain of the audit, which takes by far the
 /// longest. The summary doesn't know where the audit begins.
-pub(crate) fn skim_blocks(place: &str, source: impl Read) -> Result<Summary, Fault> {
+pub(crate) fn verify_blocks(place: &str, source: impl Read) -> Result<Summary, Fault> {
     let mut blocks = Blocks::open(place, source)?;
     let (summary, _) = scan_state(&mut blocks, &mut |_, _, _| Ok(()))?;
     while blocks.next()?.0 != END {}
@@ -520,7 +520,7 @@ mod tests {
             .collect();
         let membership = sample::stored_membership(2);
         let mark =
-            crate::state::persist::mark_of(&state, Some(sample::log_id(3, 1, 9)), &membership);
+            crate::state::persist::watermark_of(&state, Some(sample::log_id(3, 1, 9)), &membership);
         let (mut writer, _) = Writer::state("here", Vec::new(), &state, &mark).unwrap();
         writer.audit(Revision(0), [0; 32]).unwrap();
         for row in &rows {
@@ -553,10 +553,10 @@ mod tests {
             let mut rotten = bytes.clone();
             rotten[at] ^= 0x10;
             assert!(read("here", rotten.as_slice(), &mut |_, _| Ok(())).is_err(), "byte {at}");
-            assert!(skim("here", rotten.as_slice()).is_err(), "byte {at}");
-            assert!(skim("here", &bytes[..at]).is_err(), "cut at {at}");
+            assert!(verify("here", rotten.as_slice()).is_err(), "byte {at}");
+            assert!(verify("here", &bytes[..at]).is_err(), "cut at {at}");
         }
-        assert!(skim("here", [bytes.as_slice(), b"x"].concat().as_slice()).is_err());
+        assert!(verify("here", [bytes.as_slice(), b"x"].concat().as_slice()).is_err());
     }
 
     /// Taking a permission set from everybody who has it is one entry, with each of them before and
@@ -571,7 +571,7 @@ mod tests {
         );
         let last = keys::audit::chain(&large.head, sample::audit_row(2));
         (state.history, state.audit_rows, state.revision) = (last.head, 2, Revision(2));
-        let mark = crate::state::persist::mark_of(&state, None, &sample::stored_membership(2));
+        let mark = crate::state::persist::watermark_of(&state, None, &sample::stored_membership(2));
         let (mut writer, _) = Writer::state("here", Vec::new(), &state, &mark).unwrap();
         writer.audit(Revision(0), [0; 32]).unwrap();
         for row in [&large, &last] {
@@ -585,14 +585,14 @@ mod tests {
         })
         .unwrap();
         assert!(rows == [large.value, last.value]);
-        assert!(skim("here", &bytes[..bytes.len() / 2]).is_err());
+        assert!(verify("here", &bytes[..bytes.len() / 2]).is_err());
     }
 
     proptest! {
         #[test]
         fn anything_at_all_is_answered_without_a_panic(bytes: Vec<u8>) {
             let with_opening = [MAGIC.as_slice(), &[FORMAT, 0, 2], &bytes].concat();
-            prop_assert!(skim("here", with_opening.as_slice()).is_err());
+            prop_assert!(verify("here", with_opening.as_slice()).is_err());
         }
     }
 }

@@ -54,8 +54,8 @@ fn replace(
     meta: &SnapshotMeta,
     file: SnapshotFile,
 ) -> Result<(Installed, Arc<dyn Engine>), Fault> {
-    let (generation, engine) = shared.home.create()?;
-    let made = fill(&*engine, meta, &file).and_then(|installed| {
+    let (generation, engine) = shared.generations.create()?;
+    let made = populate(&*engine, meta, &file).and_then(|installed| {
         // The file first: should the pointer not follow, Raft installs it again at the next start.
         shared.snapshots.adopt(file)?;
         Ok(installed)
@@ -64,7 +64,7 @@ fn replace(
         Ok(installed) => {
             // Should this fail, the pointer may name either generation: the next start sees which,
             // and removes the other.
-            shared.home.publish(generation)?;
+            shared.generations.publish(generation)?;
             Ok((installed, engine))
         }
         Err(fault) => {
@@ -74,15 +74,19 @@ fn replace(
     }
 }
 
-fn fill(engine: &dyn Engine, meta: &SnapshotMeta, file: &SnapshotFile) -> Result<Installed, Fault> {
+fn populate(
+    engine: &dyn Engine,
+    meta: &SnapshotMeta,
+    file: &SnapshotFile,
+) -> Result<Installed, Fault> {
     let place = file.path().display().to_string();
-    let mut filler = Filler { engine, batch: Batch::default(), bytes: 0 };
+    let mut writer = BatchWriter { engine, batch: Batch::default(), bytes: 0 };
     let source = std::fs::File::open(file.path()).map_err(|e| Fault::io(&place, &e))?;
     let contents = format::read(&place, source, &mut |key, value| {
-        filler.put(Space::Audit, key.to_vec(), value.to_vec())?;
+        writer.put(Space::Audit, key.to_vec(), value.to_vec())?;
         let row = keys::audit::decode(key, value)?.row;
         for key in keys::audit_index::keys(&row).into_iter().chain(audit_relations::keys(&row)) {
-            filler.put(Space::AuditIndex, key, Vec::new())?;
+            writer.put(Space::AuditIndex, key, Vec::new())?;
         }
         Ok(())
     })?;
@@ -100,34 +104,34 @@ fn fill(engine: &dyn Engine, meta: &SnapshotMeta, file: &SnapshotFile) -> Result
         ));
     }
     for object in contents.state.objects() {
-        filler.put(
+        writer.put(
             Space::Objects,
             keys::object::key(&object.id()),
             keys::object::value(&object),
         )?;
     }
     for (id, recorded) in &contents.state.requests {
-        filler.put(
+        writer.put(
             Space::Requests,
             keys::request::key(*id).to_vec(),
             keys::request::value(recorded),
         )?;
     }
-    audit_relations::put_mark(mark.revision, &mut filler.batch);
+    audit_relations::put_mark(mark.revision, &mut writer.batch);
     mark.installed = mark.applied;
-    filler.put(Space::Watermark, watermark::KEY.to_vec(), watermark::value(&mark))?;
-    filler.write()?;
+    writer.put(Space::Watermark, watermark::KEY.to_vec(), watermark::value(&mark))?;
+    writer.write()?;
     engine.flush()?;
     Ok(Installed { state: contents.state, mark })
 }
 
-struct Filler<'a> {
+struct BatchWriter<'a> {
     engine: &'a dyn Engine,
     batch: Batch,
     bytes: usize,
 }
 
-impl Filler<'_> {
+impl BatchWriter<'_> {
     fn put(&mut self, space: Space, key: Vec<u8>, value: Vec<u8>) -> Result<(), Fault> {
         self.bytes += key.len() + value.len();
         self.batch.put(space, key, value);

@@ -1,4 +1,4 @@
-//! Snapshots: one view in one file. Written to a temporary name, synced, renamed, the folder
+//! Snapshots: one view in one file. Written to a temporary name, synced, renamed, the directory
 //! synced; never over a newer one. Installed whole or not at all. A file that is neither finished
 //! nor still wanted goes by itself.
 
@@ -38,7 +38,7 @@ pub struct SnapshotFile {
     digest: [u8; 32],
     meta: SnapshotMeta,
     /// Until it is the present one.
-    _temporary: Option<Arc<Temporary>>,
+    _temporary: Option<Arc<TemporaryFile>>,
 }
 
 impl SnapshotFile {
@@ -80,21 +80,21 @@ impl SnapshotFile {
     /// Opens a file, and judges it by one of the functions of `format`.
     pub(crate) fn open(
         path: &Path,
-        judge: impl FnOnce(&str, &File) -> Result<format::Summary, Fault>,
+        verify: impl FnOnce(&str, &File) -> Result<format::Summary, Fault>,
     ) -> Result<Self, Fault> {
         let place = path.display().to_string();
         let file = File::open(path).map_err(|e| Fault::io(&place, &e))?;
         let len = file.metadata().map_err(|e| Fault::io(&place, &e))?.len();
-        let judged = judge(&place, &file)?;
+        let summary = verify(&place, &file)?;
         let meta = SnapshotMeta {
-            last_log_id: judged.mark.applied,
-            last_membership: judged.mark.membership,
+            last_log_id: summary.mark.applied,
+            last_membership: summary.mark.membership,
         };
         Ok(Self {
             path: path.to_owned(),
             file: Arc::new(file),
             len,
-            digest: judged.digest,
+            digest: summary.digest,
             meta,
             _temporary: None,
         })
@@ -103,7 +103,7 @@ impl SnapshotFile {
 
 /// Judges the bytes of a snapshot, all of them, and says what they hold. For operators, and for
 /// fuzzing.
-pub fn judge(place: &str, source: impl std::io::Read) -> Result<SnapshotMeta, Fault> {
+pub fn verify(place: &str, source: impl std::io::Read) -> Result<SnapshotMeta, Fault> {
     let mark = format::read(place, source, &mut |_, _| Ok(()))?.summary.mark;
     Ok(SnapshotMeta { last_log_id: mark.applied, last_membership: mark.membership })
 }
@@ -118,19 +118,19 @@ pub fn state_of(place: &str, source: impl std::io::Read) -> Result<(State, Chain
 /// Judges the blocks of a snapshot, its digest and the chain of its audit, and says which revision
 /// it is of. No state is made.
 pub fn revision_of(place: &str, source: impl std::io::Read) -> Result<Revision, Fault> {
-    Ok(format::skim(place, source)?.mark.revision)
+    Ok(format::verify(place, source)?.mark.revision)
 }
 
 const FINISHED: &str = "snap";
 const UNFINISHED: &str = "tmp";
 
 /// How long trouble is told that isn't met again: what is tried again is tried more often.
-const TROUBLE_TOLD: Duration = Duration::from_secs(180);
+const FAILURE_REPORTED_FOR: Duration = Duration::from_secs(180);
 
-/// The folder of snapshots: one finished file, and what is on its way.
+/// The directory of snapshots: one finished file, and what is on its way.
 pub(crate) struct SnapshotStore {
-    folder: PathBuf,
-    /// What is wrong with the newest file, if it was damaged or unreadable when the folder was
+    directory: PathBuf,
+    /// What is wrong with the newest file, if it was damaged or unreadable when the directory was
     /// opened, and the index of the last entry in it. The file stays there until the next is
     /// finished, and counts as none.
     pub(crate) damaged: Option<(Option<u64>, Fault)>,
@@ -140,8 +140,8 @@ pub(crate) struct SnapshotStore {
     adopting: Mutex<()>,
     /// Bytes that the next will have at least: those of the last, or as far as one came that didn't
     /// fit.
-    expected: AtomicU64,
-    trouble: Mutex<Option<(Instant, Fault)>>,
+    expected_bytes: AtomicU64,
+    last_failure: Mutex<Option<(Instant, Fault)>>,
 }
 
 fn newer(a: &SnapshotMeta, b: &SnapshotMeta) -> bool {
@@ -150,34 +150,34 @@ fn newer(a: &SnapshotMeta, b: &SnapshotMeta) -> bool {
 
 /// A file that is on its way. It goes with the last who has it, unless it has got its final name.
 #[derive(Debug)]
-struct Temporary(PathBuf);
+struct TemporaryFile(PathBuf);
 
-impl Temporary {
-    /// Makes one, under a name in a folder that nobody else has.
-    fn create(folder: &Path, what: &str) -> Result<(Self, File), Fault> {
+impl TemporaryFile {
+    /// Makes one, under a name in a directory that nobody else has.
+    fn create(directory: &Path, what: &str) -> Result<(Self, File), Fault> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let n = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = folder.join(format!("{what}-{}-{n}.{UNFINISHED}", std::process::id()));
+        let path = directory.join(format!("{what}-{}-{n}.{UNFINISHED}", std::process::id()));
         let file = OpenOptions::new().read(true).write(true).create_new(true).open(&path);
         let file = file.map_err(|e| Fault::io(path.display().to_string(), &e))?;
         Ok((Self(path), file))
     }
 }
 
-impl Drop for Temporary {
+impl Drop for TemporaryFile {
     fn drop(&mut self) {
         remove(&self.0);
     }
 }
 
 impl SnapshotStore {
-    /// Opens the folder: removes what was not finished, judges the newest of what was, removes the
+    /// Opens the directory: removes what was not finished, judges the newest of what was, removes the
     /// rest. Whoever receives the file judges also the chain of the audit in it.
-    pub(crate) fn open(folder: &Path) -> Result<Self, Fault> {
-        disk::make_folder(folder)?;
-        let fault = |e| Fault::io(folder.display().to_string(), &e);
+    pub(crate) fn open(directory: &Path) -> Result<Self, Fault> {
+        disk::make_folder(directory)?;
+        let fault = |e| Fault::io(directory.display().to_string(), &e);
         let mut finished = Vec::new();
-        for entry in fs::read_dir(folder).map_err(fault)? {
+        for entry in fs::read_dir(directory).map_err(fault)? {
             let path = entry.map_err(fault)?.path();
             match path.extension().and_then(|e| e.to_str()) {
                 Some(UNFINISHED) => fs::remove_file(&path).map_err(fault)?,
@@ -188,7 +188,7 @@ impl SnapshotStore {
         finished.sort_by_key(|path| last_index(path));
         let (mut found, mut damaged) = (None, None);
         if let Some(newest) = finished.pop() {
-            match SnapshotFile::open(&newest, |place, file| format::skim_blocks(place, file)) {
+            match SnapshotFile::open(&newest, |place, file| format::verify_blocks(place, file)) {
                 Ok(file) => {
                     finished.iter().try_for_each(fs::remove_file).map_err(fault)?;
                     found = Some(file);
@@ -207,17 +207,17 @@ impl SnapshotStore {
             }
         }
         Ok(Self {
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
             damaged,
-            expected: AtomicU64::new(found.as_ref().map_or(0, SnapshotFile::len)),
+            expected_bytes: AtomicU64::new(found.as_ref().map_or(0, SnapshotFile::len)),
             current: ArcSwapOption::from_pointee(found),
             adopting: Mutex::default(),
-            trouble: Mutex::default(),
+            last_failure: Mutex::default(),
         })
     }
 
-    pub(crate) fn folder(&self) -> &Path {
-        &self.folder
+    pub(crate) fn directory(&self) -> &Path {
+        &self.directory
     }
 
     pub(crate) fn current_file(&self) -> Option<SnapshotFile> {
@@ -228,26 +228,26 @@ impl SnapshotStore {
         self.current_file().map(|file| Snapshot { meta: file.meta.clone(), snapshot: file })
     }
 
-    fn expected(&self) -> u64 {
-        self.expected.load(Ordering::Relaxed)
+    fn expected_bytes(&self) -> u64 {
+        self.expected_bytes.load(Ordering::Relaxed)
     }
 
-    fn expect(&self, bytes: u64) {
-        self.expected.fetch_max(bytes, Ordering::Relaxed);
+    fn raise_expected_bytes(&self, bytes: u64) {
+        self.expected_bytes.fetch_max(bytes, Ordering::Relaxed);
     }
 
     /// Notes that a snapshot couldn't be written or received, and will be tried again.
-    pub(crate) fn note(&self, fault: &Fault) {
+    pub(crate) fn record_failure(&self, fault: &Fault) {
         tracing::warn!(place = fault.place, cause = fault.cause, "snapshot failed, will retry");
-        *self.trouble.lock() = Some((Instant::now(), fault.clone()));
+        *self.last_failure.lock() = Some((Instant::now(), fault.clone()));
     }
 
     /// What was noted lately, unless a snapshot was adopted since.
-    pub(crate) fn trouble(&self) -> Option<Fault> {
-        let trouble = self.trouble.lock();
-        trouble
+    pub(crate) fn recent_failure(&self) -> Option<Fault> {
+        let last_failure = self.last_failure.lock();
+        last_failure
             .as_ref()
-            .filter(|(at, _)| at.elapsed() < TROUBLE_TOLD)
+            .filter(|(at, _)| at.elapsed() < FAILURE_REPORTED_FOR)
             .map(|(_, fault)| fault.clone())
     }
 
@@ -255,18 +255,18 @@ impl SnapshotStore {
     /// afterwards.
     pub(crate) fn adopt(&self, file: SnapshotFile) -> Result<SnapshotFile, Fault> {
         let _turn = self.adopting.lock();
-        let present = self.current_file();
-        if let Some(present) = &present
-            && !newer(&file.meta, &present.meta)
+        let current = self.current_file();
+        if let Some(current) = &current
+            && !newer(&file.meta, &current.meta)
         {
-            return Ok(present.clone());
+            return Ok(current.clone());
         }
-        let file = if file.path.parent() == Some(self.folder.as_path()) {
+        let file = if file.path.parent() == Some(self.directory.as_path()) {
             file
         } else {
             self.copy(&file)?
         };
-        let to = self.folder.join(name(file.meta.last_log_id));
+        let to = self.directory.join(name(file.meta.last_log_id));
         failpoint::at("rename.before");
         if let Err(fault) = disk::publish(file.path(), &to) {
             remove(&to);
@@ -274,12 +274,12 @@ impl SnapshotStore {
         }
         failpoint::at("rename.after");
         let file = SnapshotFile { path: to, _temporary: None, ..file };
-        self.expected.store(file.len, Ordering::Relaxed);
+        self.expected_bytes.store(file.len, Ordering::Relaxed);
         self.current.store(Some(Arc::new(file.clone())));
-        *self.trouble.lock() = None;
+        *self.last_failure.lock() = None;
         // The one before, and one that was damaged. Whoever still sends it holds it open.
         let others =
-            fs::read_dir(&self.folder).into_iter().flatten().flatten().map(|entry| entry.path());
+            fs::read_dir(&self.directory).into_iter().flatten().flatten().map(|entry| entry.path());
         others
             .filter(|path| *path != file.path && path.extension().is_some_and(|e| e == FINISHED))
             .for_each(|path| remove(&path));
@@ -287,11 +287,11 @@ impl SnapshotStore {
     }
 
     fn copy(&self, file: &SnapshotFile) -> Result<SnapshotFile, Fault> {
-        let (temporary, mut to) = Temporary::create(&self.folder, "copy")?;
+        let (temporary, mut to) = TemporaryFile::create(&self.directory, "copy")?;
         let fault = |e| Fault::io(temporary.0.display().to_string(), &e);
         let mut from = File::open(file.path()).map_err(fault)?;
         std::io::copy(&mut from, &mut to).and_then(|_| to.sync_all()).map_err(fault)?;
-        let copied = SnapshotFile::open(&temporary.0, |place, file| format::skim(place, file))?;
+        let copied = SnapshotFile::open(&temporary.0, |place, file| format::verify(place, file))?;
         if copied.digest != file.digest {
             return Err(Fault::new(
                 FaultKind::Corrupt,
@@ -340,10 +340,10 @@ mod tests {
     /// Raft's threads ask for it, and adopting takes as long as the disk does.
     #[test]
     fn the_present_snapshot_is_had_while_the_next_is_adopted() {
-        let folder = tempfile::tempdir().unwrap();
-        let store = Arc::new(SnapshotStore::open(&folder.path().join("snapshots")).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let store = Arc::new(SnapshotStore::open(&directory.path().join("snapshots")).unwrap());
         // Who reads this file waits until somebody writes to it.
-        let path = folder.path().join("slow");
+        let path = directory.path().join("slow");
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
         let meta =
             SnapshotMeta { last_log_id: Some(sample::log_id(1, 1, 9)), ..SnapshotMeta::default() };
@@ -360,16 +360,16 @@ mod tests {
             let store = store.clone();
             move || store.adopt(slow)
         });
-        while fs::read_dir(store.folder()).unwrap().count() == 0 {
+        while fs::read_dir(store.directory()).unwrap().count() == 0 {
             assert!(!adopting.is_finished());
             thread::yield_now();
         }
 
         let (tx, rx) = mpsc::channel();
         thread::spawn(move || tx.send(store.current_file().is_none()));
-        let present = rx.recv_timeout(Duration::from_secs(30));
+        let current = rx.recv_timeout(Duration::from_secs(30));
         fs::write(&path, b"no snapshot").unwrap();
         assert!(adopting.join().unwrap().is_err());
-        assert_eq!(present, Ok(true));
+        assert_eq!(current, Ok(true));
     }
 }

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{SnapshotFile, Temporary, format};
+use super::{SnapshotFile, TemporaryFile, format};
 use crate::disk;
 use crate::fault::{Fault, FaultKind};
 
@@ -14,28 +14,28 @@ use crate::fault::{Fault, FaultKind};
 /// calls block on the disk, and leave room there for the log and the state.
 #[derive(Debug)]
 pub struct Receiving {
-    temporary: Temporary,
+    temporary: TemporaryFile,
     file: File,
     len: u64,
 }
 
 impl Receiving {
-    /// Begins a file in the folder of snapshots ([`crate::Storage::snapshot_folder`]).
-    pub fn create(folder: &Path) -> Result<Self, Fault> {
-        disk::make_folder(folder)?;
-        let (temporary, file) = Temporary::create(folder, "receiving")?;
+    /// Begins a file in the directory of snapshots ([`crate::Storage::snapshot_folder`]).
+    pub fn create(directory: &Path) -> Result<Self, Fault> {
+        disk::make_folder(directory)?;
+        let (temporary, file) = TemporaryFile::create(directory, "receiving")?;
         Ok(Self { temporary, file, len: 0 })
     }
 
     /// Refuses what will have so many bytes in all, if there is no room for it and for the state
     /// that it becomes.
     pub fn expect(&self, bytes: u64) -> Result<(), Fault> {
-        self.spare(bytes.saturating_sub(self.len).saturating_add(bytes))
+        self.ensure_space(bytes.saturating_sub(self.len).saturating_add(bytes))
     }
 
-    fn spare(&self, bytes: u64) -> Result<(), Fault> {
-        let folder = self.temporary.0.parent().unwrap_or(&self.temporary.0);
-        disk::spare(folder, bytes).map_err(|e| Fault::io(self.place(), &e))
+    fn ensure_space(&self, bytes: u64) -> Result<(), Fault> {
+        let directory = self.temporary.0.parent().unwrap_or(&self.temporary.0);
+        disk::ensure_space(directory, bytes).map_err(|e| Fault::io(self.place(), &e))
     }
 
     /// Bytes received so far: where the next chunk begins.
@@ -58,7 +58,7 @@ impl Receiving {
                 format_args!("received a chunk at offset {offset}, expected offset {}", self.len),
             ));
         }
-        self.spare(chunk.len() as u64)?;
+        self.ensure_space(chunk.len() as u64)?;
         self.file.write_all_at(chunk, offset).map_err(|e| Fault::io(self.place(), &e))?;
         self.len = offset + chunk.len() as u64;
         Ok(())

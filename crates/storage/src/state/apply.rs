@@ -15,7 +15,7 @@ use bailiwick_model::version::ClusterVersion;
 use bailiwick_plan::execute::execute;
 use tokio::sync::oneshot;
 
-use super::persist::Written;
+use super::persist::WriteSet;
 use crate::audit::AuditReader;
 use crate::codec::{Logged, decode_payload};
 use crate::fault::{Fault, FaultKind};
@@ -34,7 +34,7 @@ use crate::worker::Step;
 const RECORD_COST_BYTES: usize = 256;
 
 /// The state machine's private copy of the state and the index. Readers see only published views.
-pub(super) struct Work {
+pub(super) struct Applier {
     state: State,
     index: Index,
     applied: Option<LogId>,
@@ -53,11 +53,11 @@ pub(super) enum Request {
 /// The result of a batch: a reply to each entry, what remains to be persisted, and the new view.
 pub(super) struct Applied {
     pub(super) replies: Vec<Reply>,
-    pub(super) written: Written,
+    pub(super) write_set: WriteSet,
     pub(super) view: View,
 }
 
-impl Step for Work {
+impl Step for Applier {
     type Request = Request;
     const NAME: &'static str = "state machine";
 
@@ -77,7 +77,7 @@ impl Step for Work {
     fn close(&mut self) {}
 }
 
-impl Work {
+impl Applier {
     pub(super) fn new(state: State, index: Index, mark: &Watermark, audit: AuditReader) -> Self {
         Self { state, index, applied: mark.applied, membership: mark.membership.clone(), audit }
     }
@@ -91,17 +91,17 @@ impl Work {
     }
 
     fn apply_all(&mut self, entries: &[Entry]) -> Result<Applied, Fault> {
-        let mut written = Written::default();
+        let mut write_set = WriteSet::default();
         let replies = entries
             .iter()
-            .map(|entry| self.apply(entry, &mut written))
+            .map(|entry| self.apply(entry, &mut write_set))
             .collect::<Result<_, _>>()?;
-        written.mark(&self.state, self.applied, &self.membership);
-        Ok(Applied { replies, written, view: self.view() })
+        write_set.mark(&self.state, self.applied, &self.membership);
+        Ok(Applied { replies, write_set, view: self.view() })
     }
 
     /// Applies one entry. The result depends only on the entry and the state.
-    fn apply(&mut self, entry: &Entry, written: &mut Written) -> Result<Reply, Fault> {
+    fn apply(&mut self, entry: &Entry, write_set: &mut WriteSet) -> Result<Reply, Fault> {
         let index = entry.log_id.index;
         if Some(entry.log_id) <= self.applied {
             let applied = self.applied.map_or(0, |id| id.index);
@@ -125,15 +125,19 @@ impl Work {
                 let logged = decode_payload(payload)
                     .map_err(|fault| fault.while_doing(format_args!("applying entry {index}")))?;
                 Ok(match logged {
-                    Logged::Command(envelope) => self.apply_command(&envelope, written),
-                    Logged::Effects(effects) => self.apply_effects(effects, written)?,
+                    Logged::Command(envelope) => self.apply_command(&envelope, write_set),
+                    Logged::Effects(effects) => self.apply_effects(effects, write_set)?,
                 })
             }
         }
     }
 
     /// Writes the objects that the leader planned. No rule is evaluated here.
-    fn apply_effects(&mut self, effects: Effects, written: &mut Written) -> Result<Reply, Fault> {
+    fn apply_effects(
+        &mut self,
+        effects: Effects,
+        write_set: &mut WriteSet,
+    ) -> Result<Reply, Fault> {
         if Planted::ApplyVoidEntry.is_active() {
             self.state.last_entry = effects.position.follows;
         }
@@ -147,28 +151,28 @@ impl Work {
             let AppliedStep { row, evicted, erased } = self.state.apply_step(&step);
             if let Some(Erased { changes, requests, .. }) = &erased {
                 self.index.apply(&self.state, changes);
-                written.requests.extend(requests.iter().map(|(id, it)| (*id, Some(it.clone()))));
+                write_set.requests.extend(requests.iter().map(|(id, it)| (*id, Some(it.clone()))));
             }
-            costs.push(row.map_or(0, |row| self.add_revision(row, written)));
-            self.add_requests(step.recorded, evicted, written);
+            costs.push(row.map_or(0, |row| self.add_revision(row, write_set)));
+            self.add_requests(step.recorded, evicted, write_set);
             if let Some(erased) = erased {
-                self.add_erasure(erased, written)?;
+                self.add_erasure(erased, write_set)?;
             }
         }
         Ok(Reply::Effects { revision: self.state.revision, costs })
     }
 
     /// Prepares the redaction of the rows before the erasure that was just applied.
-    fn add_erasure(&mut self, erased: Erased, written: &mut Written) -> Result<(), Fault> {
+    fn add_erasure(&mut self, erased: Erased, write_set: &mut WriteSet) -> Result<(), Fault> {
         let Erased { mut redactor, changes, .. } = erased;
-        self.learn_earlier_values(&mut redactor, written)?;
+        self.learn_earlier_values(&mut redactor, write_set)?;
 
         // No hash covers the messages of outcomes, so they may depend on the rows of this node.
         let requests = self.state.redact_requests(&redactor);
-        written.requests.extend(requests.into_iter().map(|(id, recorded)| (id, Some(recorded))));
+        write_set.requests.extend(requests.into_iter().map(|(id, recorded)| (id, Some(recorded))));
 
         let erasure = ErasureRef { revision: self.state.revision, head: self.state.history };
-        written.erasures.push((Arc::new(Job { erasure, redactor }), changes));
+        write_set.erasures.push((Arc::new(Job { erasure, redactor }), changes));
         Ok(())
     }
 
@@ -176,12 +180,13 @@ impl Work {
     fn learn_earlier_values(
         &self,
         redactor: &mut Redactor,
-        written: &Written,
+        write_set: &WriteSet,
     ) -> Result<(), Fault> {
         // The reader knows neither the rows nor the erasures of this batch yet.
-        let earlier: Vec<Arc<Job>> = written.erasures.iter().map(|(job, _)| job.clone()).collect();
+        let earlier: Vec<Arc<Job>> =
+            write_set.erasures.iter().map(|(job, _)| job.clone()).collect();
         let oldest = self.state.oldest_retained();
-        let unpublished = written.rows.iter().filter(|chained| chained.row.revision >= oldest);
+        let unpublished = write_set.rows.iter().filter(|chained| chained.row.revision >= oldest);
         let unpublished = unpublished.map(|chained| Ok(chained.row.clone()));
 
         for row in self.audit.sources_of(redactor, &self.state)?.chain(unpublished) {
@@ -193,15 +198,15 @@ impl Work {
     }
 
     /// Executes a command on this node. Only the log of cluster version 1 carries commands.
-    fn apply_command(&mut self, envelope: &Envelope, written: &mut Written) -> Reply {
+    fn apply_command(&mut self, envelope: &Envelope, write_set: &mut WriteSet) -> Reply {
         // A leader may have logged this command before it applied the upgrade.
         if self.state.cluster_version > ClusterVersion::V1 {
             return Reply::Void { revision: self.state.revision };
         }
 
         let executed = execute(&mut self.state, envelope);
-        let cost_bytes = executed.row.map_or(0, |row| self.add_revision(row, written));
-        self.add_requests(executed.recorded.zip(executed.record), executed.evicted, written);
+        let cost_bytes = executed.row.map_or(0, |row| self.add_revision(row, write_set));
+        self.add_requests(executed.recorded.zip(executed.record), executed.evicted, write_set);
         Reply::Applied {
             outcome: executed.outcome,
             revision: self.state.revision,
@@ -211,7 +216,7 @@ impl Work {
     }
 
     /// Updates the index and the audit chain after a new revision. Returns the cost in bytes.
-    fn add_revision(&mut self, row: AuditRow, written: &mut Written) -> usize {
+    fn add_revision(&mut self, row: AuditRow, write_set: &mut WriteSet) -> usize {
         let chained = keys::audit::chain(&self.state.history, row);
         self.state.history = chained.head;
         self.state.audit_rows += 1;
@@ -227,7 +232,7 @@ impl Work {
         let rebuilt = usize::try_from(rebuilt).unwrap_or(usize::MAX);
         let cost_bytes = chained.value.len() + rebuilt.saturating_mul(RECORD_COST_BYTES);
 
-        written.rows.push(Arc::new(chained));
+        write_set.rows.push(Arc::new(chained));
         cost_bytes
     }
 
@@ -236,15 +241,15 @@ impl Work {
         &mut self,
         recorded: Option<(RequestId, Arc<Recorded>)>,
         evicted: Vec<RequestId>,
-        written: &mut Written,
+        write_set: &mut WriteSet,
     ) {
         if let Some((id, recorded)) = recorded {
             if Planted::DropRequestIds.is_active() {
                 self.state.forget(id);
             } else {
-                written.requests.push((id, Some(recorded)));
+                write_set.requests.push((id, Some(recorded)));
             }
         }
-        written.requests.extend(evicted.into_iter().map(|id| (id, None)));
+        write_set.requests.extend(evicted.into_iter().map(|id| (id, None)));
     }
 }

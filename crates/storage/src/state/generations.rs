@@ -30,7 +30,7 @@ impl CurrentEngine {
 }
 
 /// Where generations live.
-pub(crate) trait Home: Send + Sync {
+pub(crate) trait Generations: Send + Sync {
     /// The present generation, if there has been one.
     fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault>;
     /// A new one, empty, beside it.
@@ -41,13 +41,13 @@ pub(crate) trait Home: Send + Sync {
 
 /// Generations as folders `gen-N`, with the pointer file `current`.
 #[cfg(feature = "rocksdb")]
-pub(crate) struct FolderHome {
-    folder: PathBuf,
+pub(crate) struct DiskGenerations {
+    directory: PathBuf,
 }
 
 #[cfg(feature = "rocksdb")]
 mod folder {
-    use super::{Arc, Engine, Fault, FolderHome, Home, Path, PathBuf};
+    use super::{Arc, DiskGenerations, Engine, Fault, Generations, Path, PathBuf};
     use crate::codec::frame;
     use crate::disk;
     use crate::engine::{Database, RocksEngine};
@@ -57,17 +57,17 @@ mod folder {
     pub(crate) const POINTER: &str = "current";
     const VERSION: u16 = 1;
 
-    impl FolderHome {
-        pub(crate) fn new(folder: &Path) -> Self {
-            Self { folder: folder.to_owned() }
+    impl DiskGenerations {
+        pub(crate) fn new(directory: &Path) -> Self {
+            Self { directory: directory.to_owned() }
         }
 
         fn path(&self, generation: u64) -> PathBuf {
-            self.folder.join(format!("gen-{generation}"))
+            self.directory.join(format!("gen-{generation}"))
         }
 
         fn pointed(&self) -> Result<Option<u64>, Fault> {
-            let path = self.folder.join(POINTER);
+            let path = self.directory.join(POINTER);
             let place = path.display().to_string();
             let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
             let (_version, payload) = frame::unwrap(&place, VERSION, &bytes)?;
@@ -79,8 +79,8 @@ mod folder {
 
         /// Removes what is not the present generation: left by an installation that a crash ended.
         fn sweep(&self, keep: u64) -> Result<(), Fault> {
-            let fault = |e| Fault::io(self.folder.display().to_string(), &e);
-            for entry in std::fs::read_dir(&self.folder).map_err(fault)? {
+            let fault = |e| Fault::io(self.directory.display().to_string(), &e);
+            for entry in std::fs::read_dir(&self.directory).map_err(fault)? {
                 let path = entry.map_err(fault)?.path();
                 if path != self.path(keep) && path.is_dir() {
                     std::fs::remove_dir_all(&path).map_err(fault)?;
@@ -90,7 +90,7 @@ mod folder {
         }
     }
 
-    impl Home for FolderHome {
+    impl Generations for DiskGenerations {
         fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault> {
             let Some(generation) = self.pointed()? else { return Ok(None) };
             let path = self.path(generation);
@@ -106,8 +106,8 @@ mod folder {
         }
 
         fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault> {
-            let mut next = self.pointed()?.map_or(1, |present| present.saturating_add(1));
-            // Readers of a generation replaced before may still hold its folder.
+            let mut next = self.pointed()?.map_or(1, |current| current.saturating_add(1));
+            // Readers of a generation replaced before may still hold its directory.
             while self.path(next).exists() {
                 next = next.saturating_add(1);
             }
@@ -116,9 +116,9 @@ mod folder {
 
         fn publish(&self, generation: u64) -> Result<(), Fault> {
             disk::sync_folder(&self.path(generation))?;
-            disk::sync_folder(&self.folder)?;
+            disk::sync_folder(&self.directory)?;
             disk::write_whole(
-                &self.folder.join(POINTER),
+                &self.directory.join(POINTER),
                 &frame::wrap(VERSION, &generation.to_be_bytes()),
             )
         }

@@ -25,13 +25,13 @@ use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
 use crate::log::LogShared;
 use crate::planted_bugs::Planted;
-use crate::progress::Marks;
+use crate::progress::FlushTracker;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::types::{Entry, LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, Types};
 use crate::views::{View, Views};
 use crate::worker::{Driver, Step, Worker};
-use apply::{Applied, Request, Work};
-use generations::Home;
+use apply::{Applied, Applier, Request};
+use generations::Generations;
 use load::Loaded;
 use persist::Persister;
 
@@ -45,7 +45,7 @@ const SNAPSHOT_RETRY: Duration =
 
 /// The state machine. Given to Raft, which owns it and applies one batch at a time.
 pub struct StateMachine {
-    work: Worker<Work>,
+    applier: Worker<Applier>,
     shared: Arc<Shared>,
     /// Never sends. Dropping it tells [`crate::Storage`] that nothing more will be applied.
     _alive: watch::Sender<()>,
@@ -55,11 +55,11 @@ pub struct StateMachine {
 pub(crate) struct Shared {
     pub(crate) views: Views,
     pub(crate) log: Arc<LogShared>,
-    pub(crate) marks: Arc<Marks>,
+    pub(crate) flush_tracker: Arc<FlushTracker>,
     pub(crate) health: Health,
     pub(crate) persister: Arc<Worker<Persister>>,
     pub(crate) pending: Arc<PendingRows>,
-    pub(crate) home: Arc<dyn Home>,
+    pub(crate) generations: Arc<dyn Generations>,
     pub(crate) snapshots: Arc<SnapshotStore>,
     pub(crate) audit: AuditReader,
     pub(crate) driver: Driver,
@@ -72,20 +72,20 @@ impl StateMachine {
         shared: Arc<Shared>,
         alive: watch::Sender<()>,
     ) -> Result<Self, Fault> {
-        let work = Work::new(loaded.state, index, &loaded.mark, shared.audit.clone());
-        let work = Worker::start(shared.driver, work, shared.health.clone())?;
-        Ok(Self { work, shared, _alive: alive })
+        let applier = Applier::new(loaded.state, index, &loaded.mark, shared.audit.clone());
+        let applier = Worker::start(shared.driver, applier, shared.health.clone())?;
+        Ok(Self { applier, shared, _alive: alive })
     }
 
     /// Asks the thread that has the private copy.
-    async fn ask<T>(
+    async fn call<T>(
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> Request,
     ) -> Result<T, Fault> {
         let (tx, rx) = oneshot::channel();
-        self.work.send(request(tx)).await?;
+        self.applier.send(request(tx)).await?;
         rx.await.map_err(|_gone| {
-            Fault::new(FaultKind::Stopped, Work::NAME, "the thread exited without a response")
+            Fault::new(FaultKind::Stopped, Applier::NAME, "the thread exited without a response")
         })
     }
 
@@ -110,15 +110,15 @@ impl StateMachine {
         }
         failpoint::at("apply_batch.before");
         let (entries, responders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
-        let Applied { replies, written, view } =
-            self.ask(|answer| Request::Apply(entries, answer)).await??;
+        let Applied { replies, write_set, view } =
+            self.call(|answer| Request::Apply(entries, answer)).await??;
         // Rows before the view: whoever sees the revision finds its row.
-        self.shared.pending.add(&written.rows);
-        let row_bytes = written.rows.iter().map(|chained| chained.value.len() as u64).sum();
-        if written.erasures.is_empty() {
+        self.shared.pending.add(&write_set.rows);
+        let row_bytes = write_set.rows.iter().map(|chained| chained.value.len() as u64).sum();
+        if write_set.erasures.is_empty() {
             self.shared.views.publish(view, row_bytes);
         } else {
-            let jobs = || written.erasures.iter().map(|(job, _)| job);
+            let jobs = || write_set.erasures.iter().map(|(job, _)| job);
             jobs().for_each(|job| self.shared.pending.redactions.add(job.clone()));
             // The earlier views still hold the user.
             self.shared.views.publish_installed(view);
@@ -131,13 +131,13 @@ impl StateMachine {
         }
         failpoint::at("apply_batch.after");
         // Behind the answer, but bounded: a disk that can't follow slows the next batch down.
-        self.shared.persister.send(persist::Request::Write(Box::new(written))).await
+        self.shared.persister.send(persist::Request::Write(Box::new(write_set))).await
     }
 
     async fn install(&mut self, meta: &SnapshotMeta, file: SnapshotFile) -> Result<(), Fault> {
         failpoint::at("install.before");
         let installed = snapshot::install(&self.shared, meta, file).await?;
-        let view = self.ask(|answer| Request::Install(Box::new(installed), answer)).await?;
+        let view = self.call(|answer| Request::Install(Box::new(installed), answer)).await?;
         tracing::info!(
             applied = view.applied_index(),
             revision = view.revision.0,
@@ -188,7 +188,7 @@ impl<C: Types> RaftStateMachine<C> for StateMachine {
         Some(SnapshotBuilder {
             view: self.shared.views.load(),
             shared: self.shared.clone(),
-            patient: !force,
+            should_retry: !force,
         })
     }
 
@@ -196,7 +196,7 @@ impl<C: Types> RaftStateMachine<C> for StateMachine {
         SnapshotBuilder {
             view: self.shared.views.load(),
             shared: self.shared.clone(),
-            patient: false,
+            should_retry: false,
         }
     }
 
@@ -219,7 +219,7 @@ pub struct SnapshotBuilder {
     view: Arc<View>,
     shared: Arc<Shared>,
     /// Whether it waits until there is room.
-    patient: bool,
+    should_retry: bool,
 }
 
 impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
@@ -234,11 +234,11 @@ impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
                     self.view = self.shared.views.load();
                 }
                 Err(fault)
-                    if self.patient
+                    if self.should_retry
                         && fault.kind.may_pass()
                         && self.shared.health.fault().is_none() =>
                 {
-                    self.shared.snapshots.note(&fault);
+                    self.shared.snapshots.record_failure(&fault);
                     C::sleep(SNAPSHOT_RETRY).await;
                     self.view = self.shared.views.load();
                 }

@@ -23,7 +23,7 @@ use crate::keys::audit::{Chained, Head};
 use crate::keys::watermark::{self, Watermark};
 use crate::keys::{audit_index, audit_relations};
 use crate::older_rows::OlderRows;
-use crate::progress::Marks;
+use crate::progress::FlushTracker;
 use crate::redaction::{Job, Rewrite};
 use crate::state::generations::CurrentEngine;
 use crate::types::{LogId, StoredMembership};
@@ -32,7 +32,7 @@ use crate::worker::{Driver, Step};
 
 /// What one applied batch writes.
 #[derive(Default)]
-pub(crate) struct Written {
+pub(crate) struct WriteSet {
     /// The audit entries, which also hold the changed objects.
     pub(crate) rows: Vec<Arc<Chained>>,
     /// Outcomes that were recorded or, without one, forgotten; in that order, since an id can be
@@ -43,7 +43,7 @@ pub(crate) struct Written {
     mark: Watermark,
 }
 
-impl Written {
+impl WriteSet {
     /// Sets the watermark to that of the state after this batch.
     pub(crate) fn mark(
         &mut self,
@@ -51,12 +51,12 @@ impl Written {
         applied: Option<LogId>,
         membership: &StoredMembership,
     ) {
-        self.mark = mark_of(state, applied, membership);
+        self.mark = watermark_of(state, applied, membership);
     }
 }
 
 /// The watermark of a state, without `installed` and `audit_floor`, which the persister adds.
-pub(crate) fn mark_of(
+pub(crate) fn watermark_of(
     state: &State,
     applied: Option<LogId>,
     membership: &StoredMembership,
@@ -76,7 +76,7 @@ pub(crate) fn mark_of(
 }
 
 /// Writes the initial watermark of a new generation. A generation without one counts as corrupt.
-pub(crate) fn found(engine: &dyn Engine) -> Result<(), Fault> {
+pub(crate) fn init(engine: &dyn Engine) -> Result<(), Fault> {
     let mut batch = Batch::default();
     batch.put(Space::Watermark, watermark::KEY, watermark::value(&Watermark::default()));
     engine.write(batch, true)
@@ -91,7 +91,7 @@ pub(crate) struct Replaced {
 /// A request to the persister.
 pub(crate) enum Request {
     /// Writes an applied batch.
-    Write(Box<Written>),
+    Write(Box<WriteSet>),
     /// Switches to another generation. Earlier writes belong to the old one, and are discarded.
     Replace(Box<Replaced>, oneshot::Sender<()>),
     /// Adds audit rows below the floor. The answer says whether they still fit.
@@ -102,9 +102,9 @@ pub(crate) enum Request {
 
 /// The persister's own state.
 pub(crate) struct Persister {
-    present: Arc<CurrentEngine>,
+    current_engine: Arc<CurrentEngine>,
     pending: Arc<PendingRows>,
-    marks: Arc<Marks>,
+    flush_tracker: Arc<FlushTracker>,
     health: Health,
     /// For the content hash that is written when the storage is closed.
     views: Views,
@@ -137,10 +137,10 @@ struct Coalesced {
 }
 
 impl Coalesced {
-    fn add(&mut self, written: Written) {
-        for row in written.rows.iter().map(|chained| &chained.row) {
+    fn add(&mut self, write_set: WriteSet) {
+        for row in write_set.rows.iter().map(|chained| &chained.row) {
             let erasure =
-                written.erasures.iter().find(|(job, _)| job.erasure.revision == row.revision);
+                write_set.erasures.iter().find(|(job, _)| job.erasure.revision == row.revision);
             // An erasure rewrites its objects before the changes of its own audit entry.
             let erasure_changes = erasure.into_iter().flat_map(|(_, changes)| changes);
             for change in erasure_changes.chain(&row.changes) {
@@ -150,10 +150,10 @@ impl Coalesced {
             }
         }
 
-        self.jobs.extend(written.erasures.into_iter().map(|(job, _)| job));
-        self.requests.extend(written.requests);
-        self.rows.extend(written.rows);
-        self.mark = Some(written.mark);
+        self.jobs.extend(write_set.erasures.into_iter().map(|(job, _)| job));
+        self.requests.extend(write_set.requests);
+        self.rows.extend(write_set.rows);
+        self.mark = Some(write_set.mark);
     }
 
     fn batch(&self, mark: &Watermark) -> Batch {
@@ -198,9 +198,9 @@ fn put_rows(rows: &[Arc<Chained>], batch: &mut Batch) {
 
 impl Persister {
     pub(crate) fn new(
-        present: Arc<CurrentEngine>,
+        current_engine: Arc<CurrentEngine>,
         pending: Arc<PendingRows>,
-        marks: Arc<Marks>,
+        flush_tracker: Arc<FlushTracker>,
         health: Health,
         views: Views,
         mark: Watermark,
@@ -209,13 +209,13 @@ impl Persister {
         // The inline driver is deterministic, so it must not depend on the clock.
         let synced = (driver == Driver::Thread).then(Instant::now);
         let rewrites = pending.redactions.jobs().into_iter().map(Rewrite::new).collect();
-        let indexed = Some(audit_relations::read_mark(&*present.load()).unwrap_or_default());
+        let indexed = Some(audit_relations::read_mark(&*current_engine.load()).unwrap_or_default());
         let pruned_to = Revision(0);
         let erased_at = mark.revision;
         Self {
-            present,
+            current_engine,
             pending,
-            marks,
+            flush_tracker,
             health,
             views,
             mark,
@@ -252,7 +252,7 @@ impl Persister {
         let mut batch = Batch::default();
         put_rows(&older.rows, &mut batch);
         batch.put(Space::Watermark, watermark::KEY, watermark::value(&mark));
-        let written = self.present.load().write(batch, false);
+        let written = self.current_engine.load().write(batch, false);
         written.map_err(|fault| fault.while_doing("adding older audit log entries"))?;
 
         self.pruned_to = self.pruned_to.min(older.floor.0);
@@ -268,7 +268,7 @@ impl Persister {
     fn prune(&mut self) -> Result<(), Fault> {
         if self.has_pruned_rows() {
             self.health.check()?;
-            let (engine, floor) = (self.present.load(), self.mark.audit_floor.0);
+            let (engine, floor) = (self.current_engine.load(), self.mark.audit_floor.0);
             self.pruned_to = pruning::delete_slice(&*engine, self.pruned_to, floor)
                 .map_err(|fault| fault.while_doing("pruning the audit log"))?;
             if !self.has_pruned_rows() {
@@ -296,13 +296,13 @@ impl Persister {
             self.indexed = Some(mark.revision);
         }
 
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         engine.write(batch, false).map_err(|fault| fault.while_doing("writing the state"))?;
 
         self.pending.written(&coalesced.rows);
         self.erased_at = coalesced.jobs.last().map_or(self.erased_at, |job| job.erasure.revision);
         self.rewrites.extend(coalesced.jobs.into_iter().map(Rewrite::new));
-        self.marks.set_persisted(mark.applied.map(|id| id.index));
+        self.flush_tracker.set_persisted(mark.applied.map(|id| id.index));
         self.mark = mark;
         Ok(())
     }
@@ -317,7 +317,7 @@ impl Persister {
         self.health.check()?;
 
         let is_done = rewrite
-            .advance(&*self.present.load(), self.mark.audit_floor)
+            .advance(&*self.current_engine.load(), self.mark.audit_floor)
             .map_err(|fault| fault.while_doing("redacting the audit log"))?;
         if is_done {
             self.pending.redactions.remove(rewrite.revision());
@@ -335,7 +335,7 @@ impl Persister {
     fn backfill(&mut self) -> Result<(), Fault> {
         let Some(indexed) = self.index_backlog() else { return Ok(()) };
         self.health.check()?;
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         match backfill::next_slice(&*engine, indexed, self.mark.revision) {
             Ok((batch, reached)) => {
                 let written = engine.write(batch, false);
@@ -354,13 +354,16 @@ impl Persister {
 
     fn sync_due(&self) -> bool {
         self.synced.is_some_and(|at| at.elapsed() >= SYNC_EVERY)
-            && self.marks.flushed() != self.marks.persisted()
+            && self.flush_tracker.flushed() != self.flush_tracker.persisted()
     }
 
     fn flush(&mut self) -> Result<(), Fault> {
         self.health.check()?;
-        self.present.load().flush().map_err(|fault| fault.while_doing("flushing the state"))?;
-        self.marks.set_flushed(self.marks.persisted());
+        self.current_engine
+            .load()
+            .flush()
+            .map_err(|fault| fault.while_doing("flushing the state"))?;
+        self.flush_tracker.set_flushed(self.flush_tracker.persisted());
         self.synced = self.synced.map(|_| Instant::now());
         Ok(())
     }
@@ -382,12 +385,12 @@ impl Persister {
         let mut batch = Batch::default();
         let value = keys::content::value(applied, content_hash(&view.state));
         batch.put(Space::Watermark, keys::content::KEY, value);
-        self.present.load().write(batch, false)
+        self.current_engine.load().write(batch, false)
     }
 
     /// Whether the hash on disk is that of the state after the entry `applied`.
     fn has_content_hash(&self, applied: LogId) -> Result<bool, Fault> {
-        let engine = self.present.load();
+        let engine = self.current_engine.load();
         let Some(stored) = engine.get(Space::Watermark, keys::content::KEY)? else {
             return Ok(false);
         };
@@ -395,7 +398,7 @@ impl Persister {
     }
 
     fn replace(&mut self, replaced: Replaced) {
-        let old = self.present.swap(replaced.engine);
+        let old = self.current_engine.swap(replaced.engine);
         old.retire();
         self.pending.clear();
         self.rewrites.clear();
@@ -405,8 +408,8 @@ impl Persister {
         self.pruned_to = replaced.mark.audit_floor.0;
         self.erased_at = replaced.mark.revision;
         self.mark = replaced.mark;
-        self.marks.set_persisted(applied);
-        self.marks.set_flushed(applied);
+        self.flush_tracker.set_persisted(applied);
+        self.flush_tracker.set_flushed(applied);
     }
 
     fn record_fault(&self, result: Result<(), Fault>) {
@@ -426,7 +429,7 @@ impl Step for Persister {
         let mut coalesced = Coalesced::default();
         for request in requests {
             match request {
-                Request::Write(written) => coalesced.add(*written),
+                Request::Write(write_set) => coalesced.add(*write_set),
                 Request::Replace(replaced, done) => {
                     coalesced = Coalesced::default();
                     self.replace(*replaced);
@@ -447,7 +450,7 @@ impl Step for Persister {
             .and_then(|()| self.backfill());
         self.record_fault(result);
 
-        if self.marks.flush_due() || self.sync_due() {
+        if self.flush_tracker.flush_due() || self.sync_due() {
             let result = self.flush();
             self.record_fault(result);
         }
@@ -488,9 +491,9 @@ mod tests {
         let recorded =
             Arc::new(Recorded { actor: Actor::System, at: Tick(1), outcome, idempotency: None });
         let mut coalesced = Coalesced::default();
-        coalesced.add(Written {
+        coalesced.add(WriteSet {
             requests: vec![(id, None), (id, Some(recorded))],
-            ..Written::default()
+            ..WriteSet::default()
         });
         let batch = coalesced.batch(&Watermark::default());
         let kept = batch.ops.iter().any(|op| matches!(op, Op::Put(Space::Requests, key, _) if *key == keys::request::key(id).to_vec()));
@@ -507,7 +510,7 @@ mod tests {
         {
             let row = AuditRow { changes: vec![Delta { before, after }], ..sample::audit_row(1) };
             let rows = vec![Arc::new(keys::audit::chain(&[0; 32], row))];
-            coalesced.add(Written { rows, ..Written::default() });
+            coalesced.add(WriteSet { rows, ..WriteSet::default() });
         }
         let batch = coalesced.batch(&Watermark::default());
         let key = keys::object::key(&after.id());

@@ -311,7 +311,7 @@ fn a_snapshot_with_a_row_of_several_blocks() {
     let mark = Watermark { history: row.head, audit_rows: 1, revision: Revision(1), ..mark() };
     let bytes = snapshot(&with_mark(State::default(), &mark), &mark, &[row]);
     golden("snapshot-v2-long-row-sha256", &Sha256::digest(&bytes));
-    assert_eq!(format::skim("golden", bytes.as_slice()).unwrap().mark, mark);
+    assert_eq!(format::verify("golden", bytes.as_slice()).unwrap().mark, mark);
 }
 
 #[test]
