@@ -8,9 +8,10 @@ use parking_lot::Mutex;
 
 use crate::engine::{Database, Engine, MemoryEngine, SyncHook};
 use crate::fault::{Fault, FaultKind};
+use crate::handle::Storage;
 use crate::identity::{Identity, IdentityExpectation};
 use crate::log;
-use crate::open::{Opened, Parts, Storage, open_parts};
+use crate::open::{Opened, Parts, open_parts};
 use crate::state::generations::Generations;
 use crate::state::persist;
 use crate::worker::Driver;

@@ -19,20 +19,20 @@ use std::thread;
 
 use bailiwick_decide::PolicyView;
 use bailiwick_decide::index::Index;
-use bailiwick_model::ids::Revision;
 use tokio::sync::watch;
 
 use crate::audit::{AuditReader, PendingRows};
-use crate::disk::{self, DiskSpace};
 use crate::engine::{Database, Engine};
 use crate::fault::{Fault, FaultKind};
+use crate::handle::Storage;
 use crate::health::Health;
 use crate::identity::Identity;
 use crate::keys::watermark::Watermark;
 use crate::log::{self, LogShared, LogStore};
 use crate::memory_disk::TemporaryDirectory;
 use crate::progress::FlushTracker;
-use crate::snapshot::{self, SnapshotFile, SnapshotStore};
+use crate::redaction;
+use crate::snapshot::SnapshotStore;
 use crate::state::generations::{CurrentEngine, Generations};
 use crate::state::load::{Loaded, load};
 use crate::state::persist::{self, Persister};
@@ -40,7 +40,6 @@ use crate::state::{Shared, StateMachine};
 use crate::types::{LogId, StoredMembership};
 use crate::views::{View, Views};
 use crate::worker::{Driver, Worker};
-use crate::{older_rows, redaction};
 
 /// Everything that opening a data directory gives.
 pub struct Opened {
@@ -56,41 +55,24 @@ pub struct Opened {
     pub storage: Storage,
 }
 
-/// The handle by which a process watches its storage (health, progress, room) and closes it.
-pub struct Storage {
-    identity: Identity,
-    directory: PathBuf,
-    health: Health,
-    flush_tracker: Arc<FlushTracker>,
-    log: Arc<LogShared>,
-    views: Views,
-    snapshots: Arc<SnapshotStore>,
-    pending: Arc<PendingRows>,
-    shared: Weak<Shared>,
-    /// Closes when the state machine is dropped.
-    machine_alive: watch::Receiver<()>,
-    compact: Box<dyn Fn() -> Result<bool, Fault> + Send + Sync>,
-    close: Box<dyn Fn() + Send + Sync>,
-    _temporary: Option<Arc<TemporaryDirectory>>,
-}
-
 impl Storage {
     /// Opens the data directory of this node of this cluster, or makes it if the directory is new.
     #[cfg(feature = "rocksdb")]
     pub fn open(directory: &Path, expected: &crate::IdentityExpectation) -> Result<Opened, Fault> {
+        use crate::create;
         use crate::engine::RocksEngine;
         use crate::state::generations::DiskGenerations;
 
         let identity = match Identity::read(directory)? {
             Some(identity) => {
-                rocks::made(directory)?;
+                create::made(directory)?;
                 identity
             }
-            None => rocks::make(directory, expected)?,
+            None => create::make(directory, expected)?,
         };
         identity.check(directory, expected)?;
-        let engine = Arc::new(RocksEngine::open(&directory.join(rocks::RAFT), Database::Raft)?);
-        let generations = Arc::new(DiskGenerations::new(&directory.join(rocks::STATE)));
+        let engine = Arc::new(RocksEngine::open(&directory.join(create::RAFT), Database::Raft)?);
+        let generations = Arc::new(DiskGenerations::new(&directory.join(create::STATE)));
         let parts = Parts {
             engine,
             generations,
@@ -100,155 +82,6 @@ impl Storage {
             temporary: None,
         };
         open_parts(parts)
-    }
-
-    /// Whose directory it is.
-    pub fn identity(&self) -> &Identity {
-        &self.identity
-    }
-
-    /// Whether anything is wrong. After the first fault the process has to end.
-    pub fn health(&self) -> Health {
-        self.health.clone()
-    }
-
-    /// Bytes of the log after an entry, about: behind that of the last snapshot they trigger the
-    /// next. Without one, of all.
-    pub fn log_bytes_after(&self, index: Option<u64>) -> u64 {
-        self.log.bytes_after(index)
-    }
-
-    /// The last entry to purge, if up to the last of a snapshot at most so many are kept, of so
-    /// many bytes.
-    pub fn log_surplus(&self, snapshot: u64, entries_max: u64, bytes_max: u64) -> Option<u64> {
-        self.log.surplus(snapshot, entries_max, bytes_max)
-    }
-
-    /// The number of the write to the log's disk that is in progress. The same number again and
-    /// again is a disk that hangs.
-    pub fn log_write(&self) -> Option<u64> {
-        self.log.write_in_progress()
-    }
-
-    /// How many writes of the log the disk has confirmed, and how many microseconds they took, all
-    /// together.
-    pub fn log_syncs(&self) -> (u64, u64) {
-        self.log.syncs()
-    }
-
-    /// The last entry that was purged, and the last of all.
-    pub fn log_ends(&self) -> (Option<LogId>, Option<LogId>) {
-        self.log.ends()
-    }
-
-    /// Index of the last applied entry that is in the state's database.
-    pub fn persisted(&self) -> Option<u64> {
-        self.flush_tracker.persisted()
-    }
-
-    /// Index of the last applied entry that would survive there without the log.
-    pub fn flushed(&self) -> Option<u64> {
-        self.flush_tracker.flushed()
-    }
-
-    /// Waits until the state's database has come as far as this entry.
-    pub async fn persisted_to(&self, index: u64) -> Result<(), Fault> {
-        tokio::select! {
-            biased;
-            fault = self.health.failed() => Err(fault),
-            () = self.flush_tracker.persisted_to(index) => Ok(()),
-        }
-    }
-
-    /// Flushes the state as far as this entry and waits for it.
-    pub async fn flush_to(&self, index: u64) -> Result<(), Fault> {
-        self.flush_tracker.request_flush(index);
-        tokio::select! {
-            biased;
-            fault = self.health.failed() => Err(fault),
-            () = self.flush_tracker.flushed_to(index) => Ok(()),
-        }
-    }
-
-    /// Whether the audit log is fully redacted, and the Raft log up to `index` is deleted.
-    pub fn is_erased_up_to(&self, index: u64) -> bool {
-        self.pending.redactions.jobs().is_empty()
-            && self.log.purged_on_disk().is_some_and(|purged| purged.index >= index)
-    }
-
-    /// Drops deleted and overwritten data from the files of the log and the state. Returns `false`
-    /// if some were too large for that. Blocks on the disk.
-    pub fn compact(&self) -> Result<bool, Fault> {
-        (self.compact)()
-    }
-
-    /// Writes the state and the whole audit log to a file, which lasts as long as its handle.
-    pub async fn backup(&self) -> Result<SnapshotFile, Fault> {
-        snapshot::backup(&self.shared()?).await
-    }
-
-    /// Adds the audit log entries that another node's [`AuditReader::encode_older`] returned for
-    /// `as_of`. Returns `false` if they must be fetched again.
-    pub async fn prepend_audit(&self, encoded: Vec<u8>, as_of: Revision) -> Result<bool, Fault> {
-        older_rows::prepend(&*self.shared()?, encoded, as_of).await
-    }
-
-    fn shared(&self) -> Result<Arc<Shared>, Fault> {
-        let stopped = || Fault::new(FaultKind::Stopped, "storage", "the state machine has stopped");
-        self.shared.upgrade().ok_or_else(stopped)
-    }
-
-    /// The present snapshot.
-    pub fn snapshot(&self) -> Option<SnapshotFile> {
-        self.snapshots.current_file()
-    }
-
-    /// Why a snapshot couldn't be written or received lately. The node goes on without, and tries
-    /// again.
-    pub fn snapshot_trouble(&self) -> Option<Fault> {
-        self.snapshots.recent_failure()
-    }
-
-    /// Notes that one couldn't be received.
-    pub fn note_snapshot_trouble(&self, fault: &Fault) {
-        self.snapshots.record_failure(fault);
-    }
-
-    /// Where received snapshots belong: [`crate::snapshot::Receiving::create`].
-    pub fn snapshot_folder(&self) -> &Path {
-        self.snapshots.directory()
-    }
-
-    /// The room on the device. When it is near full, growth is to be refused by the writer; apply
-    /// looks at nothing local.
-    pub fn disk_free(&self) -> Result<DiskSpace, Fault> {
-        disk::disk_free(&self.directory)
-    }
-
-    /// Waits until every entry that this node knows to be committed is applied, so that a clean stop
-    /// leaves none for another version to apply. Call it between Raft's shutdown, which does not
-    /// wait for the state machine, and `close`.
-    ///
-    /// Returns `false` if Raft drops the state machine first. Its shutdown can come between saving a
-    /// commit and handing over the entries, which then stay in the log.
-    pub async fn applied_all(&self) -> Result<bool, Fault> {
-        let committed = self.log.committed().map(|id| id.index);
-        let mut progress = self.views.subscribe();
-        let mut machine_alive = self.machine_alive.clone();
-
-        // The sender lives as long as the views do.
-        let applied = async { drop(progress.wait_for(|(applied, _)| *applied >= committed).await) };
-        tokio::select! {
-            biased;
-            fault = self.health.failed() => Err(fault),
-            () = applied => Ok(true),
-            _closed = machine_alive.changed() => Ok(false),
-        }
-    }
-
-    /// Writes what is left to write, flushes, and joins the threads. After Raft has been shut down.
-    pub fn close(&self) {
-        (self.close)();
     }
 }
 
@@ -445,74 +278,4 @@ fn check_ends(log: &LogShared, mark: &Watermark, directory: &Path) -> Result<(),
         );
     }
     Ok(())
-}
-
-#[cfg(feature = "rocksdb")]
-mod rocks {
-    use std::path::Path;
-
-    use crate::engine::{Database, RocksEngine};
-    use crate::fault::{Fault, FaultKind};
-    use crate::identity::{FILE, Identity, IdentityExpectation};
-    use crate::state::generations::{DiskGenerations, Generations};
-    use crate::state::persist;
-    use crate::{disk, log};
-
-    pub(super) const RAFT: &str = "raft";
-    pub(super) const STATE: &str = "state";
-    /// Stands in a directory that is being made: what a crash left half made may be made again.
-    const MAKING: &str = "making";
-
-    /// Makes a new data directory. The identity comes last: a directory with one is whole.
-    pub(super) fn make(
-        directory: &Path,
-        expected: &IdentityExpectation,
-    ) -> Result<Identity, Fault> {
-        let making = directory.join(MAKING);
-        let parts = [directory.join(RAFT), directory.join(STATE)];
-        if disk::read_if_there(&making)?.is_some() {
-            for part in &parts {
-                if part.exists() {
-                    std::fs::remove_dir_all(part)
-                        .map_err(|e| Fault::io(part.display().to_string(), &e))?;
-                }
-            }
-        } else {
-            for part in &parts {
-                if !disk::is_empty(part)? {
-                    return Err(Fault::new(
-                        FaultKind::Missing,
-                        directory.join(FILE).display().to_string(),
-                        format_args!(
-                            "the identity file is missing, but `{}` contains data",
-                            part.display()
-                        ),
-                    ));
-                }
-            }
-        }
-        disk::make_folder(directory)?;
-        disk::write_whole(&making, b"")?;
-        let [raft, state] = &parts;
-        log::init(&RocksEngine::create(raft, Database::Raft)?)?;
-        disk::make_folder(state)?;
-        let generations = DiskGenerations::new(state);
-        let (generation, engine) = generations.create()?;
-        persist::init(&*engine)?;
-        generations.publish(generation)?;
-        let identity = Identity::new(expected);
-        identity.write(directory)?;
-        made(directory)?;
-        Ok(identity)
-    }
-
-    /// Notes that a directory is whole: if its identity is lost later, it isn't made again.
-    pub(super) fn made(directory: &Path) -> Result<(), Fault> {
-        let making = directory.join(MAKING);
-        match std::fs::remove_file(&making) {
-            Ok(()) => disk::sync_folder(directory),
-            Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
-            Err(e) => Err(Fault::io(making.display().to_string(), &e)),
-        }
-    }
 }

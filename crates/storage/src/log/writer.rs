@@ -266,7 +266,7 @@ mod tests {
     use super::*;
     use crate::MemoryDisk;
     use crate::engine::Op;
-    use crate::open::Storage;
+    use crate::handle::Storage;
     use crate::sample;
     use crate::worker::Driver;
 

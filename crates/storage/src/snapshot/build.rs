@@ -13,7 +13,7 @@ use crate::state::Shared;
 use crate::state::persist::watermark_of;
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
-use crate::{disk, failpoint};
+use crate::{disk_space, failpoint};
 
 /// Maximum size of the audit log in a snapshot. A node that starts from a snapshot fetches older
 /// entries afterwards.
@@ -32,7 +32,7 @@ pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snaps
     }
     // Before the state is flushed, which takes room too.
     let directory = shared.snapshots.directory();
-    disk::ensure_space(directory, shared.snapshots.expected_bytes())
+    disk_space::ensure_space(directory, shared.snapshots.expected_bytes())
         .map_err(|e| Fault::io(directory.display().to_string(), &e))?;
     flush(shared, &view).await?;
     let task = shared.clone();
@@ -89,7 +89,7 @@ struct SpaceCheckedFile<'a> {
 
 impl Write for SpaceCheckedFile<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        disk::ensure_space(self.store.directory(), bytes.len() as u64)?;
+        disk_space::ensure_space(self.store.directory(), bytes.len() as u64)?;
         let written = self.file.write(bytes)?;
         self.written += written as u64;
         if self.kind == Kind::Snapshot {

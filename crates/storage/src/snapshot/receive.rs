@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::{SnapshotFile, TemporaryFile, format};
-use crate::disk;
 use crate::fault::{Fault, FaultKind};
+use crate::{disk, disk_space};
 
 /// A file that is being received. Dropped before it is installed, it leaves nothing behind. Its
 /// calls block on the disk, and leave room there for the log and the state.
@@ -35,7 +35,7 @@ impl Receiving {
 
     fn ensure_space(&self, bytes: u64) -> Result<(), Fault> {
         let directory = self.temporary.0.parent().unwrap_or(&self.temporary.0);
-        disk::ensure_space(directory, bytes).map_err(|e| Fault::io(self.place(), &e))
+        disk_space::ensure_space(directory, bytes).map_err(|e| Fault::io(self.place(), &e))
     }
 
     /// Bytes received so far: where the next chunk begins.

@@ -20,7 +20,8 @@ use bailiwick_model::object::Secret;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
 
 use crate::engine::{Engine, MemoryEngine};
-use crate::open::{Opened, Storage};
+use crate::handle::Storage;
+use crate::open::Opened;
 use crate::sample::{id, log_id};
 use crate::types::{Entry, EntryPayload, TypeConfig};
 use crate::views::View;

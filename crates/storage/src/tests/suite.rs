@@ -5,8 +5,9 @@ use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
 
 use crate::MemoryDisk;
+use crate::handle::Storage;
 use crate::log::LogStore;
-use crate::open::{Opened, Storage};
+use crate::open::Opened;
 use crate::state::StateMachine;
 use crate::types::TypeConfig;
 use crate::worker::Driver;

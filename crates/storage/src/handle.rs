@@ -1,0 +1,190 @@
+//! The handle through which a node monitors, maintains and closes its storage.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+
+use bailiwick_model::ids::Revision;
+use tokio::sync::watch;
+
+use crate::audit::PendingRows;
+use crate::disk_space::{self, DiskSpace};
+use crate::fault::{Fault, FaultKind};
+use crate::health::Health;
+use crate::identity::Identity;
+use crate::log::LogShared;
+use crate::memory_disk::TemporaryDirectory;
+use crate::older_rows;
+use crate::progress::FlushTracker;
+use crate::snapshot::{self, SnapshotFile, SnapshotStore};
+use crate::state::Shared;
+use crate::types::LogId;
+use crate::views::Views;
+
+/// The handle by which a process watches its storage (health, progress, room) and closes it.
+pub struct Storage {
+    pub(crate) identity: Identity,
+    pub(crate) directory: PathBuf,
+    pub(crate) health: Health,
+    pub(crate) flush_tracker: Arc<FlushTracker>,
+    pub(crate) log: Arc<LogShared>,
+    pub(crate) views: Views,
+    pub(crate) snapshots: Arc<SnapshotStore>,
+    pub(crate) pending: Arc<PendingRows>,
+    pub(crate) shared: Weak<Shared>,
+    /// Closes when the state machine is dropped.
+    pub(crate) machine_alive: watch::Receiver<()>,
+    pub(crate) compact: Box<dyn Fn() -> Result<bool, Fault> + Send + Sync>,
+    pub(crate) close: Box<dyn Fn() + Send + Sync>,
+    pub(crate) _temporary: Option<Arc<TemporaryDirectory>>,
+}
+
+impl Storage {
+    /// Whose directory it is.
+    pub fn identity(&self) -> &Identity {
+        &self.identity
+    }
+
+    /// Whether anything is wrong. After the first fault the process has to end.
+    pub fn health(&self) -> Health {
+        self.health.clone()
+    }
+
+    /// Bytes of the log after an entry, about: behind that of the last snapshot they trigger the
+    /// next. Without one, of all.
+    pub fn log_bytes_after(&self, index: Option<u64>) -> u64 {
+        self.log.bytes_after(index)
+    }
+
+    /// The last entry to purge, if up to the last of a snapshot at most so many are kept, of so
+    /// many bytes.
+    pub fn log_surplus(&self, snapshot: u64, entries_max: u64, bytes_max: u64) -> Option<u64> {
+        self.log.surplus(snapshot, entries_max, bytes_max)
+    }
+
+    /// The number of the write to the log's disk that is in progress. The same number again and
+    /// again is a disk that hangs.
+    pub fn log_write(&self) -> Option<u64> {
+        self.log.write_in_progress()
+    }
+
+    /// How many writes of the log the disk has confirmed, and how many microseconds they took, all
+    /// together.
+    pub fn log_syncs(&self) -> (u64, u64) {
+        self.log.syncs()
+    }
+
+    /// The last entry that was purged, and the last of all.
+    pub fn log_ends(&self) -> (Option<LogId>, Option<LogId>) {
+        self.log.ends()
+    }
+
+    /// Index of the last applied entry that is in the state's database.
+    pub fn persisted(&self) -> Option<u64> {
+        self.flush_tracker.persisted()
+    }
+
+    /// Index of the last applied entry that would survive there without the log.
+    pub fn flushed(&self) -> Option<u64> {
+        self.flush_tracker.flushed()
+    }
+
+    /// Waits until the state's database has come as far as this entry.
+    pub async fn persisted_to(&self, index: u64) -> Result<(), Fault> {
+        tokio::select! {
+            biased;
+            fault = self.health.failed() => Err(fault),
+            () = self.flush_tracker.persisted_to(index) => Ok(()),
+        }
+    }
+
+    /// Flushes the state as far as this entry and waits for it.
+    pub async fn flush_to(&self, index: u64) -> Result<(), Fault> {
+        self.flush_tracker.request_flush(index);
+        tokio::select! {
+            biased;
+            fault = self.health.failed() => Err(fault),
+            () = self.flush_tracker.flushed_to(index) => Ok(()),
+        }
+    }
+
+    /// Whether the audit log is fully redacted, and the Raft log up to `index` is deleted.
+    pub fn is_erased_up_to(&self, index: u64) -> bool {
+        self.pending.redactions.jobs().is_empty()
+            && self.log.purged_on_disk().is_some_and(|purged| purged.index >= index)
+    }
+
+    /// Drops deleted and overwritten data from the files of the log and the state. Returns `false`
+    /// if some were too large for that. Blocks on the disk.
+    pub fn compact(&self) -> Result<bool, Fault> {
+        (self.compact)()
+    }
+
+    /// Writes the state and the whole audit log to a file, which lasts as long as its handle.
+    pub async fn backup(&self) -> Result<SnapshotFile, Fault> {
+        snapshot::backup(&self.shared()?).await
+    }
+
+    /// Adds the audit log entries that another node's [`AuditReader::encode_older`] returned for
+    /// `as_of`. Returns `false` if they must be fetched again.
+    pub async fn prepend_audit(&self, encoded: Vec<u8>, as_of: Revision) -> Result<bool, Fault> {
+        older_rows::prepend(&*self.shared()?, encoded, as_of).await
+    }
+
+    fn shared(&self) -> Result<Arc<Shared>, Fault> {
+        let stopped = || Fault::new(FaultKind::Stopped, "storage", "the state machine has stopped");
+        self.shared.upgrade().ok_or_else(stopped)
+    }
+
+    /// The present snapshot.
+    pub fn snapshot(&self) -> Option<SnapshotFile> {
+        self.snapshots.current_file()
+    }
+
+    /// Why a snapshot couldn't be written or received lately. The node goes on without, and tries
+    /// again.
+    pub fn snapshot_trouble(&self) -> Option<Fault> {
+        self.snapshots.recent_failure()
+    }
+
+    /// Notes that one couldn't be received.
+    pub fn note_snapshot_trouble(&self, fault: &Fault) {
+        self.snapshots.record_failure(fault);
+    }
+
+    /// Where received snapshots belong: [`crate::snapshot::Receiving::create`].
+    pub fn snapshot_folder(&self) -> &Path {
+        self.snapshots.directory()
+    }
+
+    /// The room on the device. When it is near full, growth is to be refused by the writer; apply
+    /// looks at nothing local.
+    pub fn disk_free(&self) -> Result<DiskSpace, Fault> {
+        disk_space::disk_free(&self.directory)
+    }
+
+    /// Waits until every entry that this node knows to be committed is applied, so that a clean stop
+    /// leaves none for another version to apply. Call it between Raft's shutdown, which does not
+    /// wait for the state machine, and `close`.
+    ///
+    /// Returns `false` if Raft drops the state machine first. Its shutdown can come between saving a
+    /// commit and handing over the entries, which then stay in the log.
+    pub async fn applied_all(&self) -> Result<bool, Fault> {
+        let committed = self.log.committed().map(|id| id.index);
+        let mut progress = self.views.subscribe();
+        let mut machine_alive = self.machine_alive.clone();
+
+        // The sender lives as long as the views do.
+        let applied = async { drop(progress.wait_for(|(applied, _)| *applied >= committed).await) };
+        tokio::select! {
+            biased;
+            fault = self.health.failed() => Err(fault),
+            () = applied => Ok(true),
+            _closed = machine_alive.changed() => Ok(false),
+        }
+    }
+
+    /// Writes what is left to write, flushes, and joins the threads. After Raft has been shut down.
+    pub fn close(&self) {
+        (self.close)();
+    }
+}
