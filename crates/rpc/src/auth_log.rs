@@ -171,15 +171,15 @@ impl AuthLog {
         hello: &ClientHello,
         refusal: &Refusal,
     ) {
-        let own = chain.and_then(<[_]>::first);
+        let leaf = chain.and_then(<[_]>::first);
         let reason = if refusal.code == RefusalCode::CREDENTIAL {
-            Reason::of_presented(hello.token.is_some(), own.is_some())
+            Reason::of_presented(hello.token.is_some(), leaf.is_some())
         } else if [RefusalCode::CLUSTER, RefusalCode::FORGOT].contains(&refusal.code) {
             Reason::PeerRefused
         } else {
             return;
         };
-        let certificate = own.and_then(|der| CertificateFacts::parse(der));
+        let certificate = leaf.and_then(|der| CertificateFacts::parse(der));
         self.record(reason, &Source::at(from), certificate.as_ref(), &refusal.message);
     }
 

@@ -36,7 +36,7 @@ pub const NODE_VALID_FOR: Duration = Duration::from_secs(730 * 24 * 3600);
 pub const OPERATOR_VALID_FOR: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// What an authority's common name starts with; the cluster follows.
-const AUTHORITY_NAME: &str = "bailiwick authority of ";
+const CA_NAME_PREFIX: &str = "bailiwick authority of ";
 
 /// What the followers' CA has in place of a cluster's name.
 const FOLLOWERS: &str = "enrolled-followers";
@@ -91,9 +91,9 @@ impl fmt::Debug for Issued {
 impl Issued {
     /// Writes `<stem>.pem` and `<stem>.key` into a folder, the key readable by its owner only;
     /// returns both paths.
-    pub fn write(&self, folder: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
+    pub fn write(&self, directory: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
         let (certificate, key) =
-            (folder.join(format!("{stem}.pem")), folder.join(format!("{stem}.key")));
+            (directory.join(format!("{stem}.pem")), directory.join(format!("{stem}.key")));
         write_file(&key, &self.key_pem, 0o600)?;
         write_file(&certificate, &self.certificate_pem, 0o644)?;
         Ok((certificate, key))
@@ -134,32 +134,34 @@ impl Authority {
     }
 
     fn with_key(cluster: &str, key: KeyPair) -> Result<Self, CertError> {
-        let params = authority_params(cluster);
+        let params = ca_params(cluster);
         let certificate_pem = params.self_signed(&key)?.pem();
         Ok(Self { cluster: cluster.to_owned(), certificate_pem, issuer: Issuer::new(params, key) })
     }
 
     /// An authority made by [`Authority::create`], from its two PEM texts.
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, CertError> {
-        let bad = |told: &str| CertError::Authority(told.to_owned());
+        let invalid = |message: &str| CertError::Authority(message.to_owned());
         let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes())
-            .map_err(|_| bad("the CA certificate is not in PEM format"))?;
-        let (_, parsed) =
-            X509Certificate::from_der(&der).map_err(|_| bad("cannot parse the CA certificate"))?;
+            .map_err(|_| invalid("the CA certificate is not in PEM format"))?;
+        let (_, parsed) = X509Certificate::from_der(&der)
+            .map_err(|_| invalid("cannot parse the CA certificate"))?;
         let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
         let cluster = name
-            .and_then(|name| name.strip_prefix(AUTHORITY_NAME))
+            .and_then(|name| name.strip_prefix(CA_NAME_PREFIX))
             .filter(|cluster| check_cluster(cluster).is_ok())
             .ok_or_else(|| {
-                bad("this CA was not created by Bailiwick: issue certificates with the tool that \
-                    created it")
+                invalid(
+                    "this CA was not created by Bailiwick: issue certificates with the tool that \
+                    created it",
+                )
             })?;
         let key = KeyPair::from_pem(key_pem)
-            .map_err(|_| bad("the CA key is not a PKCS #8 key in PEM format"))?;
+            .map_err(|_| invalid("the CA key is not a PKCS #8 key in PEM format"))?;
         if parsed.public_key().subject_public_key.data.as_ref() != key.public_key_raw() {
-            return Err(bad("the CA key does not match the CA certificate"));
+            return Err(invalid("the CA key does not match the CA certificate"));
         }
-        let issuer = Issuer::new(authority_params(cluster), key);
+        let issuer = Issuer::new(ca_params(cluster), key);
         Ok(Self {
             cluster: cluster.to_owned(),
             certificate_pem: certificate_pem.to_owned(),
@@ -168,9 +170,9 @@ impl Authority {
     }
 
     /// Reads `ca.pem` and `ca.key` of a folder, as [`Authority::write`] leaves them.
-    pub fn load(folder: &Path) -> Result<Self, CertError> {
+    pub fn load(directory: &Path) -> Result<Self, CertError> {
         let read = |name: &str| {
-            let path = folder.join(name);
+            let path = directory.join(name);
             bailiwick_text::read_keys(&path).map_err(|source| CertError::File { path, source })
         };
         Self::from_pem(&read("ca.pem")?, &read("ca.key")?)
@@ -178,9 +180,9 @@ impl Authority {
 
     /// Writes `ca.pem` and `ca.key` into a folder, the key readable by its owner only; returns the
     /// certificate's path.
-    pub fn write(&self, folder: &Path) -> Result<PathBuf, CertError> {
-        write_file(&folder.join("ca.key"), &self.issuer.key().serialize_pem(), 0o600)?;
-        let certificate = folder.join("ca.pem");
+    pub fn write(&self, directory: &Path) -> Result<PathBuf, CertError> {
+        write_file(&directory.join("ca.key"), &self.issuer.key().serialize_pem(), 0o600)?;
+        let certificate = directory.join("ca.pem");
         write_file(&certificate, &self.certificate_pem, 0o644)?;
         Ok(certificate)
     }
@@ -197,7 +199,7 @@ impl Authority {
 
     /// A certificate of a node, which serves under `hosts` too: names or addresses.
     pub fn issue_node(&self, node: u64, hosts: &[&str]) -> Result<Issued, CertError> {
-        self.issue_node_for(node, hosts, lasting(NODE_VALID_FOR))
+        self.issue_node_for(node, hosts, validity_from_now(NODE_VALID_FOR))
     }
 
     /// A certificate of a node with a term of its own.
@@ -205,14 +207,14 @@ impl Authority {
         &self,
         node: u64,
         hosts: &[&str],
-        term: (SystemTime, SystemTime),
+        validity: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
-        self.issue_server(&node_dns_name(node, &self.cluster), hosts, term)
+        self.issue_server(&node_dns_name(node, &self.cluster), hosts, validity)
     }
 
     /// A certificate that all nodes share, which is also valid for `hosts`.
     pub fn issue_shared(&self, hosts: &[&str]) -> Result<Issued, CertError> {
-        self.issue_server(&shared_dns_name(&self.cluster), hosts, lasting(NODE_VALID_FOR))
+        self.issue_server(&shared_dns_name(&self.cluster), hosts, validity_from_now(NODE_VALID_FOR))
     }
 
     /// A certificate for a follower's listener, which cannot authenticate a client.
@@ -228,47 +230,47 @@ impl Authority {
 
         let names = hosts.iter().map(|host| follower_name(host)).collect::<Result<_, _>>()?;
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-        self.issue("bailiwick follower", names, usages, lasting(NODE_VALID_FOR))
+        self.issue("bailiwick follower", names, usages, validity_from_now(NODE_VALID_FOR))
     }
 
     fn issue_server(
         &self,
         name: &str,
         hosts: &[&str],
-        term: (SystemTime, SystemTime),
+        validity: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
         let mut names = vec![SanType::DnsName(ia5(name)?)];
         for host in hosts {
             names.push(host_name(host)?);
         }
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        self.issue(name, names, usages, term)
+        self.issue(name, names, usages, validity)
     }
 
     /// A certificate of an operator, named by the URI `bailiwick://<cluster>/operator/<name>`.
     pub fn issue_operator(&self, name: &str) -> Result<Issued, CertError> {
-        self.issue_operator_for(name, lasting(OPERATOR_VALID_FOR))
+        self.issue_operator_for(name, validity_from_now(OPERATOR_VALID_FOR))
     }
 
     /// A certificate of an operator with a term of its own.
     pub fn issue_operator_for(
         &self,
         name: &str,
-        term: (SystemTime, SystemTime),
+        validity: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
         // The name becomes part of a URI and of terminals' lines.
         if name.is_empty()
             || name.len() > 50
             || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-'))
         {
-            let told = format!(
+            let message = format!(
                 "invalid operator name `{}`: use 1 to 50 letters, digits, `.`, `_` or `-`",
                 name.escape_debug()
             );
-            return Err(CertError::Name(told));
+            return Err(CertError::Name(message));
         }
         let uri = SanType::URI(ia5(&format!("bailiwick://{}/operator/{name}", self.cluster))?);
-        self.issue(name, vec![uri], vec![ExtendedKeyUsagePurpose::ClientAuth], term)
+        self.issue(name, vec![uri], vec![ExtendedKeyUsagePurpose::ClientAuth], validity)
     }
 
     fn issue(
@@ -276,16 +278,16 @@ impl Authority {
         common_name: &str,
         names: Vec<SanType>,
         usages: Vec<ExtendedKeyUsagePurpose>,
-        term: (SystemTime, SystemTime),
+        validity: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
         let key = KeyPair::generate()?;
         let mut params = CertificateParams::default();
-        params.distinguished_name = named(common_name);
+        params.distinguished_name = distinguished_name(common_name);
         params.subject_alt_names = names;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = usages;
         params.use_authority_key_identifier_extension = true;
-        (params.not_before, params.not_after) = (term.0.into(), term.1.into());
+        (params.not_before, params.not_after) = (validity.0.into(), validity.1.into());
         let certificate = params.signed_by(&key, &self.issuer)?;
         Ok(Issued {
             certificate_pem: certificate.pem(),
@@ -295,26 +297,26 @@ impl Authority {
     }
 }
 
-fn authority_params(cluster: &str) -> CertificateParams {
+fn ca_params(cluster: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
-    params.distinguished_name = named(&format!("{AUTHORITY_NAME}{cluster}"));
+    params.distinguished_name = distinguished_name(&format!("{CA_NAME_PREFIX}{cluster}"));
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    let term = lasting(AUTHORITY_VALID_FOR);
-    (params.not_before, params.not_after) = (term.0.into(), term.1.into());
+    let validity = validity_from_now(AUTHORITY_VALID_FOR);
+    (params.not_before, params.not_after) = (validity.0.into(), validity.1.into());
     params
 }
 
-fn named(common_name: &str) -> DistinguishedName {
+fn distinguished_name(common_name: &str) -> DistinguishedName {
     let mut name = DistinguishedName::new();
     name.push(DnType::CommonName, common_name);
     name
 }
 
 /// From yesterday on, since clocks differ.
-fn lasting(time: Duration) -> (SystemTime, SystemTime) {
+fn validity_from_now(lifetime: Duration) -> (SystemTime, SystemTime) {
     let now = SystemTime::now();
-    (now - DAY, now + time)
+    (now - DAY, now + lifetime)
 }
 
 fn host_name(host: &str) -> Result<SanType, CertError> {
@@ -349,18 +351,18 @@ fn ia5(text: &str) -> Result<Ia5String, CertError> {
 /// byte on.
 fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
     let write = || -> io::Result<()> {
-        let beside = path.with_extension("new");
-        match fs::remove_file(&beside) {
+        let temporary = path.with_extension("new");
+        match fs::remove_file(&temporary) {
             Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(e),
             Ok(()) | Err(_) => {}
         }
         let mut file =
-            fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
+            fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
         // The umask may have taken bits away; nothing may add any.
         file.set_permissions(fs::Permissions::from_mode(mode))?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        fs::rename(&beside, path)
+        fs::rename(&temporary, path)
     };
     write().map_err(|source| CertError::File { path: path.to_owned(), source })
 }
@@ -420,14 +422,15 @@ mod tests {
 
     #[test]
     fn an_authority_survives_its_files_and_keys_are_private() {
-        let folder = std::env::temp_dir().join(format!("bailiwick-certs-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
+        let directory =
+            std::env::temp_dir().join(format!("bailiwick-certs-{}", std::process::id()));
+        fs::create_dir_all(&directory).unwrap();
         let made = Authority::create("demo").unwrap();
-        made.write(&folder).unwrap();
-        let loaded = Authority::load(&folder).unwrap();
+        made.write(&directory).unwrap();
+        let loaded = Authority::load(&directory).unwrap();
         assert_eq!((loaded.cluster(), loaded.certificate_pem()), ("demo", made.certificate_pem()));
-        let (_, key) = loaded.issue_operator("alice").unwrap().write(&folder, "alice").unwrap();
-        for path in [key, folder.join("ca.key")] {
+        let (_, key) = loaded.issue_operator("alice").unwrap().write(&directory, "alice").unwrap();
+        for path in [key, directory.join("ca.key")] {
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600);
         }
         let other = Authority::create("demo").unwrap();
@@ -435,7 +438,7 @@ mod tests {
             Authority::from_pem(other.certificate_pem(), &made.issuer.key().serialize_pem())
                 .is_err()
         );
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]

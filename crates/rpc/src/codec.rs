@@ -279,18 +279,18 @@ impl<Resp: DeserializeOwned> tokio_serde::Deserializer<Response<Resp>> for Clien
             if let Ok(response) = legacy::decode_reply(bytes) {
                 return Ok(response);
             }
-            let head: AnswerHead = decode(bytes).map_err(|_| error.clone())?;
-            let told = ServerError::new(
+            let head: ResponseHead = decode(bytes).map_err(|_| error.clone())?;
+            let incompatible = ServerError::new(
                 io::ErrorKind::InvalidData,
                 format!("the node's response is from an incompatible version: {error}"),
             );
-            Ok(Response { request_id: head.request_id, message: Err(told) })
+            Ok(Response { request_id: head.request_id, message: Err(incompatible) })
         })
     }
 }
 
 #[derive(Deserialize)]
-struct AnswerHead {
+struct ResponseHead {
     request_id: u64,
 }
 

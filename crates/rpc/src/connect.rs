@@ -98,9 +98,9 @@ impl Connected {
     /// here.
     pub fn client_config(&self) -> tarpc::client::Config {
         let mut config = tarpc::client::Config::default();
-        let told = usize::try_from(self.hello.in_flight_max).unwrap_or(usize::MAX);
-        if told > 0 {
-            config.max_in_flight_requests = told.min(config.max_in_flight_requests);
+        let server_limit = usize::try_from(self.hello.in_flight_max).unwrap_or(usize::MAX);
+        if server_limit > 0 {
+            config.max_in_flight_requests = server_limit.min(config.max_in_flight_requests);
         }
         config
     }
@@ -115,29 +115,29 @@ pub async fn connect(
     hello: &ClientHello,
 ) -> Result<Connected, ConnectError> {
     let unreachable = |source| ConnectError::Unreachable { addr: addr.to_owned(), source };
-    let late = |what: &str| {
+    let timed_out = |what: &str| {
         unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("{what} timed out")))
     };
 
     let io = timeout(CONNECT_TIMEOUT, net.connect(addr))
         .await
-        .map_err(|_| late("connection"))?
+        .map_err(|_| timed_out("connection"))?
         .map_err(unreachable)?;
     let handshake = TlsConnector::from(tls).connect(name, io);
-    let io = timeout(HANDSHAKE_TIMEOUT, handshake).await.map_err(|_| late("TLS handshake"))?;
-    let mut io = TlsStream::from(io.map_err(|source| broken(addr, source))?);
+    let io = timeout(HANDSHAKE_TIMEOUT, handshake).await.map_err(|_| timed_out("TLS handshake"))?;
+    let mut io = TlsStream::from(io.map_err(|source| classify_error(addr, source))?);
 
     let exchange = async {
         preface::send(&mut io, hello).await?;
         preface::receive::<ServerHello>(&mut io).await
     };
     let answer =
-        timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| late("protocol handshake"))?;
-    match answer.map_err(|source| broken(addr, source))? {
-        ServerHello::Accepted(theirs)
-            if theirs.magic == MAGIC && PROTOCOLS.contains(&theirs.protocol) =>
+        timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| timed_out("protocol handshake"))?;
+    match answer.map_err(|source| classify_error(addr, source))? {
+        ServerHello::Accepted(accepted)
+            if accepted.magic == MAGIC && PROTOCOLS.contains(&accepted.protocol) =>
         {
-            Ok(Connected { hello: theirs, io })
+            Ok(Connected { hello: accepted, io })
         }
         ServerHello::Accepted(hello) => Err(ConnectError::Protocol {
             addr: addr.to_owned(),
@@ -179,7 +179,7 @@ pub async fn connect_to_peer(
 /// Tells mistrust from a lost connection. In TLS 1.3 a node's word on our certificate comes with
 /// its first bytes, after our side of the handshake is done; so this serves the handshake and the
 /// preface alike.
-fn broken(addr: &str, source: io::Error) -> ConnectError {
+fn classify_error(addr: &str, source: io::Error) -> ConnectError {
     let addr = addr.to_owned();
     match source.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(

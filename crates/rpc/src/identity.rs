@@ -106,7 +106,7 @@ impl PeerIdentity {
 
     /// Reads it off a certificate. A certificate that names two nodes names none.
     pub fn of_certificate(der: &[u8]) -> Result<Self, Refusal> {
-        let refuse = |told: &str| Refusal::new(RefusalCode::CLUSTER, told);
+        let refuse = |message: &str| Refusal::new(RefusalCode::CLUSTER, message);
         let names = dns_names(der).map_err(|_| refuse("cannot parse the certificate"))?;
         let mut nodes = names.iter().filter_map(|name| parse_node_name(name));
         match (nodes.next(), nodes.next()) {

@@ -44,8 +44,8 @@ const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(5);
 /// How long a connection may be idle until TCP asks whether the other end still has it, and how
 /// often it asks again. The other end may have given it up while the line was cut, and can't have
 /// said so: then an answer would be waited for in vain.
-const ASK_AFTER: Duration = Duration::from_secs(2);
-const ASK_EVERY: Duration = Duration::from_secs(1);
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(2);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// TCP without Nagle's delay: a request is one write and wants an answer at once.
 #[derive(Clone, Copy, Default, Debug)]
@@ -60,34 +60,35 @@ struct QuietListener(TcpListener);
 
 /// How long an address may take before the next one of the same name is tried beside it, as RFC
 /// 8305 has it.
-const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
+const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// Connects to a host and a port. Of several addresses, the first that answers is taken: an IPv6
 /// address may lead nowhere.
 pub async fn dial(addr: &str) -> io::Result<TcpStream> {
-    let mut left = lookup_host(addr).await?;
-    let (mut tries, mut next) = (FuturesUnordered::new(), left.next());
-    let mut failed = io::Error::new(
+    let mut addresses = lookup_host(addr).await?;
+    let (mut attempts, mut next) = (FuturesUnordered::new(), addresses.next());
+    let mut last_error = io::Error::new(
         io::ErrorKind::NotFound,
         format!("`{addr}` does not resolve to an IP address"),
     );
     loop {
-        tries.extend(next.take().map(TcpStream::connect));
+        attempts.extend(next.take().map(TcpStream::connect));
         tokio::select! {
-            tried = tries.next() => match tried {
+            result = attempts.next() => match result {
                 Some(Ok(stream)) => return Ok(stream),
-                Some(Err(error)) => failed = error,
-                None => return Err(failed),
+                Some(Err(error)) => last_error = error,
+                None => return Err(last_error),
             },
-            () = sleep(NEXT_ADDRESS_AFTER) => {}
+            () = sleep(CONNECTION_ATTEMPT_DELAY) => {}
         }
-        next = left.next();
+        next = addresses.next();
     }
 }
 
 fn set_up(stream: &TcpStream) -> io::Result<()> {
-    let asks = socket2::TcpKeepalive::new().with_time(ASK_AFTER).with_interval(ASK_EVERY);
-    socket2::SockRef::from(stream).set_tcp_keepalive(&asks)?;
+    let keepalive =
+        socket2::TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_INTERVAL);
+    socket2::SockRef::from(stream).set_tcp_keepalive(&keepalive)?;
     set_up_quiet(stream)
 }
 

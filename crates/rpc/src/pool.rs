@@ -37,15 +37,15 @@ impl<L: Link> Slot<L> {
     /// may await.
     pub async fn get(&self, dial: impl FnOnce() -> BoxFuture<'static, Dialled<L>>) -> Dialled<L> {
         let shared = {
-            let mut place = self.dial.lock();
-            let usable = place.as_ref().filter(|shared| match shared.peek() {
+            let mut slot = self.dial.lock();
+            let usable = slot.as_ref().filter(|shared| match shared.peek() {
                 None => true,
-                Some(Ok(live)) => live.is_alive(),
+                Some(Ok(link)) => link.is_alive(),
                 Some(Err(_)) => false,
             });
             match usable {
                 Some(shared) => shared.clone(),
-                None => place.insert(dial().shared()).clone(),
+                None => slot.insert(dial().shared()).clone(),
             }
         };
         shared.await
@@ -53,18 +53,18 @@ impl<L: Link> Slot<L> {
 
     /// Gives up a connection that is taking too long to come about; the next call dials again.
     pub fn give_up(&self) {
-        let mut place = self.dial.lock();
-        if place.as_ref().is_some_and(|shared| shared.peek().is_none()) {
-            *place = None;
+        let mut slot = self.dial.lock();
+        if slot.as_ref().is_some_and(|shared| shared.peek().is_none()) {
+            *slot = None;
         }
     }
 
     /// Forgets the connection: what is in progress on it ends its calls, new calls connect again.
     pub fn forget(&self) {
-        let mut place = self.dial.lock();
-        if let Some(Ok(live)) = place.as_ref().and_then(Shared::peek) {
-            live.discard();
+        let mut slot = self.dial.lock();
+        if let Some(Ok(link)) = slot.as_ref().and_then(Shared::peek) {
+            link.discard();
         }
-        *place = None;
+        *slot = None;
     }
 }

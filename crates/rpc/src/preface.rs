@@ -309,14 +309,14 @@ pub(crate) async fn receive<T: serde::de::DeserializeOwned>(
 ) -> io::Result<T> {
     let length = usize::try_from(io.read_u32().await?).map_err(io::Error::other)?;
     if length == u32::from_be_bytes(*b"HTTP") as usize {
-        let told = "this is an HTTP listener: use the port of the node's `client_listen`";
-        return Err(io::Error::new(io::ErrorKind::InvalidData, told));
+        let message = "this is an HTTP listener: use the port of the node's `client_listen`";
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
     if length > PREFACE_BYTES_MAX {
-        let told = format!(
+        let message = format!(
             "protocol handshake too large ({length} bytes, the limit is {PREFACE_BYTES_MAX})"
         );
-        return Err(io::Error::new(io::ErrorKind::InvalidData, told));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
     let mut body = vec![0; length];
     io.read_exact(&mut body).await?;

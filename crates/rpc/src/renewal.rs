@@ -41,7 +41,7 @@ struct InUse {
     callers: Material,
     /// Of the certificate that expires first.
     own: Expiry,
-    authority: Option<Expiry>,
+    ca: Option<Expiry>,
 }
 
 impl InUse {
@@ -50,29 +50,28 @@ impl InUse {
         let callers = Material::read(&settings.callers)?;
         let own_expiry = |of: &Material| Expiry::earliest(&of.files.own.certificate, &of.chain);
         let (of_peers, of_callers) = (own_expiry(&peers)?, own_expiry(&callers)?);
-        let authorities =
-            [authority_expiry(&peers, &of_peers), authority_expiry(&callers, &of_callers)];
-        let authority = authorities.into_iter().flatten().min_by_key(|expiry| expiry.at_s);
+        let ca_expiries = [ca_expiry(&peers, &of_peers), ca_expiry(&callers, &of_callers)];
+        let ca = ca_expiries.into_iter().flatten().min_by_key(|expiry| expiry.at_s);
         let own = std::cmp::min_by_key(of_peers, of_callers, |expiry| expiry.at_s);
-        Ok(Self { peers, callers, own, authority })
+        Ok(Self { peers, callers, own, ca })
     }
 
     /// Judges the certificates as the other nodes and the clients do.
-    fn judge(&self, at: UnixTime) -> Result<(), Unfit> {
-        judge(&self.peers, at)?;
-        match judge(&self.callers, at) {
+    fn validate(&self, at: UnixTime) -> Result<(), Untrusted> {
+        validate_certificate(&self.peers, at)?;
+        match validate_certificate(&self.callers, at) {
             // The clients may trust a CA that this node does not know.
-            Ok(()) | Err(Unfit::Always(_)) => Ok(()),
-            Err(unfit @ Unfit::Time(_)) => Err(unfit),
+            Ok(()) | Err(Untrusted::Permanent(_)) => Ok(()),
+            Err(error @ Untrusted::Validity(_)) => Err(error),
         }
     }
 }
 
 /// When the CA expires that signed a certificate, if it is in the certificate's CA file.
-fn authority_expiry(material: &Material, own: &Expiry) -> Option<Expiry> {
+fn ca_expiry(material: &Material, own: &Expiry) -> Option<Expiry> {
     // An expired certificate is verified as of before its expiry, so that its CA is found.
     let at = UnixTime::since_unix_epoch(Duration::from_secs(own.at_s.saturating_sub(1)));
-    let (file, certificate) = (&material.files.ca, material.own().ok()?);
+    let (file, certificate) = (&material.files.ca, material.leaf().ok()?);
     let has_signed = |ca: &&CertificateDer<'static>| {
         roots_of(file, vec![(*ca).clone()])
             .is_ok_and(|roots| verify_as_server(certificate, material, &roots, at).is_ok())
@@ -103,9 +102,9 @@ impl NodeTls {
         let names = PeerNames::new(cluster, settings.peer_name.as_deref())?;
         let in_use = InUse::read(&settings)?;
         let peers = Arc::new(PeerTls::from_material(&in_use.peers, names, node)?);
-        match in_use.judge(UnixTime::now()) {
-            Err(Unfit::Time(_)) | Ok(()) => {}
-            Err(Unfit::Always(error)) => return Err(error),
+        match in_use.validate(UnixTime::now()) {
+            Err(Untrusted::Validity(_)) | Ok(()) => {}
+            Err(Untrusted::Permanent(error)) => return Err(error),
         }
         let callers = Arc::new(CallerTls::from_material(&in_use.callers)?);
         let in_use = ArcSwap::from_pointee(in_use);
@@ -136,18 +135,18 @@ impl NodeTls {
     /// Reads the files again, and uses them for new connections if they have changed; says whether
     /// they had.
     pub fn renew(&self) -> Result<bool, TlsError> {
-        let renewed = self.take_new();
+        let renewed = self.reload();
         self.fault.store(renewed.as_ref().err().map(|error| Arc::new(error.to_string())));
         renewed
     }
 
-    fn take_new(&self) -> Result<bool, TlsError> {
+    fn reload(&self) -> Result<bool, TlsError> {
         let (in_use, old) = (InUse::read(&self.settings)?, self.in_use.load());
         if in_use.peers == old.peers && in_use.callers == old.callers {
             return Ok(false);
         }
         let configs = self.peers.configs(&in_use.peers)?;
-        in_use.judge(UnixTime::now()).map_err(Unfit::into_error)?;
+        in_use.validate(UnixTime::now()).map_err(Untrusted::into_error)?;
         let caller = caller_config(&in_use.callers)?;
         self.peers.replace(configs);
         self.callers.replace(caller);
@@ -168,50 +167,54 @@ impl NodeTls {
     /// When the authority ends that signed it. Nodes don't check that, but gateways that use
     /// OpenSSL refuse all nodes from then on.
     pub fn authority_expiry(&self) -> Option<Expiry> {
-        self.in_use.load().authority.clone()
+        self.in_use.load().ca.clone()
     }
 }
 
 /// Why nobody would trust a certificate.
-enum Unfit {
+enum Untrusted {
     /// It has ended, or hasn't begun.
-    Time(TlsError),
+    Validity(TlsError),
     /// It will never do.
-    Always(TlsError),
+    Permanent(TlsError),
 }
 
-impl Unfit {
+impl Untrusted {
     fn into_error(self) -> TlsError {
         match self {
-            Self::Time(error) | Self::Always(error) => error,
+            Self::Validity(error) | Self::Permanent(error) => error,
         }
     }
 }
 
 /// Judges a node's certificate as the others do, both when they call it and when it calls them.
-fn judge(material: &Material, at: UnixTime) -> Result<(), Unfit> {
-    let verified =
-        material.roots().and_then(|roots| verify(material, roots, at)).map_err(Unfit::Always)?;
+fn validate_certificate(material: &Material, at: UnixTime) -> Result<(), Untrusted> {
+    let verified = material
+        .roots()
+        .and_then(|roots| verify(material, roots, at))
+        .map_err(Untrusted::Permanent)?;
     verified.map_err(|error| {
         use CertificateError::{
             BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
         };
         match error {
             rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }) => {
-                Unfit::Time(material.unfit("the certificate or its CA has expired"))
-            }
-            rustls::Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => {
-                Unfit::Time(
-                    material.unfit(
-                        "the certificate is not valid yet, or this machine's clock is behind",
-                    ),
+                Untrusted::Validity(
+                    material.certificate_error("the certificate or its CA has expired"),
                 )
             }
+            rustls::Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => {
+                Untrusted::Validity(material.certificate_error(
+                    "the certificate is not valid yet, or this machine's clock is behind",
+                ))
+            }
             // Authorities of one name are told apart by what they sign.
-            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => Unfit::Always(
-                material.unfit("the certificate is not signed by a CA that this node trusts"),
-            ),
-            other => Unfit::Always(material.unfit(other.to_string())),
+            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
+                Untrusted::Permanent(material.certificate_error(
+                    "the certificate is not signed by a CA that this node trusts",
+                ))
+            }
+            other => Untrusted::Permanent(material.certificate_error(other.to_string())),
         }
     })
 }
@@ -222,12 +225,12 @@ fn verify(
     roots: RootCertStore,
     at: UnixTime,
 ) -> Result<Result<(), rustls::Error>, TlsError> {
-    let (roots, own) = (Arc::new(roots), material.own()?);
-    let calling = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
+    let (roots, own) = (Arc::new(roots), material.leaf()?);
+    let client_verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
         .build()
         .map_err(|error| TlsError::Setup(error.to_string()))?;
     Ok(verify_as_server(own, material, &roots, at)
-        .and_then(|()| calling.verify_client_cert(own, intermediates(material), at))
+        .and_then(|()| client_verifier.verify_client_cert(own, intermediates(material), at))
         .map(drop))
 }
 
@@ -249,11 +252,11 @@ fn intermediates(material: &Material) -> &[CertificateDer<'static>] {
 
 /// When a certificate ends, in seconds since 1970; none if it can't be read.
 pub fn end(der: &[u8]) -> Option<u64> {
-    term(der).map(|(end, _begin)| end)
+    validity_period(der).map(|(end, _begin)| end)
 }
 
 /// When a certificate ends, and when it began.
-fn term(der: &[u8]) -> Option<(u64, u64)> {
+fn validity_period(der: &[u8]) -> Option<(u64, u64)> {
     let (_, certificate) = X509Certificate::from_der(der).ok()?;
     let validity = certificate.validity();
     let end = u64::try_from(validity.not_after.timestamp()).ok()?;
@@ -278,7 +281,7 @@ impl Expiry {
     }
 
     fn earliest(file: &Path, certificates: &[CertificateDer<'_>]) -> Result<Self, TlsError> {
-        let first = certificates.iter().map(|der| term(der)).min().flatten();
+        let first = certificates.iter().map(|der| validity_period(der)).min().flatten();
         let (at_s, from_s) = first.ok_or_else(|| TlsError::File {
             path: file.to_owned(),
             cause: "cannot parse a certificate in this file".to_owned(),
@@ -294,12 +297,12 @@ impl Expiry {
 
     /// Seconds until it ends; 0 if it has.
     pub fn seconds_left(&self, now: SystemTime) -> u64 {
-        self.at_s.saturating_sub(seconds(now))
+        self.at_s.saturating_sub(unix_seconds(now))
     }
 
     /// Whether it has ended.
     pub fn is_over(&self, now: SystemTime) -> bool {
-        self.at_s < seconds(now)
+        self.at_s < unix_seconds(now)
     }
 
     /// Whether a program that replaces certificates would have replaced it by now. Such programs do
@@ -311,7 +314,7 @@ impl Expiry {
     /// Says that it ends within [`NOTICE`], or has ended; none as long as there is time.
     pub fn notice(&self, now: SystemTime) -> Option<String> {
         let (file, day) = (self.file.display(), self.day());
-        let Some(left) = self.at_s.checked_sub(seconds(now)) else {
+        let Some(left) = self.at_s.checked_sub(unix_seconds(now)) else {
             return Some(format!("`{file}` expired on {day}"));
         };
         let days = match left / (24 * 3600) {
@@ -323,7 +326,7 @@ impl Expiry {
     }
 }
 
-fn seconds(time: SystemTime) -> u64 {
+fn unix_seconds(time: SystemTime) -> u64 {
     time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 

@@ -34,7 +34,7 @@ use crate::net::{BoxIo, Listener};
 use crate::preface::{self, Accepted, ClientHello, MAGIC, Refusal, RefusalCode, ServerHello};
 use crate::renewal::end;
 use crate::tls::ServerTls;
-use crate::transport::{AnswerWriter, MessageMemory, SecureIo, ServerTransport};
+use crate::transport::{MessageMemory, ResponseEncoder, SecureIo, ServerTransport};
 
 /// Limits of one server.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -113,7 +113,7 @@ pub trait Handler<I>: Send + Sync + 'static {
     fn serve(&self, connection: Connection<I>, admitted: Self::Admitted) -> BoxFuture<'static, ()>;
 }
 
-fn count(counter: &AtomicU64) {
+fn increment(counter: &AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }
 
@@ -168,14 +168,14 @@ impl<I> Connection<I> {
         S::Resp: Serialize,
     {
         let Self { hello, from, io, limits, stop, memory, should_yield, .. } = self;
-        let writer = AnswerWriter { memory: memory.clone(), format: (&hello).into() };
+        let encoder = ResponseEncoder { memory: memory.clone(), format: (&hello).into() };
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
-        let borne = limits.in_flight_max.saturating_mul(2).max(1);
+        let request_limit = limits.in_flight_max.saturating_mul(2).max(1);
         // Room for the answer of every request that is let in: no handler waits for another's to be
         // written.
-        let config = tarpc::server::Config { pending_response_buffer: borne };
+        let config = tarpc::server::Config { pending_response_buffer: request_limit };
         let requests =
-            BaseChannel::new(config, transport).max_concurrent_requests(borne).requests();
+            BaseChannel::new(config, transport).max_concurrent_requests(request_limit).requests();
         let readable = requests
             .take_while(|request| {
                 if let Err(error) = request {
@@ -194,18 +194,19 @@ impl<I> Connection<I> {
         // Not limited here: a stream that isn't polled neither writes answers nor notices
         // cancellations. The channel refuses what is above its limit instead.
         let work = readable.for_each_concurrent(None, |request| {
-            let (request_id, serve, writer) = (request.get().id, serve.clone(), &writer);
+            let (request_id, serve, encoder) = (request.get().id, serve.clone(), &encoder);
             request.execute(tarpc::server::serve(async move |context, message| {
-                writer.write(&Response { request_id, message: serve.serve(context, message).await })
+                encoder
+                    .encode(&Response { request_id, message: serve.serve(context, message).await })
             }))
         });
-        let over = async {
+        let grace_expired = async {
             stop.cancelled().await;
             sleep(limits.grace).await;
         };
         tokio::select! {
             () = work => {}
-            () = over => debug!(
+            () = grace_expired => debug!(
                 service = hello.service,
                 from,
                 "connection closed: shutdown grace period expired"
@@ -230,7 +231,7 @@ pub async fn serve_connections<T, H>(
     listener: Box<dyn Listener>,
     tls: Arc<T>,
     limits: Limits,
-    us: NodeName,
+    name: NodeName,
     handler: Arc<H>,
     stats: Arc<Stats>,
     stop: CancellationToken,
@@ -240,7 +241,7 @@ pub async fn serve_connections<T, H>(
 {
     let server = Arc::new(Server {
         tls,
-        us,
+        name,
         handler,
         stats,
         connections: Arc::new(Semaphore::new(limits.connections_max.min(Semaphore::MAX_PERMITS))),
@@ -256,7 +257,7 @@ pub async fn serve_connections<T, H>(
 
 struct Server<T, H> {
     tls: Arc<T>,
-    us: NodeName,
+    name: NodeName,
     handler: Arc<H>,
     stats: Arc<Stats>,
     connections: Arc<Semaphore>,
@@ -275,21 +276,21 @@ where
 {
     /// One connection from its first byte to its last.
     async fn serve(self: Arc<Self>, accept::Accepted { io, from, pending }: accept::Accepted) {
-        let greeted = tokio::select! {
-            greeted = self.greet(io, from.clone()) => greeted,
+        let result = tokio::select! {
+            result = self.handshake(io, from.clone()) => result,
             () = self.stop.cancelled() => Err(io::Error::other("the node is shutting down")),
         };
         drop(pending);
-        let (connection, admitted, place) = match greeted {
-            Ok(Some(let_in)) => let_in,
+        let (connection, admitted, permit) = match result {
+            Ok(Some(admission)) => admission,
             Ok(None) => return,
             Err(error) => {
-                count(&self.stats.failed_total);
+                increment(&self.stats.failed_total);
                 debug!(from, %error, "connection handshake failed");
                 return;
             }
         };
-        count(&self.stats.accepted_total);
+        increment(&self.stats.accepted_total);
         let _open = GaugeGuard::new(&self.stats.connections);
         debug!(
             service = connection.hello.service,
@@ -300,25 +301,25 @@ where
         );
         self.handler.serve(connection, admitted).await;
 
-        drop(place);
+        drop(permit);
     }
 
     /// TLS and preface. None when it was refused, and told so.
-    async fn greet(
+    async fn handshake(
         &self,
         io: BoxIo,
         from: String,
     ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
-        let late = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
+        let timed_out = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
         let handshake = self.stats.auth_log.observe_handshake(&from, handshake);
         let handshaken = timeout(self.limits.handshake_timeout, handshake)
             .await
-            .map_err(|_| late("TLS handshake timed out"))?;
+            .map_err(|_| timed_out("TLS handshake timed out"))?;
         let io = TlsStream::from(handshaken?);
         timeout(self.limits.preface_timeout, self.preface(io, from))
             .await
-            .map_err(|_| late("protocol handshake timed out"))?
+            .map_err(|_| timed_out("protocol handshake timed out"))?
     }
 
     async fn preface(
@@ -329,11 +330,11 @@ where
         let asked = match preface::receive::<ClientHello>(&mut io).await {
             Ok(hello) => {
                 let chain = io.get_ref().1.peer_certificates();
-                self.judge(&io, &hello)
+                self.admit(&io, &hello)
                     .inspect_err(|why| {
                         self.stats.auth_log.record_refusal(&from, chain, &hello, why)
                     })
-                    .map(|judged| (hello, judged))
+                    .map(|admitted| (hello, admitted))
             }
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
                 Err(Refusal::new(RefusalCode::PREFACE, error.to_string()))
@@ -341,7 +342,7 @@ where
             Err(error) => return Err(error),
         };
         match asked {
-            Ok((hello, (protocol, who, admitted, place))) => {
+            Ok((hello, (protocol, who, admitted, permit))) => {
                 preface::send(&mut io, &ServerHello::Accepted(self.accepted(protocol))).await?;
                 let (limits, stop) = (self.limits.clone(), self.stop.child_token());
                 Ok(Some((
@@ -357,11 +358,11 @@ where
                         limits,
                     },
                     admitted,
-                    place,
+                    permit,
                 )))
             }
             Err(refusal) => {
-                count(&self.stats.refused_total);
+                increment(&self.stats.refused_total);
                 // Anyone can cause a refusal, so those that need attention are logged at a limited
                 // rate: by the authentication log, or for an incompatible peer by the handler.
                 debug!(from, code = %refusal.code, reason = refusal.message, "connection refused");
@@ -374,7 +375,7 @@ where
 
     /// Who it is and whether it may; the last thing taken is a place, so that a stranger never
     /// holds one.
-    fn judge(
+    fn admit(
         &self,
         io: &SecureIo,
         hello: &ClientHello,
@@ -386,14 +387,14 @@ where
             return Err(Refusal::unknown_service(&hello.service, services));
         }
         let admitted = self.handler.admit(hello, &who)?;
-        let place = self.connections.clone().try_acquire_owned().map_err(|_| {
-            let told = format!(
+        let permit = self.connections.clone().try_acquire_owned().map_err(|_| {
+            let message = format!(
                 "the node has reached its limit of {} connections: try another node",
                 self.limits.connections_max
             );
-            Refusal::new(RefusalCode::BUSY, told)
+            Refusal::new(RefusalCode::BUSY, message)
         })?;
-        Ok((protocol, who, admitted, place))
+        Ok((protocol, who, admitted, permit))
     }
 
     fn accepted(&self, protocol: u16) -> Accepted {
@@ -401,13 +402,13 @@ where
         Accepted {
             magic: MAGIC.to_owned(),
             protocol,
-            node: self.us.node,
+            node: self.name.node,
             stale_after_ms: self.handler.stale_after_ms(),
-            cluster: self.us.cluster.clone(),
-            version: self.us.version.clone(),
+            cluster: self.name.cluster.clone(),
+            version: self.name.version.clone(),
             in_flight_max: u32::try_from(self.limits.in_flight_max).unwrap_or(u32::MAX),
             rules: versions.map_or(RULES, PeerVersions::rules),
-            folder: self.us.folder.clone(),
+            folder: self.name.folder.clone(),
             versions,
         }
     }

@@ -35,7 +35,8 @@ impl Signed {
         let key = provider.key_provider.load_private_key(material.key.clone_key())?;
         let signer =
             key.choose_scheme(&provider.signature_verification_algorithms.supported_schemes());
-        let signer = signer.ok_or_else(|| material.unfit("its key cannot sign messages"))?;
+        let signer =
+            signer.ok_or_else(|| material.certificate_error("its key cannot sign messages"))?;
         let signature = signer.sign(&[PREFIX, &message].concat())?.into();
         let chain = material.chain.iter().map(|it| it.to_vec().into()).collect();
         Ok(Self { message: message.into(), signature, chain })
@@ -72,22 +73,25 @@ impl Signed {
     ) -> Result<(), TlsError> {
         let invalid = |cause: &str| TlsError::Setup(cause.to_owned());
         let chain = Vec::from_iter(self.chain.iter().map(|it| CertificateDer::from(&it[..])));
-        let (own, between) = chain.split_first().ok_or_else(|| invalid("it has no certificate"))?;
+        let (leaf, intermediates) =
+            chain.split_first().ok_or_else(|| invalid("it has no certificate"))?;
         let roots = roots_of(ca, read_certificates(ca)?)?;
         let algorithms = provider().signature_verification_algorithms.all;
         let at = UnixTime::since_unix_epoch(Duration::from_millis(at.0));
         verify_server_cert_signed_by_trust_anchor(
-            &ParsedCertificate::try_from(own)?,
+            &ParsedCertificate::try_from(leaf)?,
             &roots,
-            between,
+            intermediates,
             at,
             algorithms,
         )?;
-        PeerNames::new(cluster, peer_name)?.certified(own).map_err(|it| invalid(&it.message))?;
+        PeerNames::new(cluster, peer_name)?.certified(leaf).map_err(|it| invalid(&it.message))?;
 
         let message = [PREFIX, &self.message].concat();
-        let is_valid = EndEntityCert::try_from(own).is_ok_and(|own| {
-            algorithms.iter().any(|it| own.verify_signature(*it, &message, &self.signature).is_ok())
+        let is_valid = EndEntityCert::try_from(leaf).is_ok_and(|leaf| {
+            algorithms
+                .iter()
+                .any(|it| leaf.verify_signature(*it, &message, &self.signature).is_ok())
         });
         if is_valid { Ok(()) } else { Err(invalid("the signature does not match")) }
     }

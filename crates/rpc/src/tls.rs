@@ -109,7 +109,7 @@ pub trait ServerTls: Send + Sync + 'static {
 pub struct PeerTls {
     names: PeerNames,
     node: u64,
-    now: ArcSwap<PeerConfigs>,
+    current: ArcSwap<PeerConfigs>,
 }
 
 pub(crate) struct PeerConfigs {
@@ -136,8 +136,8 @@ impl PeerTls {
         names: PeerNames,
         node: u64,
     ) -> Result<Self, TlsError> {
-        let now = ArcSwap::from_pointee(peer_configs(material, &names, node)?);
-        Ok(Self { names, node, now })
+        let current = ArcSwap::from_pointee(peer_configs(material, &names, node)?);
+        Ok(Self { names, node, current })
     }
 
     /// The same node with other files, for [`PeerTls::replace`].
@@ -151,12 +151,12 @@ impl PeerTls {
 
     /// Whether the certificate in use is valid for any node of the cluster.
     pub fn is_shared(&self) -> bool {
-        self.now.load().is_shared
+        self.current.load().is_shared
     }
 
     /// Connections from here on use these.
     pub(crate) fn replace(&self, configs: PeerConfigs) {
-        self.now.store(Arc::new(configs));
+        self.current.store(Arc::new(configs));
     }
 
     /// The id of the node whose it is.
@@ -166,7 +166,7 @@ impl PeerTls {
 
     /// The configuration for the next connection to another node.
     pub fn client_config(&self) -> Arc<ClientConfig> {
-        self.now.load().client.clone()
+        self.current.load().client.clone()
     }
 
     /// The name under which a node is addressed. A shared certificate is accepted for any node, so
@@ -180,7 +180,7 @@ impl ServerTls for PeerTls {
     type Identity = PeerIdentity;
 
     fn server_config(&self) -> Arc<ServerConfig> {
-        self.now.load().server.clone()
+        self.current.load().server.clone()
     }
 
     fn identify(
@@ -197,18 +197,19 @@ fn peer_configs(
     names: &PeerNames,
     node: u64,
 ) -> Result<PeerConfigs, TlsError> {
-    let certified =
-        names.certified(material.own()?).map_err(|refusal| material.unfit(refusal.message))?;
+    let certified = names
+        .certified(material.leaf()?)
+        .map_err(|refusal| material.certificate_error(refusal.message))?;
     match certified {
         Certified::Node(id) if node == NO_ID => {
-            return Err(material.unfit(format!(
+            return Err(material.certificate_error(format!(
                 "the certificate is only for node {id}, but a node that has a `name` and no data \
                  may get any ID: use a certificate from `bailiwick-node certs --shared`, or set \
                  `node = {id}` instead of `name`"
             )));
         }
         Certified::Node(id) if id != node => {
-            return Err(material.unfit(format!(
+            return Err(material.certificate_error(format!(
                 "the certificate is for `{}`, but this node is `{}`",
                 node_dns_name(id, &names.cluster),
                 node_dns_name(node, &names.cluster)
@@ -224,7 +225,7 @@ fn peer_configs(
         .with_protocol_versions(PEER_VERSIONS)?
         .with_client_cert_verifier(remember_rejected(verifier))
         .with_single_cert(material.chain.clone(), material.key.clone_key())
-        .map_err(|e| material.unpaired(&e))?;
+        .map_err(|e| material.key_error(&e))?;
     let inner = WebPkiServerVerifier::builder_with_provider(roots, provider())
         .build()
         .map_err(|e| TlsError::Setup(e.to_string()))?;
@@ -233,7 +234,7 @@ fn peer_configs(
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(PeerVerifier { names: names.clone(), inner }))
         .with_client_auth_cert(material.chain.clone(), material.key.clone_key())
-        .map_err(|e| material.unpaired(&e))?;
+        .map_err(|e| material.key_error(&e))?;
     Ok(PeerConfigs {
         server: without_resumption(server),
         client: client_without_resumption(client),
@@ -243,7 +244,7 @@ fn peer_configs(
 
 /// TLS of the listeners for callers: the node proves itself, the caller may.
 pub struct CallerTls {
-    now: ArcSwap<ServerConfig>,
+    current: ArcSwap<ServerConfig>,
 }
 
 impl fmt::Debug for CallerTls {
@@ -259,7 +260,7 @@ impl CallerTls {
     }
 
     pub(crate) fn from_material(material: &Material) -> Result<Self, TlsError> {
-        Ok(Self { now: ArcSwap::new(caller_config(material)?) })
+        Ok(Self { current: ArcSwap::new(caller_config(material)?) })
     }
 
     /// Gives new connections the certificates of `other`.
@@ -270,7 +271,7 @@ impl CallerTls {
 
     /// Connections from here on use this.
     pub(crate) fn replace(&self, config: Arc<ServerConfig>) {
-        self.now.store(config);
+        self.current.store(config);
     }
 }
 
@@ -278,7 +279,7 @@ impl ServerTls for CallerTls {
     type Identity = CallerIdentity;
 
     fn server_config(&self) -> Arc<ServerConfig> {
-        self.now.load_full()
+        self.current.load_full()
     }
 
     fn identify(
@@ -300,7 +301,7 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
         .with_protocol_versions(CALLER_VERSIONS)?
         .with_client_cert_verifier(remember_rejected(verifier))
         .with_single_cert(material.chain.clone(), material.key.clone_key())
-        .map_err(|e| material.unpaired(&e))?;
+        .map_err(|e| material.key_error(&e))?;
     Ok(without_resumption(config))
 }
 
@@ -325,18 +326,18 @@ pub fn caller_client_config(
 
 /// Reads a certificate that is to let a caller in, and checks it as nodes do that trust `ca`.
 pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'static>, TlsError> {
-    let bad = |cause: String| TlsError::File { path: file.to_owned(), cause };
+    let file_error = |cause: String| TlsError::File { path: file.to_owned(), cause };
     let chain = read_certificates(file)?;
-    let Some((own, between)) = chain.split_first() else {
-        return Err(bad("the file contains no certificate".to_owned()));
+    let Some((own, intermediates)) = chain.split_first() else {
+        return Err(file_error("the file contains no certificate".to_owned()));
     };
     let roots = Arc::new(roots_of(ca, read_certificates(ca)?)?);
     let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
         .build()
         .map_err(|e| TlsError::Setup(e.to_string()))?;
-    match verifier.verify_client_cert(own, between, UnixTime::now()) {
+    match verifier.verify_client_cert(own, intermediates, UnixTime::now()) {
         Ok(_verified) => Ok(own.clone()),
-        Err(error) => Err(bad(format!(
+        Err(error) => Err(file_error(format!(
             "the certificate fails verification against the CAs in `{}` ({error}): create a valid \
              one with `bailiwick-node certs --dir DIR --operator NAME`",
             ca.display()
@@ -411,17 +412,17 @@ impl Material {
         roots_of(&self.files.ca, self.ca.clone())
     }
 
-    pub(crate) fn own(&self) -> Result<&CertificateDer<'static>, TlsError> {
-        self.chain.first().ok_or_else(|| self.unfit("the file contains no certificate"))
+    pub(crate) fn leaf(&self) -> Result<&CertificateDer<'static>, TlsError> {
+        self.chain.first().ok_or_else(|| self.certificate_error("the file contains no certificate"))
     }
 
     /// The node's certificate can't be used.
-    pub(crate) fn unfit(&self, cause: impl Into<String>) -> TlsError {
+    pub(crate) fn certificate_error(&self, cause: impl Into<String>) -> TlsError {
         TlsError::File { path: self.files.own.certificate.clone(), cause: cause.into() }
     }
 
     /// The certificate and the key don't belong together, or the key can't be used.
-    fn unpaired(&self, error: &rustls::Error) -> TlsError {
+    fn key_error(&self, error: &rustls::Error) -> TlsError {
         let cause = match error {
             rustls::Error::InconsistentKeys(_) => {
                 format!(
@@ -451,13 +452,13 @@ pub(crate) fn roots_of(
 
 /// The certificates of a PEM file, at least one.
 pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let bad = |cause: String| TlsError::File { path: path.to_owned(), cause };
-    let text = bailiwick_text::read_keys(path).map_err(|e| bad(e.to_string()))?;
+    let file_error = |cause: String| TlsError::File { path: path.to_owned(), cause };
+    let text = bailiwick_text::read_keys(path).map_err(|e| file_error(e.to_string()))?;
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
-    let found = found.map_err(|e| bad(e.to_string()))?;
+    let found = found.map_err(|e| file_error(e.to_string()))?;
     if found.is_empty() {
-        return Err(bad(
-            "the file contains no certificate: expected a PEM `CERTIFICATE` section".to_owned()
+        return Err(file_error(
+            "the file contains no certificate: expected a PEM `CERTIFICATE` section".to_owned(),
         ));
     }
     Ok(found)
@@ -467,9 +468,10 @@ fn read_pair(
     files: &KeyFiles,
 ) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), TlsError> {
     let chain = read_certificates(&files.certificate)?;
-    let bad = |cause: String| TlsError::File { path: files.key.clone(), cause };
-    let text = bailiwick_text::read_keys(&files.key).map_err(|e| bad(e.to_string()))?;
-    let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|e| bad(e.to_string()))?;
+    let file_error = |cause: String| TlsError::File { path: files.key.clone(), cause };
+    let text = bailiwick_text::read_keys(&files.key).map_err(|e| file_error(e.to_string()))?;
+    let key =
+        PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|e| file_error(e.to_string()))?;
     Ok((chain, key))
 }
 

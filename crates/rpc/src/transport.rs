@@ -77,15 +77,15 @@ pub struct Answer {
 
 /// Writes the answers of a connection.
 #[derive(Clone)]
-pub(crate) struct AnswerWriter {
+pub(crate) struct ResponseEncoder {
     /// Without it, answers take what they like.
     pub memory: Option<MessageMemory>,
     pub format: ReplyFormat,
 }
 
-impl AnswerWriter {
+impl ResponseEncoder {
     /// An answer in bytes. Fails if those before it, which wait to be sent, leave it no memory.
-    pub fn write<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
+    pub fn encode<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
         let written = encode_response(response, self.format).and_then(|bytes| {
             let memory = self
                 .memory
@@ -105,13 +105,13 @@ pub struct ServerTransport<Req> {
     frames: Framed<SecureIo, BoundedFrames>,
     memory: Option<MessageMemory>,
     /// A large message that is being read. No other is taken in meanwhile.
-    reading: Option<JoinHandle<Result<Incoming<Req>, CodecError>>>,
+    decoding: Option<JoinHandle<Result<Incoming<Req>, CodecError>>>,
     /// Reservation of answers that aren't sent yet.
     unsent: Reservation,
     /// Answers of our own that wait for space in the socket; no more is read while it is full.
     refusals: VecDeque<Bytes>,
     stop: Pin<Box<WaitForCancellationFutureOwned>>,
-    idle: Idle,
+    idle: IdleTimer,
     requests: PhantomData<fn() -> Req>,
 }
 
@@ -130,17 +130,17 @@ impl<Req> ServerTransport<Req> {
                 BoundedFrames {
                     frames: frames(),
                     memory: memory.clone(),
-                    held: None,
-                    begun: false,
+                    reservation: None,
+                    has_read_length: false,
                 },
             ),
             memory,
 
-            reading: None,
+            decoding: None,
             unsent: Vec::new(),
             refusals: VecDeque::new(),
             stop: Box::pin(stop.cancelled_owned()),
-            idle: Idle::new(idle_max),
+            idle: IdleTimer::new(idle_max),
             requests: PhantomData,
         }
     }
@@ -178,9 +178,9 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
             if self.stop.as_mut().poll(cx).is_ready() {
                 return Poll::Ready(None);
             }
-            let incoming = if let Some(reading) = &mut self.reading {
-                let read = ready!(reading.poll_unpin(cx));
-                self.reading = None;
+            let incoming = if let Some(decoding) = &mut self.decoding {
+                let read = ready!(decoding.poll_unpin(cx));
+                self.decoding = None;
                 read??
             } else {
                 let Poll::Ready(read) = self.frames.poll_next_unpin(cx) else {
@@ -188,12 +188,12 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
                 };
                 let Some(bytes) = read.transpose()? else { return Poll::Ready(None) };
                 self.idle.touch();
-                if let (Some(held), Some(memory)) =
-                    (self.frames.codec_mut().held.take(), &self.memory)
+                if let (Some(reservation), Some(memory)) =
+                    (self.frames.codec_mut().reservation.take(), &self.memory)
                 {
-                    self.reading = Some(memory.decoder.spawn_blocking(move || {
+                    self.decoding = Some(memory.decoder.spawn_blocking(move || {
                         let read = decode_request(&bytes);
-                        drop(held);
+                        drop(reservation);
                         read
                     }));
                     continue;
@@ -253,9 +253,9 @@ impl<Req> Sink<Response<Answer>> for ServerTransport<Req> {
 struct BoundedFrames {
     frames: LengthDelimitedCodec,
     memory: Option<MessageMemory>,
-    held: Option<Reservation>,
+    reservation: Option<Reservation>,
     /// Whether the length of the present frame has been read.
-    begun: bool,
+    has_read_length: bool,
 }
 
 impl Decoder for BoundedFrames {
@@ -263,15 +263,17 @@ impl Decoder for BoundedFrames {
     type Error = io::Error;
 
     fn decode(&mut self, bytes: &mut BytesMut) -> io::Result<Option<BytesMut>> {
-        if let (false, Some(memory), Some(length)) = (self.begun, &self.memory, bytes.first_chunk())
+        if let (false, Some(memory), Some(length)) =
+            (self.has_read_length, &self.memory, bytes.first_chunk())
         {
             let length = u32::from_be_bytes(*length) as usize;
-            self.held = (length >= LARGE_BYTES).then(|| memory.reserve(length)).transpose()?;
-            self.begun = true;
+            self.reservation =
+                (length >= LARGE_BYTES).then(|| memory.reserve(length)).transpose()?;
+            self.has_read_length = true;
         }
         let frame = self.frames.decode(bytes)?;
         if frame.is_some() {
-            self.begun = false;
+            self.has_read_length = false;
         }
         Ok(frame)
     }
@@ -286,27 +288,27 @@ impl Encoder<Bytes> for BoundedFrames {
 }
 
 /// Notes when something moved last. The timer is set again only when it fires, not at each message.
-struct Idle {
+struct IdleTimer {
     max: Duration,
-    moved: Instant,
+    last_activity: Instant,
     timer: Pin<Box<Sleep>>,
 }
 
-impl Idle {
+impl IdleTimer {
     fn new(max: Duration) -> Self {
-        let moved = Instant::now();
-        Self { max, moved, timer: Box::pin(tokio::time::sleep_until(moved + max)) }
+        let last_activity = Instant::now();
+        Self { max, last_activity, timer: Box::pin(tokio::time::sleep_until(last_activity + max)) }
     }
 
     fn touch(&mut self) {
-        self.moved = Instant::now();
+        self.last_activity = Instant::now();
     }
 
     /// Ready once nothing has moved for long enough.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Error> {
         loop {
             ready!(self.timer.as_mut().poll(cx));
-            let due = self.moved + self.max;
+            let due = self.last_activity + self.max;
             if due <= Instant::now() {
                 return Poll::Ready(io::Error::new(
                     io::ErrorKind::TimedOut,

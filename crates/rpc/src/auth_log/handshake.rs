@@ -79,29 +79,29 @@ impl ClientCertVerifier for Remembering {
 
     fn verify_client_cert(
         &self,
-        own: &CertificateDer<'_>,
+        leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.0.verify_client_cert(own, intermediates, now).inspect_err(|_| remember(own))
+        self.0.verify_client_cert(leaf, intermediates, now).inspect_err(|_| remember(leaf))
     }
 
     fn verify_tls12_signature(
         &self,
         message: &[u8],
-        own: &CertificateDer<'_>,
+        leaf: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.verify_tls12_signature(message, own, signature).inspect_err(|_| remember(own))
+        self.0.verify_tls12_signature(message, leaf, signature).inspect_err(|_| remember(leaf))
     }
 
     fn verify_tls13_signature(
         &self,
         message: &[u8],
-        own: &CertificateDer<'_>,
+        leaf: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.verify_tls13_signature(message, own, signature).inspect_err(|_| remember(own))
+        self.0.verify_tls13_signature(message, leaf, signature).inspect_err(|_| remember(leaf))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
