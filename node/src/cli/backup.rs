@@ -120,7 +120,7 @@ pub fn run(verb: &BackupVerb) -> Result<(), BoxError> {
 /// Forms a single-node cluster. Unless `confirm` is the cluster's name, only describes what would
 /// happen.
 pub fn force_new_cluster(target: &Target, confirm: Option<&str>) -> Result<String, BoxError> {
-    block_on(survivor::force(&target.config()?, confirm, target.operator.as_deref()))
+    block_on(survivor::force_new_cluster(&target.config()?, confirm, target.operator.as_deref()))
 }
 
 fn block_on<T>(work: impl Future<Output = Result<T, BoxError>>) -> Result<T, BoxError> {

@@ -63,7 +63,7 @@ struct Job {
     /// The backup covers the log up to here at least.
     index: u64,
     result: watch::Receiver<Option<Result<OpenBackup, ApiError>>>,
-    asked_at: Instant,
+    requested_at: Instant,
 }
 
 impl Job {
@@ -114,7 +114,9 @@ impl Backups {
         loop {
             ticks.tick().await;
             self.downloads.lock().expire_idle();
-            self.job.lock().take_if(|job| job.is_done() && job.asked_at.elapsed() >= IDLE_TIMEOUT);
+            self.job
+                .lock()
+                .take_if(|job| job.is_done() && job.requested_at.elapsed() >= IDLE_TIMEOUT);
         }
     }
 
@@ -222,7 +224,7 @@ impl Backups {
         let mut current = self.job.lock();
         current.take_if(|job| job.index < index && job.is_done());
         if let Some(job) = &mut *current {
-            job.asked_at = Instant::now();
+            job.requested_at = Instant::now();
             return Ok(job.clone());
         }
         let snapshot_bytes = self.storage.snapshot().map_or(0, |file| file.len());
@@ -231,7 +233,7 @@ impl Backups {
         let index = self.views.load().applied_index().unwrap_or(0);
         let ((sender, result), storage) = (watch::channel(None), self.storage.clone());
         tokio::spawn(async move { sender.send_replace(Some(create(&storage).await)) });
-        Ok(current.insert(Job { index, result, asked_at: Instant::now() }).clone())
+        Ok(current.insert(Job { index, result, requested_at: Instant::now() }).clone())
     }
 
     fn ensure_disk_space(&self, last_bytes: u64) -> Result<(), ApiError> {

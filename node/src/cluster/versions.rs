@@ -57,7 +57,8 @@ pub async fn report(consensus: &Consensus, views: &Views) -> VersionReport {
         .filter(|(id, _)| **id != consensus.id)
         .map(|(id, node)| (*id, node.peer.clone()))
         .collect();
-    let mut nodes = join_all(others.iter().map(|(id, peer)| ask(consensus, *id, peer))).await;
+    let mut nodes =
+        join_all(others.iter().map(|(id, peer)| request_version(consensus, *id, peer))).await;
     nodes.push(local(consensus.id, views));
     nodes.sort_by_key(|node| node.id);
     VersionReport { nodes }
@@ -80,7 +81,7 @@ pub async fn raised_beyond(views: &Views, supports: VersionRange) {
     std::future::pending().await
 }
 
-async fn ask(consensus: &Consensus, id: u64, peer: &str) -> MemberVersion {
+async fn request_version(consensus: &Consensus, id: u64, peer: &str) -> MemberVersion {
     let call = || {
         let ask = |client: PeerClient, ctx| async move {
             client.ask(ctx, TOPIC.to_owned(), Bytes::new()).await
@@ -92,10 +93,10 @@ async fn ask(consensus: &Consensus, id: u64, peer: &str) -> MemberVersion {
         Err(PeerError::Broken(_)) => call().await,
         reply => reply,
     };
-    interpret(id, reply.and_then(|reply| reply.map_err(PeerError::Fault)))
+    parse_reply(id, reply.and_then(|reply| reply.map_err(PeerError::Fault)))
 }
 
-fn interpret(id: u64, reply: Result<Bytes, PeerError>) -> MemberVersion {
+fn parse_reply(id: u64, reply: Result<Bytes, PeerError>) -> MemberVersion {
     let failed = |error| MemberVersion { id, error: Some(error), ..MemberVersion::default() };
     match reply.map(|bytes| wire::decode::<MemberVersion>(&bytes)) {
         Ok(Ok(member)) => MemberVersion { id, ..member },
@@ -125,10 +126,10 @@ mod tests {
     #[test]
     fn a_node_that_does_not_know_the_topic_is_old_rather_than_unreachable() {
         let fault = |code| Err(PeerError::Fault(PeerFault::new(code, "why")));
-        let old = interpret(3, fault(PeerFaultCode::MALFORMED));
+        let old = parse_reply(3, fault(PeerFaultCode::MALFORMED));
         assert_eq!((old.build, old.error), (Some(Build::UNVERSIONED), None));
         for reply in [fault(PeerFaultCode::NOT_MEMBER), Err(PeerError::Timeout), Ok(Bytes::new())] {
-            let silent = interpret(3, reply);
+            let silent = parse_reply(3, reply);
             assert!(silent.id == 3 && silent.build.is_none() && silent.error.is_some());
         }
     }

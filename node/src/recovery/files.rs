@@ -13,14 +13,14 @@ use openraft::storage::RaftLogStorage;
 
 use super::open::open_stopped;
 use super::verify::describe_redactions;
-use super::{Input, at, renew};
+use super::{Input, path_error, renew};
 use crate::error::BoxError;
 
 /// The buffer size for copying.
 const COPY_BYTES: usize = 4 * 1024 * 1024;
 
 /// Describes a state in one line.
-pub(super) fn describe(state: &State) -> String {
+pub(super) fn describe_state(state: &State) -> String {
     let cluster = state.cluster.as_ref().map_or("no cluster".to_owned(), |cluster| {
         format!("cluster `{}`, incarnation {}", cluster.id, cluster.incarnation)
     });
@@ -31,7 +31,7 @@ pub(super) fn describe(state: &State) -> String {
 pub fn verify(mut input: Input) -> Result<String, BoxError> {
     let (state, audit, sha256) = input.read(|_| Ok(()))?;
     let encryption = if input.is_encrypted() { " and encrypted" } else { "" };
-    let (state, redactions) = (describe(&state), describe_redactions(&audit));
+    let (state, redactions) = (describe_state(&state), describe_redactions(&audit));
     Ok(format!("{state}: the backup is valid{encryption}{redactions}\nsha256 {sha256}"))
 }
 
@@ -45,10 +45,10 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
         );
     }
     if file.is_dir() {
-        return Err(at(file, "this is a directory: specify a file name"));
+        return Err(path_error(file, "this is a directory: specify a file name"));
     }
     if !is_stdout && file.exists() {
-        return Err(at(
+        return Err(path_error(
             file,
             "the file already exists, and backups are never overwritten: choose another file name",
         ));
@@ -100,7 +100,7 @@ fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Resu
     let mut part = to.as_os_str().to_owned();
     part.push(".part");
     let part = Path::new(&part);
-    let fail = |error: io::Error| at(part, error);
+    let fail = |error: io::Error| path_error(part, error);
     let mut target = OpenOptions::new()
         .write(true)
         .create(true)
@@ -116,7 +116,7 @@ fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Resu
     target.sync_all().and_then(|()| std::fs::rename(part, to)).map_err(fail)?;
     // Sync the directory to make the rename durable.
     let dir = to.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| at(dir, error))
+    File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| path_error(dir, error))
 }
 
 fn copy(
@@ -125,7 +125,7 @@ fn copy(
     output: impl Write,
     name: &Path,
 ) -> Result<(), BoxError> {
-    let fail = |error: io::Error| at(name, format!("cannot write the backup: {error}"));
+    let fail = |error: io::Error| path_error(name, format!("cannot write the backup: {error}"));
     let mut writer = recipients.writer(output).map_err(fail)?;
     let mut offset = 0;
     while offset < from.len() {

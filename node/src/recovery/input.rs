@@ -34,7 +34,7 @@ impl Input {
             }
             ("standard input".to_owned(), Box::new(io::stdin()))
         } else {
-            let opened = File::open(file).map_err(|error| super::at(file, error))?;
+            let opened = File::open(file).map_err(|error| super::path_error(file, error))?;
             (format!("`{}`", file.display()), Box::new(opened))
         };
         let (plaintext, is_encrypted) = bailiwick_encryption::reader(source, identities)
@@ -74,7 +74,7 @@ impl Input {
         Ok((state, audit, hex::encode(hash.finalize())))
     }
 
-    fn explain(&self, error: &io::Error) -> BoxError {
+    fn explain_read_error(&self, error: &io::Error) -> BoxError {
         if self.is_encrypted && error.raw_os_error().is_none() {
             let name = &self.name;
             format!(
@@ -108,7 +108,7 @@ impl<F: FnMut(&[u8]) -> Result<(), Fault>> Read for Tee<'_, F> {
                 }
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return Err(error),
-            Err(error) => self.input.explain(&error),
+            Err(error) => self.input.explain_read_error(&error),
         };
         self.failure = Some(failure);
         Err(io::ErrorKind::Other.into())

@@ -49,6 +49,6 @@ fn refuse_diverged(data: &Path) -> Result<(), BoxError> {
 }
 
 /// Prefixes an error with the file that it is about.
-fn at(file: &Path, error: impl std::fmt::Display) -> BoxError {
+fn path_error(file: &Path, error: impl std::fmt::Display) -> BoxError {
     format!("`{}`: {error}", file.display()).into()
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rustix::process::{Uid, geteuid};
 
-use super::at;
+use super::path_error;
 use crate::error::BoxError;
 
 /// The suggested fix for an error that is caused by running as the wrong user.
@@ -24,7 +24,7 @@ fn check(path: &Path, user: Uid, owner_of: impl Fn(&Path) -> Option<u32>) -> Res
         Some((path, owner_of(path)?))
     });
     match existing {
-        Some((path, owner)) if owner != 0 && user.is_root() => Err(at(
+        Some((path, owner)) if owner != 0 && user.is_root() => Err(path_error(
             path,
             format!(
                 "owned by user {owner}, but new files would be owned by root: {RUN_AS_OWNER}; if \

@@ -12,7 +12,7 @@ use bailiwick_storage::{IdentityExpectation, Opened, PeerNode, Receiving, Storag
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 
 use super::renew::{Renewal, renew};
-use super::{Input, at, ensure_same_owner, files};
+use super::{Input, ensure_same_owner, files, path_error};
 use crate::config::{Config, InitialMember};
 use crate::error::BoxError;
 
@@ -27,7 +27,7 @@ const RUNTIME_PARTS: [&str; 2] = ["folders", "usage"];
 pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
     if data.join(STAGING_DIR).exists() {
         ensure_no_node_data(data)?;
-        return Err(at(
+        return Err(path_error(
             data,
             "a restore into this directory was interrupted: run `bailiwick-node backup restore` \
              again",
@@ -43,7 +43,7 @@ fn ensure_no_node_data(data: &Path) -> Result<(), BoxError> {
         let message = "this directory is left over from an interrupted restore, and the data \
             directory already contains a node's data: delete the leftover directory, then start \
             the node";
-        return Err(at(&data.join(STAGING_DIR), message));
+        return Err(path_error(&data.join(STAGING_DIR), message));
     }
     Ok(())
 }
@@ -54,7 +54,7 @@ pub async fn restore(
     config: &Config,
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
-    let config = &Config { node: first_node(config)?, ..config.clone() };
+    let config = &Config { node: bootstrap_node_id(config)?, ..config.clone() };
     let operator =
         operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
     let data = &config.data;
@@ -70,7 +70,7 @@ pub async fn restore(
             opened.storage.close();
             drop(opened);
             // If this fails too, the next restore removes the directory.
-            drop(remove(&staging));
+            drop(remove_if_exists(&staging));
             return Err(error);
         }
     };
@@ -88,14 +88,14 @@ pub async fn restore(
         Renewal { node: config.node, voters, retired: Vec::new(), operator, reason },
     )
     .await?;
-    let restored = files::describe(&opened.views.load().state);
+    let restored = files::describe_state(&opened.views.load().state);
     opened.storage.close();
     drop(opened);
     publish(data)?;
     let others: Vec<String> = config
         .initial_ids()
         .filter(|(id, _)| *id != config.node)
-        .map(|(id, member)| label(id, member))
+        .map(|(id, member)| member_label(id, member))
         .collect();
     let next = if others.is_empty() {
         "start this node".to_owned()
@@ -110,23 +110,23 @@ pub async fn restore(
 
 /// This node's ID in the new cluster. Fails unless this node is the one that forms the cluster. On
 /// any other node, the restored state would be stranded alongside a new, empty cluster.
-fn first_node(config: &Config) -> Result<u64, BoxError> {
+fn bootstrap_node_id(config: &Config) -> Result<u64, BoxError> {
     let (lowest, first) = config.first_member().ok_or("`initial_members` is empty")?;
     if config.own_member().is_some_and(|(id, _)| id == lowest) {
         return Ok(lowest);
     }
     let own = config
         .own_member()
-        .map_or_else(|| format!("node {}", config.node), |(id, member)| label(id, member));
+        .map_or_else(|| format!("node {}", config.node), |(id, member)| member_label(id, member));
     Err(format!(
         "run the restore on {}, which has the lowest ID in `initial_members` and bootstraps the \
          cluster; start {own} with an empty data directory",
-        label(lowest, first)
+        member_label(lowest, first)
     )
     .into())
 }
 
-fn label(id: u64, member: &InitialMember) -> String {
+fn member_label(id: u64, member: &InitialMember) -> String {
     member.name.as_ref().map_or_else(|| format!("node {id}"), |name| format!("`{name}`"))
 }
 
@@ -137,12 +137,12 @@ fn prepare_directory(data: &Path) -> Result<(), BoxError> {
         ensure_no_node_data(data)?;
         // Any parts alongside the staging directory were moved out of it.
         for part in PARTS.map(|part| data.join(part)).into_iter().chain([staging]) {
-            remove(&part).map_err(|error| at(&part, error))?;
+            remove_if_exists(&part).map_err(|error| path_error(&part, error))?;
         }
     }
     match PARTS.iter().chain(&RUNTIME_PARTS).map(|part| data.join(part)).find(|part| part.exists())
     {
-        Some(part) => Err(at(
+        Some(part) => Err(path_error(
             &part,
             "the data directory already contains a node's data, and a restore needs an empty one: \
              move the data away, or choose another directory with --data",
@@ -151,7 +151,7 @@ fn prepare_directory(data: &Path) -> Result<(), BoxError> {
     }
 }
 
-fn remove(path: &PathBuf) -> std::io::Result<()> {
+fn remove_if_exists(path: &PathBuf) -> std::io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => fs::remove_dir_all(path),
         Ok(_) => fs::remove_file(path),
@@ -170,7 +170,7 @@ async fn install(
     let mut receiving = Receiving::create(opened.storage.snapshot_folder())?;
     let (state, ..) = input.read(|chunk| receiving.write_chunk(receiving.len(), chunk))?;
     ensure_cluster(&state, cluster).map_err(|reason| format!("{}: {reason}", input.name()))?;
-    let installed = (files::describe(&state), state.revision);
+    let installed = (files::describe_state(&state), state.revision);
     drop(state);
     let snapshot = receiving.finish()?;
     let meta = snapshot.meta().clone();
@@ -199,13 +199,13 @@ fn publish(data: &Path) -> Result<(), BoxError> {
     let staging = data.join(STAGING_DIR);
     for part in PARTS {
         let (from, to) = (staging.join(part), data.join(part));
-        fs::rename(&from, &to).map_err(|error| at(&from, error))?;
+        fs::rename(&from, &to).map_err(|error| path_error(&from, error))?;
     }
     let sync = || fs::File::open(data).and_then(|dir| dir.sync_all());
     sync()
         .and_then(|()| fs::remove_dir_all(&staging))
         .and_then(|()| sync())
-        .map_err(|error| at(data, error))
+        .map_err(|error| path_error(data, error))
 }
 
 #[cfg(test)]

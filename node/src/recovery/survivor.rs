@@ -15,7 +15,7 @@ use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
 
 /// Forms the cluster. Unless `confirm` is the cluster's name, only describes what would happen.
-pub async fn force(
+pub async fn force_new_cluster(
     config: &Config,
     confirm: Option<&str>,
     operator: Option<&Path>,

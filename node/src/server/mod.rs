@@ -114,7 +114,7 @@ async fn run(
 
     // Before the storage is opened, so that a port in use does not cost a recovery.
     let listeners = Listeners::bind(&**host, &config).await?;
-    let data = Data::open(host.clone(), &config, moved).await?;
+    let data = DataDirectory::open(host.clone(), &config, moved).await?;
     let first_operator = first_operator(&config, &data)?;
     let (layers, (proposals_name, proposals)) =
         Layers::start(&**host, &config, &tls, data, pool, fixed_time).await?;
@@ -128,14 +128,14 @@ async fn run(
     let raft = &Handle::current();
     tasks.write_path.spawn(proposals_name, raft, proposals);
     for (name, task) in cluster.tasks(first_operator, hangup) {
-        tasks.duties.spawn(name, raft, task);
+        tasks.maintenance.spawn(name, raft, task);
     }
-    tasks.duties.spawn("watchdog", raft, watchdog.stopped());
+    tasks.maintenance.spawn("watchdog", raft, watchdog.stopped());
     let active = Config::clone(&config);
     let reloading =
         reload::run(host.clone(), reload_requests, active, service.clone(), pdp.clone());
-    tasks.duties.spawn("configuration", requests, reloading);
-    spawn_service_tasks(&mut tasks.duties, requests, service, pdp);
+    tasks.maintenance.spawn("configuration", requests, reloading);
+    spawn_service_tasks(&mut tasks.maintenance, requests, service, pdp);
 
     layers.serve_peers(listeners.peer, &mut tasks.peer_listener, raft, &stop_peers);
 
@@ -165,7 +165,7 @@ async fn run(
 
     service.begin_shutdown();
     stop_clients.cancel();
-    drop(tasks.duties);
+    drop(tasks.maintenance);
     tasks.client_listeners.join().await;
     if result.is_ok() {
         cluster.drain().await;
@@ -201,11 +201,11 @@ impl<'a> Layers<'a> {
         host: &dyn Host,
         config: &'a Arc<Config>,
         tls: &'a Arc<NodeTls>,
-        data: Data,
+        data: DataDirectory,
         pool: BackgroundPool,
         fixed_time: Option<Tick>,
     ) -> Result<(Self, Task), BoxError> {
-        let Data { opened, usage, folders } = data;
+        let DataDirectory { opened, usage, folders } = data;
         let views = opened.views.clone();
         let audit = opened.audit.clone();
         let name = NodeName {
@@ -333,14 +333,14 @@ struct Tasks {
     write_path: Supervisor,
     peer_listener: Supervisor,
     client_listeners: Supervisor,
-    duties: Supervisor,
+    maintenance: Supervisor,
 }
 
 impl Tasks {
     /// Waits until a task stops, unless the watchdog has stopped it.
     async fn first_stopped(&mut self, stop_clients: &CancellationToken) -> TaskStopped {
         let stopped = tokio::select! {
-            stopped = self.duties.first_stopped() => stopped,
+            stopped = self.maintenance.first_stopped() => stopped,
             stopped = self.client_listeners.first_stopped() => stopped,
             stopped = self.peer_listener.first_stopped() => stopped,
             stopped = self.write_path.first_stopped() => stopped,
@@ -383,13 +383,13 @@ impl Listeners {
 }
 
 /// The opened data directory.
-struct Data {
+struct DataDirectory {
     opened: Opened,
     usage: (UsageStore, UsageRead),
     folders: Folders,
 }
 
-impl Data {
+impl DataDirectory {
     async fn open(host: Arc<dyn Host>, config: &Config, moved: bool) -> Result<Self, BoxError> {
         let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
         let directory = config.data.clone();
@@ -417,7 +417,7 @@ impl Data {
 
 /// The first operator's certificate, if the cluster has yet to form. Only the first entry needs it,
 /// and afterwards the file may be long gone.
-fn first_operator(config: &Config, data: &Data) -> Result<Option<Secret>, BoxError> {
+fn first_operator(config: &Config, data: &DataDirectory) -> Result<Option<Secret>, BoxError> {
     if data.opened.views.load().state.cluster.is_some() {
         return Ok(None);
     }

@@ -40,7 +40,7 @@ pub(super) async fn resolve(
     let (initial_id, member) = config.own_member().ok_or_else(|| config.unknown_name(name))?;
     let node = WaitingNode::new(initial_id, member);
     signals.listen(host)?;
-    let serving = select_all(tasks(host, config, &tls, &node).await?);
+    let serving = select_all(waiting_tasks(host, config, &tls, &node).await?);
     tokio::select! {
         id = node.wait_for_id(config, tls.peers()) => Ok(Some(id)),
         _ = signals.received() => Ok(None),
@@ -69,7 +69,7 @@ pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(),
 }
 
 /// The tasks of a waiting node. The client listener stays closed, so that clients fail over.
-async fn tasks(
+async fn waiting_tasks(
     host: &dyn Host,
     config: &Config,
     tls: &Arc<NodeTls>,

@@ -10,10 +10,10 @@ use tokio::task::{Id, JoinSet};
 
 /// A task stopped although the node was not stopping.
 #[derive(Debug, thiserror::Error)]
-#[error("the task `{name}` {how}")]
+#[error("the task `{name}` {outcome}")]
 pub struct TaskStopped {
     name: &'static str,
-    how: String,
+    outcome: String,
 }
 
 /// A set of named tasks. Dropping it aborts them.
@@ -36,12 +36,12 @@ impl Supervisor {
 
     /// Waits until any task returns or panics. Cancel safe.
     pub async fn first_stopped(&mut self) -> TaskStopped {
-        let (id, how) = match self.tasks.join_next_with_id().await {
+        let (id, outcome) = match self.tasks.join_next_with_id().await {
             Some(Ok((id, ()))) => (id, "stopped unexpectedly".to_owned()),
             Some(Err(error)) => (error.id(), format!("failed: {error}")),
             None => return std::future::pending().await,
         };
-        TaskStopped { name: self.names.get(&id).copied().unwrap_or_default(), how }
+        TaskStopped { name: self.names.get(&id).copied().unwrap_or_default(), outcome }
     }
 
     /// Waits for all tasks, which the caller has told to stop.
@@ -62,6 +62,6 @@ mod tests {
         assert_eq!(supervisor.first_stopped().await.name, "listener");
         supervisor.spawn("clock", &runtime, async { panic!("injected") });
         let stopped = supervisor.first_stopped().await;
-        assert!(stopped.name == "clock" && stopped.how.contains("injected"), "{stopped}");
+        assert!(stopped.name == "clock" && stopped.outcome.contains("injected"), "{stopped}");
     }
 }

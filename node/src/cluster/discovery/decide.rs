@@ -31,7 +31,7 @@ pub(super) enum Obstacle {
     /// Another member has lost its data, and with it the record of whether this ID was used.
     WitnessLost,
     /// No node knows of a cluster, but some have data from an earlier one.
-    Leftovers,
+    StaleData,
 }
 
 /// The ID for the empty node that has this initial ID and peer address.
@@ -74,7 +74,7 @@ fn decide_without_cluster(initial_id: u64, answers: &[Answer]) -> Result<u64, Ob
         answer.result.as_ref().is_ok_and(|node| node.node.is_some_and(|id| id != answer.initial_id))
     };
     if is_used(initial_id, answers) || answers.iter().any(has_later_id) {
-        return Err(Obstacle::Leftovers);
+        return Err(Obstacle::StaleData);
     }
     Ok(initial_id)
 }
@@ -123,7 +123,7 @@ impl Obstacle {
                 "member `{name}` has no data, and cannot tell whether it is new, because another \
                  member has lost its data: see `bailiwick cluster status`"
             ),
-            Self::Leftovers => format!(
+            Self::StaleData => format!(
                 "member `{name}` has no data and no member knows of a cluster, but some have \
                  belonged to one: stop all members and empty their data directories, then start \
                  them or restore a backup"

@@ -32,9 +32,9 @@ use crate::config::{Config, InitialMember};
 use decide::Answer;
 
 /// How long a node has to describe itself, including the time to connect.
-const ASK_WAIT: Duration = Duration::from_secs(2);
+const DESCRIBE_WAIT: Duration = Duration::from_secs(2);
 /// The pause between two rounds of questions.
-const ASK_INTERVAL: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The discovery service of a node that has an ID.
 #[derive(Clone)]
@@ -73,7 +73,7 @@ impl Discovery for RunningNode {
 /// answered that they do not.
 pub(super) async fn cluster_exists(config: &Config, tls: &PeerTls) -> bool {
     loop {
-        let answers = ask_listed(config, tls).await;
+        let answers = query_listed_members(config, tls).await;
         if answers.iter().any(|answer| answer.result.as_ref().is_ok_and(|d| !d.members.is_empty()))
         {
             return true;
@@ -81,33 +81,40 @@ pub(super) async fn cluster_exists(config: &Config, tls: &PeerTls) -> bool {
         if answers.iter().all(|answer| answer.result.is_ok()) {
             return false;
         }
-        sleep(ASK_INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Asks whichever node of this cluster is running at a peer address to describe itself.
-pub(super) async fn ask(tls: &PeerTls, address: &str) -> Result<NodeDescription, String> {
+pub(super) async fn request_description(
+    tls: &PeerTls,
+    address: &str,
+) -> Result<NodeDescription, String> {
     let client = concat!("bailiwick-node ", env!("CARGO_PKG_VERSION"));
     let hello = ClientHello::new(DISCOVERY_SERVICE, client);
     let describe = async {
         let connected = connect_to_peer(&Tcp, address, tls, None, &hello).await;
         let connected = connected.map_err(|error| error.to_string())?;
         let client = DiscoveryClient::new(connected.client_config(), connected.transport()).spawn();
-        let description = client.describe(context_within(ASK_WAIT)).await;
+        let description = client.describe(context_within(DESCRIBE_WAIT)).await;
         description.map_err(|error| format!("`{address}` did not respond: {error}"))
     };
     let timed_out = |_| Err(format!("`{address}` did not respond in time"));
-    timeout(ASK_WAIT, describe).await.unwrap_or_else(timed_out)
+    timeout(DESCRIBE_WAIT, describe).await.unwrap_or_else(timed_out)
 }
 
 /// Asks all other entries of `initial_members` concurrently.
-async fn ask_listed(config: &Config, tls: &PeerTls) -> Vec<Answer> {
+async fn query_listed_members(config: &Config, tls: &PeerTls) -> Vec<Answer> {
     let mut questions = Vec::new();
     let others: Vec<(u64, &InitialMember)> =
         config.initial_ids().filter(|(_, member)| member.name != config.name).collect();
     for (initial_id, member) in others {
         questions.push(async move {
-            Answer { initial_id, peer: member.peer.clone(), result: ask(tls, &member.peer).await }
+            Answer {
+                initial_id,
+                peer: member.peer.clone(),
+                result: request_description(tls, &member.peer).await,
+            }
         });
     }
     join_all(questions).await

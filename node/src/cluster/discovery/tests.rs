@@ -51,7 +51,7 @@ fn a_new_cluster_needs_an_answer_from_every_member() {
     assert_eq!(decide_a(started(2), empty()), Ok(1));
     assert_eq!(decide_a(empty(), down()), unreachable(1));
     assert_eq!(decide_a(down(), down()), unreachable(2));
-    assert_eq!(decide_a(started(4), empty()), Err(Obstacle::Leftovers));
+    assert_eq!(decide_a(started(4), empty()), Err(Obstacle::StaleData));
 }
 
 #[test]

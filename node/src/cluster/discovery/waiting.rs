@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use tracing::{error, info, warn};
 
 use super::decide::{Obstacle, decide};
-use super::{ASK_INTERVAL, ask_listed};
+use super::{POLL_INTERVAL, query_listed_members};
 use crate::config::{Config, InitialMember};
 
 /// How often an unchanged obstacle is logged again.
@@ -40,7 +40,7 @@ impl WaitingNode {
     pub async fn wait_for_id(&self, config: &Config, tls: &PeerTls) -> u64 {
         let mut logged_at = Instant::now();
         loop {
-            let answers = ask_listed(config, tls).await;
+            let answers = query_listed_members(config, tls).await;
             let obstacle = match decide(self.initial_id, &self.member.peer, &answers) {
                 Ok(node) => {
                     info!(node, "node ID assigned");
@@ -53,7 +53,7 @@ impl WaitingNode {
                 logged_at = Instant::now();
                 log(&obstacle, &self.member);
             }
-            sleep(ASK_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -61,7 +61,7 @@ impl WaitingNode {
 fn log(obstacle: &Obstacle, member: &InitialMember) {
     let message = obstacle.message(member);
     match obstacle {
-        Obstacle::Lost { .. } | Obstacle::Leftovers => error!("{message}"),
+        Obstacle::Lost { .. } | Obstacle::StaleData => error!("{message}"),
         Obstacle::WitnessLost => warn!("{message}"),
         Obstacle::Unreachable(_) | Obstacle::NotMember | Obstacle::NoLeader => {
             info!("{message}");

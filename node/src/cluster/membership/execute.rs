@@ -95,13 +95,13 @@ impl Membership {
     ) -> Result<MemberChangeReply, ApiError> {
         let operation = Operation { id: new_request_id(self.clock.now()), credential, request };
         // tarpc drops a handler when its caller disconnects, but a spawned task keeps running.
-        let task = tokio::spawn(async move { self.change_members(&operation).await });
+        let task = tokio::spawn(async move { self.run_with_retries(&operation).await });
         task.await.unwrap_or_else(|error| {
             Err(outcome_unknown(&format!("the membership change task failed: {error}")))
         })
     }
 
-    async fn change_members(&self, operation: &Operation) -> Result<MemberChangeReply, ApiError> {
+    async fn run_with_retries(&self, operation: &Operation) -> Result<MemberChangeReply, ApiError> {
         let deadline = Instant::now() + CHANGE_WAIT;
         let mut may_have_begun = false;
         loop {
@@ -194,7 +194,7 @@ impl Membership {
         self.finish_joint(deadline).await?;
         let (mut planned, at) = self.plan_change(request).await?;
         if let Step::Add(node) | Step::Correct(node) = &planned.step {
-            planned.lines.extend(self.probe(planned.node, node).await?);
+            planned.lines.extend(self.probe_joining_node(planned.node, node).await?);
         }
         let changed = planned.step != Step::Nothing;
         if !request.dry_run {
@@ -225,9 +225,13 @@ impl Membership {
                 Ok(())
             }
             Step::Add(node) => {
-                self.audit(&format!("cluster add {id} at {}", node.peer), operation, deadline)
-                    .await?;
-                self.change(
+                self.write_audit_entry(
+                    &format!("cluster add {id} at {}", node.peer),
+                    operation,
+                    deadline,
+                )
+                .await?;
+                self.change_raft_membership(
                     ChangeMembers::AddNodes([(id, node.clone())].into()),
                     true,
                     at,
@@ -236,21 +240,29 @@ impl Membership {
                 .await
             }
             Step::Correct(node) => {
-                self.audit(&format!("cluster move {id} to {}", node.peer), operation, deadline)
+                self.write_audit_entry(
+                    &format!("cluster move {id} to {}", node.peer),
+                    operation,
+                    deadline,
+                )
+                .await?;
+                self.change_raft_membership(ChangeMembers::RemoveNodes(only), false, at, deadline)
                     .await?;
-                self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await?;
                 Err(retry(true, format!("node {id} has yet to be added at its new address {node}")))
             }
             Step::Promote => {
-                self.audit(&format!("cluster promote {id}"), operation, deadline).await?;
-                self.change(ChangeMembers::AddVoterIds(only), false, at, deadline).await
+                self.write_audit_entry(&format!("cluster promote {id}"), operation, deadline)
+                    .await?;
+                self.change_raft_membership(ChangeMembers::AddVoterIds(only), false, at, deadline)
+                    .await
             }
             Step::RemoveLearner => {
-                self.retire(id, operation, deadline).await?;
-                self.change(ChangeMembers::RemoveNodes(only), false, at, deadline).await
+                self.retire_node_id(id, operation, deadline).await?;
+                self.change_raft_membership(ChangeMembers::RemoveNodes(only), false, at, deadline)
+                    .await
             }
             Step::RemoveVoter => {
-                self.retire(id, operation, deadline).await?;
+                self.retire_node_id(id, operation, deadline).await?;
                 self.remove_voter(id, at, deadline).await
             }
             Step::RemoveLeader { to } => {

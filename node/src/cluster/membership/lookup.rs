@@ -34,7 +34,8 @@ pub async fn look_up(cluster: &Cluster, member: &MemberRef) -> Result<MemberDeta
         Err(_) => status().await.err(),
     };
     if let Some(error) = error {
-        let description = discovery::ask(consensus.peers.tls().peers(), &details.peer).await;
+        let description =
+            discovery::request_description(consensus.peers.tls().peers(), &details.peer).await;
         details.is_lost |= description.is_ok_and(|node| node.lost == Some(id));
         details.error = Some(error.to_string());
     }

@@ -12,7 +12,7 @@ use super::{Membership, current_address};
 use crate::cluster::peers::{PeerError, Purpose};
 
 /// How long a peer has to report whether this node is a member.
-const ASK_WAIT: Duration = Duration::from_secs(1);
+const REPLY_WAIT: Duration = Duration::from_secs(1);
 
 /// A node's role in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -168,7 +168,7 @@ impl Membership {
             let call = self.consensus.peers.call(
                 (id, &peer),
                 Purpose::ReadIndex,
-                ASK_WAIT,
+                REPLY_WAIT,
                 |client, ctx| async move { client.read_index(ctx).await },
             );
             if let Ok(Err(fault)) = call.await {

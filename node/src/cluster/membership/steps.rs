@@ -38,7 +38,7 @@ pub(super) fn reject(code: &str, reason: impl Into<String>) -> ChangeResult {
     ChangeResult::Refused(ApiError::new(code, reason))
 }
 
-fn committed(proposed: Proposed) -> Result<(), ChangeResult> {
+fn ensure_committed(proposed: Proposed) -> Result<(), ChangeResult> {
     match proposed {
         Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => Ok(()),
         Proposed::Applied { outcome: Outcome::Rejected(cause), .. } => {
@@ -100,7 +100,7 @@ impl Membership {
             membership = %metrics.membership_config,
             "completing an unfinished membership change"
         );
-        self.change(
+        self.change_raft_membership(
             ChangeMembers::AddVoterIds(BTreeSet::new()),
             false,
             *metrics.membership_config.log_id(),
@@ -110,7 +110,7 @@ impl Membership {
     }
 
     /// Changes Raft's membership, provided that it is still the one the plan was based on.
-    pub(super) async fn change(
+    pub(super) async fn change_raft_membership(
         &self,
         changes: ChangeMembers<u64, PeerNode>,
         retain: bool,
@@ -146,12 +146,18 @@ impl Membership {
         let joint_id = wait_for_commit(write, deadline).await?;
 
         // Without `retain`, the voter leaves the cluster instead of becoming a learner.
-        self.change(ChangeMembers::RemoveVoters(removed), false, Some(joint_id), deadline).await
+        self.change_raft_membership(
+            ChangeMembers::RemoveVoters(removed),
+            false,
+            Some(joint_id),
+            deadline,
+        )
+        .await
     }
 
     /// Writes the audit entry of a change, once however often the change is retried. It comes
     /// first, so that no change lacks one. Cluster version 1 cannot store such entries.
-    pub(super) async fn audit(
+    pub(super) async fn write_audit_entry(
         &self,
         description: &str,
         operation: &Operation,
@@ -167,12 +173,12 @@ impl Membership {
             ..Consensus::event(actor, description, reason, self.timestamp().await?)
         };
         let wait = deadline.saturating_duration_since(Instant::now());
-        committed(self.consensus.plan(Request::Event(event), wait, Permit::default()).await)
+        ensure_committed(self.consensus.plan(Request::Event(event), wait, Permit::default()).await)
     }
 
     /// Records a node's ID as retired, before the node is removed. This change is also the audit
     /// entry of the removal.
-    pub(super) async fn retire(
+    pub(super) async fn retire_node_id(
         &self,
         id: u64,
         operation: &Operation,
@@ -186,7 +192,7 @@ impl Membership {
         let actor = Actor::Credential(operation.credential.clone());
         let reason = operation.request.reason.as_deref();
         let wait = deadline.saturating_duration_since(Instant::now());
-        committed(self.consensus.propose_internal(command, actor, reason, at, wait).await)
+        ensure_committed(self.consensus.propose_internal(command, actor, reason, at, wait).await)
     }
 
     async fn timestamp(&self) -> Result<Tick, ChangeResult> {
@@ -200,7 +206,7 @@ impl Membership {
     /// A node that was never a voter is also accepted: the change that added it was lost with its
     /// leader, and its log will be overwritten. A removed node cannot get here, because its ID is
     /// retired.
-    pub(super) async fn probe(
+    pub(super) async fn probe_joining_node(
         &self,
         id: u64,
         node: &PeerNode,

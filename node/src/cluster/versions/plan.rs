@@ -35,7 +35,7 @@ pub(super) fn plan(
     let to = match report.available_upgrade() {
         _ if wanted == from => from,
         Some(available) => available.min(wanted),
-        None => return Err(blockers(&report, from)),
+        None => return Err(blocked_error(&report, from)),
     };
     let enabled = FEATURES.iter().filter(|(version, _)| from < *version && *version <= to);
     let enables = enabled.map(|(_, feature)| (*feature).to_owned()).collect();
@@ -43,7 +43,7 @@ pub(super) fn plan(
 }
 
 /// The error that names every member that prevents an upgrade from `current`.
-fn blockers(report: &VersionReport, current: ClusterVersion) -> ApiError {
+fn blocked_error(report: &VersionReport, current: ClusterVersion) -> ApiError {
     let (mut code, mut reasons) = (ApiError::NODE_UNREACHABLE, Vec::new());
     for node in &report.nodes {
         let id = node.id;

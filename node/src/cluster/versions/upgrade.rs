@@ -48,7 +48,7 @@ pub struct Upgrader {
 
 /// An upgrade that is forwarded to the leader.
 #[derive(Serialize, Deserialize)]
-struct Forwarded {
+struct ForwardedUpgrade {
     /// The credential that the forwarding node has authenticated.
     credential: CredentialId,
     request: UpgradeRequest,
@@ -86,7 +86,7 @@ impl Upgrader {
         credential: CredentialId,
         request: UpgradeRequest,
     ) -> Result<UpgradeReply, ApiError> {
-        let task = tokio::spawn(async move { self.retry(&credential, &request).await });
+        let task = tokio::spawn(async move { self.run_with_retries(&credential, &request).await });
         task.await.unwrap_or_else(|error| {
             Err(outcome_unknown(&format!("the upgrade task failed: {error}")))
         })
@@ -94,15 +94,16 @@ impl Upgrader {
 
     /// Makes one attempt for another node. It continues if that node disconnects.
     pub async fn answer(self, message: &[u8]) -> Result<Bytes, PeerFault> {
-        let Forwarded { credential, request, within_ms } = wire::decode(message)?;
+        let ForwardedUpgrade { credential, request, within_ms } = wire::decode(message)?;
         let deadline = Instant::now() + Duration::from_millis(within_ms).min(UPGRADE_WAIT);
-        let task = tokio::spawn(async move { self.lead(&credential, &request, deadline).await });
+        let task =
+            tokio::spawn(async move { self.lead_upgrade(&credential, &request, deadline).await });
         let unknown = |reason: String| PeerFault::new(PeerFaultCode::UNKNOWN, reason);
         let attempt = task.await.map_err(|error| unknown(error.to_string()))?;
         wire::encode(&attempt).map_err(|error| unknown(error.to_string()))
     }
 
-    async fn retry(
+    async fn run_with_retries(
         &self,
         credential: &CredentialId,
         request: &UpgradeRequest,
@@ -113,7 +114,7 @@ impl Upgrader {
             let attempt = match self.consensus.leader_within(LEADER_WAIT).await {
                 None => Err(Failure::Retry("no leader is known".to_owned())),
                 Some((id, _)) if id == self.consensus.id => {
-                    self.lead(credential, request, deadline).await
+                    self.lead_upgrade(credential, request, deadline).await
                 }
                 Some(leader) => self.forward(leader, credential, request, deadline).await,
             };
@@ -147,7 +148,7 @@ impl Upgrader {
         deadline: Instant,
     ) -> Attempt {
         let within = deadline.saturating_duration_since(Instant::now());
-        let message = wire::encode(&Forwarded {
+        let message = wire::encode(&ForwardedUpgrade {
             credential: credential.clone(),
             request: request.clone(),
             within_ms: within.saturating_sub(REPLY_MARGIN).as_millis().try_into().unwrap_or(0),
@@ -177,7 +178,7 @@ impl Upgrader {
     }
 
     /// Authorizes, plans and executes an upgrade as the leader.
-    async fn lead(
+    async fn lead_upgrade(
         &self,
         credential: &CredentialId,
         request: &UpgradeRequest,
