@@ -76,6 +76,7 @@ pub async fn accept_connections<F>(
     let mut tasks = JoinSet::new();
     let mut log_windows = tokio::time::interval(auth_log::WINDOW);
     log_windows.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
     loop {
         let accepted = tokio::select! {
             () = stop.cancelled() => break,
@@ -89,6 +90,7 @@ pub async fn accept_connections<F>(
             }
             accepted = listener.accept() => accepted,
         };
+
         let (io, from) = match accepted {
             Ok(connection) => connection,
             Err(error) => {
@@ -97,6 +99,7 @@ pub async fn accept_connections<F>(
                 continue;
             }
         };
+
         let (pending, evicted) = PendingConnection::new(&slots, pending_max, &from, &stats);
         let serving = serve(Accepted { io, from: from.clone(), pending });
         let stats = stats.clone();
@@ -107,6 +110,7 @@ pub async fn accept_connections<F>(
             }
         });
     }
+
     drop(listener);
     while let Some(finished) = tasks.join_next().await {
         log_panic(finished);
@@ -142,7 +146,9 @@ impl PendingConnection {
             stats.evicted_total.fetch_add(1, Ordering::Relaxed);
             victim.cancel();
         }
-        let (number, evicted) = (table.next, CancellationToken::new());
+
+        let number = table.next;
+        let evicted = CancellationToken::new();
         table.next += 1;
         table.pending.insert(number, (network(from), evicted.clone()));
         (Self { slots: slots.clone(), number }, evicted)
@@ -169,6 +175,7 @@ impl Slots {
         for (network, _) in self.pending.values() {
             *counts.entry(*network).or_default() += 1;
         }
+
         let largest = counts.into_iter().max_by_key(|(_, count)| *count);
         let flood = largest.filter(|(_, count)| count * FLOOD_RATIO > self.pending.len());
         self.pending

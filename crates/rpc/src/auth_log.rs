@@ -140,6 +140,7 @@ impl AuthLog {
         if let Some(observer) = self.observer.get() {
             observer.failed(self.listener, reason, source);
         }
+
         let from = source.address.as_deref().unwrap_or_default();
         let mut state = self.state.lock();
         *state.totals.entry(reason).or_default() += 1;
@@ -147,6 +148,7 @@ impl AuthLog {
             return;
         }
         drop(state);
+
         let names = certificate.map(|certificate| {
             let names: Vec<String> = certificate.names.iter().map(ToString::to_string).collect();
             sanitize(&names.join(", "))
@@ -179,6 +181,7 @@ impl AuthLog {
         } else {
             return;
         };
+
         let certificate = leaf.and_then(|der| CertificateFacts::parse(der));
         self.record(reason, &Source::at(from), certificate.as_ref(), &refusal.message);
     }
@@ -224,6 +227,7 @@ fn sanitize(text: &str) -> String {
         let is_quoting = matches!(c, '"' | '\'' | '\\');
         c.escape_debug().skip(usize::from(is_quoting))
     });
+
     let mut escaped = escaped.peekable();
     let mut bounded: String = escaped.by_ref().take(TEXT_CHARS_MAX).collect();
     if escaped.peek().is_some() {

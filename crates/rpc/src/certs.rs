@@ -92,8 +92,9 @@ impl Issued {
     /// Writes `<stem>.pem` and `<stem>.key` into a folder, the key readable by its owner only;
     /// returns both paths.
     pub fn write(&self, directory: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
-        let (certificate, key) =
-            (directory.join(format!("{stem}.pem")), directory.join(format!("{stem}.key")));
+        let certificate = directory.join(format!("{stem}.pem"));
+        let key = directory.join(format!("{stem}.key"));
+
         write_file(&key, &self.key_pem, 0o600)?;
         write_file(&certificate, &self.certificate_pem, 0o644)?;
         Ok((certificate, key))
@@ -142,25 +143,24 @@ impl Authority {
     /// An authority made by [`Authority::create`], from its two PEM texts.
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, CertError> {
         let invalid = |message: &str| CertError::Authority(message.to_owned());
+
         let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes())
             .map_err(|_| invalid("the CA certificate is not in PEM format"))?;
         let (_, parsed) = X509Certificate::from_der(&der)
             .map_err(|_| invalid("cannot parse the CA certificate"))?;
-        let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
-        let cluster = name
-            .and_then(|name| name.strip_prefix(CA_NAME_PREFIX))
-            .filter(|cluster| check_cluster(cluster).is_ok())
-            .ok_or_else(|| {
-                invalid(
-                    "this CA was not created by Bailiwick: issue certificates with the tool that \
-                    created it",
-                )
-            })?;
+        let cluster = cluster_of(&parsed).ok_or_else(|| {
+            invalid(
+                "this CA was not created by Bailiwick: issue certificates with the tool that \
+                 created it",
+            )
+        })?;
+
         let key = KeyPair::from_pem(key_pem)
             .map_err(|_| invalid("the CA key is not a PKCS #8 key in PEM format"))?;
         if parsed.public_key().subject_public_key.data.as_ref() != key.public_key_raw() {
             return Err(invalid("the CA key does not match the CA certificate"));
         }
+
         let issuer = Issuer::new(ca_params(cluster), key);
         Ok(Self {
             cluster: cluster.to_owned(),
@@ -258,17 +258,8 @@ impl Authority {
         name: &str,
         validity: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
-        // The name becomes part of a URI and of terminals' lines.
-        if name.is_empty()
-            || name.len() > 50
-            || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-'))
-        {
-            let message = format!(
-                "invalid operator name `{}`: use 1 to 50 letters, digits, `.`, `_` or `-`",
-                name.escape_debug()
-            );
-            return Err(CertError::Name(message));
-        }
+        check_operator_name(name)?;
+
         let uri = SanType::URI(ia5(&format!("bailiwick://{}/operator/{name}", self.cluster))?);
         self.issue(name, vec![uri], vec![ExtendedKeyUsagePurpose::ClientAuth], validity)
     }
@@ -287,7 +278,8 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = usages;
         params.use_authority_key_identifier_extension = true;
-        (params.not_before, params.not_after) = (validity.0.into(), validity.1.into());
+        set_validity(&mut params, validity);
+
         let certificate = params.signed_by(&key, &self.issuer)?;
         Ok(Issued {
             certificate_pem: certificate.pem(),
@@ -297,14 +289,24 @@ impl Authority {
     }
 }
 
+/// The cluster in a CA certificate's common name, if Bailiwick created the CA.
+fn cluster_of<'a>(ca: &'a X509Certificate<'_>) -> Option<&'a str> {
+    let common_name = ca.subject().iter_common_name().next()?.as_str().ok()?;
+    common_name.strip_prefix(CA_NAME_PREFIX).filter(|cluster| check_cluster(cluster).is_ok())
+}
+
 fn ca_params(cluster: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = distinguished_name(&format!("{CA_NAME_PREFIX}{cluster}"));
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    let validity = validity_from_now(AUTHORITY_VALID_FOR);
-    (params.not_before, params.not_after) = (validity.0.into(), validity.1.into());
+    set_validity(&mut params, validity_from_now(AUTHORITY_VALID_FOR));
     params
+}
+
+fn set_validity(params: &mut CertificateParams, (start, end): (SystemTime, SystemTime)) {
+    params.not_before = start.into();
+    params.not_after = end.into();
 }
 
 fn distinguished_name(common_name: &str) -> DistinguishedName {
@@ -317,6 +319,20 @@ fn distinguished_name(common_name: &str) -> DistinguishedName {
 fn validity_from_now(lifetime: Duration) -> (SystemTime, SystemTime) {
     let now = SystemTime::now();
     (now - DAY, now + lifetime)
+}
+
+/// An operator's name becomes part of a URI, and is printed in terminals.
+fn check_operator_name(name: &str) -> Result<(), CertError> {
+    if name.is_empty()
+        || name.len() > 50
+        || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-'))
+    {
+        return Err(CertError::Name(format!(
+            "invalid operator name `{}`: use 1 to 50 letters, digits, `.`, `_` or `-`",
+            name.escape_debug()
+        )));
+    }
+    Ok(())
 }
 
 fn host_name(host: &str) -> Result<SanType, CertError> {
@@ -347,24 +363,29 @@ fn ia5(text: &str) -> Result<Ia5String, CertError> {
     })
 }
 
-/// Written beside and renamed, so that nobody reads half of it, and with its mode from the first
-/// byte on.
 fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
-    let write = || -> io::Result<()> {
-        let temporary = path.with_extension("new");
-        match fs::remove_file(&temporary) {
-            Err(e) if e.kind() != io::ErrorKind::NotFound => return Err(e),
-            Ok(()) | Err(_) => {}
-        }
-        let mut file =
-            fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
-        // The umask may have taken bits away; nothing may add any.
-        file.set_permissions(fs::Permissions::from_mode(mode))?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&temporary, path)
-    };
-    write().map_err(|source| CertError::File { path: path.to_owned(), source })
+    replace_atomically(path, text, mode)
+        .map_err(|source| CertError::File { path: path.to_owned(), source })
+}
+
+/// Replaces a file, so that a reader sees either all of its old contents or all of the new ones.
+fn replace_atomically(path: &Path, text: &str, mode: u32) -> io::Result<()> {
+    let temporary = path.with_extension("new");
+    if let Err(error) = fs::remove_file(&temporary)
+        && error.kind() != io::ErrorKind::NotFound
+    {
+        return Err(error);
+    }
+
+    // The mode applies from creation, so other users can never open a key. The umask may have
+    // cleared some of its bits.
+    let mut file =
+        fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
+    file.set_permissions(fs::Permissions::from_mode(mode))?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+
+    fs::rename(&temporary, path)
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ impl CertificateFacts {
     /// Parses a certificate in DER. This does not verify it.
     pub fn parse(der: &[u8]) -> Option<Self> {
         let (_, certificate) = X509Certificate::from_der(der).ok()?;
+
         let extension = certificate.subject_alternative_name().ok()?;
         let alternatives = extension.iter().flat_map(|found| &found.value.general_names);
         let alternatives = alternatives.filter_map(|name| match name {
@@ -28,11 +29,13 @@ impl CertificateFacts {
             GeneralName::RFC822Name(name) => Some(format!("EMAIL:{name}")),
             _ => None,
         });
+
         // A CA may check only one of several common names, so none of them is trusted then.
         let common = match certificate.subject().iter_common_name().collect::<Vec<_>>()[..] {
             [only] => only.as_str().ok().map(|name| format!("CN:{name}")),
             _ => None,
         };
+
         let validity = certificate.validity();
         Some(Self {
             names: alternatives.chain(common).filter_map(|name| name.parse().ok()).collect(),

@@ -183,6 +183,7 @@ pub(crate) fn encode_response<Resp: Serialize>(
     if format.legacy {
         encoded = encoded.and_then(legacy::convert_reply);
     }
+
     match encoded {
         Ok(bytes) if format.compressed && COMPRESSED_BYTES.contains(&bytes.len()) => {
             compress(&bytes).map_err(|e| CodecError::Write(e.to_string()))
@@ -275,10 +276,12 @@ impl<Resp: DeserializeOwned> tokio_serde::Deserializer<Response<Resp>> for Clien
     fn deserialize(self: Pin<&mut Self>, bytes: &BytesMut) -> io::Result<Response<Resp>> {
         let decompressed = bytes.strip_prefix(&[COMPRESSED]).map(decompress).transpose()?;
         let bytes: &[u8] = decompressed.as_deref().unwrap_or(bytes);
+
         decode(bytes).or_else(|error| {
             if let Ok(response) = legacy::decode_reply(bytes) {
                 return Ok(response);
             }
+
             let head: ResponseHead = decode(bytes).map_err(|_| error.clone())?;
             let incompatible = ServerError::new(
                 io::ErrorKind::InvalidData,

@@ -41,6 +41,7 @@ impl PeerVersions {
             None if rules == RULES => Self { supports: VersionRange::UNVERSIONED, current: None },
             None => return Err(other_rules(remote, rules)),
         };
+
         // Versions never fall, so the node with the lower one is lagging.
         if let Some(cluster) = self.current.max(theirs.current) {
             ensure_supported(remote, theirs.supports, cluster)?;

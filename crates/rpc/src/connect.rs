@@ -123,6 +123,7 @@ pub async fn connect(
         .await
         .map_err(|_| timed_out("connection"))?
         .map_err(unreachable)?;
+
     let handshake = TlsConnector::from(tls).connect(name, io);
     let io = timeout(HANDSHAKE_TIMEOUT, handshake).await.map_err(|_| timed_out("TLS handshake"))?;
     let mut io = TlsStream::from(io.map_err(|source| classify_error(addr, source))?);
@@ -133,11 +134,18 @@ pub async fn connect(
     };
     let answer =
         timeout(PREFACE_TIMEOUT, exchange).await.map_err(|_| timed_out("protocol handshake"))?;
-    match answer.map_err(|source| classify_error(addr, source))? {
-        ServerHello::Accepted(accepted)
-            if accepted.magic == MAGIC && PROTOCOLS.contains(&accepted.protocol) =>
+    let answer = answer.map_err(|source| classify_error(addr, source))?;
+
+    Ok(Connected { hello: check_accepted(addr, answer)?, io })
+}
+
+/// Fails unless the server has accepted the connection, with a protocol that this build supports.
+fn check_accepted(addr: &str, answer: ServerHello) -> Result<Accepted, ConnectError> {
+    match answer {
+        ServerHello::Accepted(hello)
+            if hello.magic == MAGIC && PROTOCOLS.contains(&hello.protocol) =>
         {
-            Ok(Connected { hello: accepted, io })
+            Ok(hello)
         }
         ServerHello::Accepted(hello) => Err(ConnectError::Protocol {
             addr: addr.to_owned(),
@@ -165,6 +173,7 @@ pub async fn connect_to_peer(
     let claim = Some(NodeClaim { cluster: names.cluster.clone(), node: tls.node() });
     let hello = ClientHello { claim, ..hello.clone() };
     let connected = connect(net, addr, tls.client_config(), name, &hello).await?;
+
     // A shared certificate proves neither of these.
     let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
     let Accepted { node: found, cluster, .. } = &connected.hello;

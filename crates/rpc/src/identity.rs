@@ -108,6 +108,7 @@ impl PeerIdentity {
     pub fn of_certificate(der: &[u8]) -> Result<Self, Refusal> {
         let refuse = |message: &str| Refusal::new(RefusalCode::CLUSTER, message);
         let names = dns_names(der).map_err(|_| refuse("cannot parse the certificate"))?;
+
         let mut nodes = names.iter().filter_map(|name| parse_node_name(name));
         match (nodes.next(), nodes.next()) {
             (Some(node), None) => Ok(node),
@@ -173,19 +174,19 @@ pub(crate) fn parse_node_name(name: &str) -> Option<PeerIdentity> {
 pub fn hosts_of(der: &[u8]) -> Vec<String> {
     let Ok((_, certificate)) = X509Certificate::from_der(der) else { return Vec::new() };
     let Ok(Some(names)) = certificate.subject_alternative_name() else { return Vec::new() };
-    let host = |name: &GeneralName<'_>| match name {
-        GeneralName::DNSName(name) => {
-            Some((*name).to_owned()).filter(|name| parse_node_name(name).is_none())
-        }
+    names.value.general_names.iter().filter_map(host_of).collect()
+}
+
+fn host_of(name: &GeneralName<'_>) -> Option<String> {
+    match name {
+        GeneralName::DNSName(name) if parse_node_name(name).is_none() => Some((*name).to_owned()),
         GeneralName::IPAddress(bytes) => {
             let v4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
-            v4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from))
-                .ok()
-                .map(|ip| ip.to_string())
+            let address = v4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from));
+            address.ok().map(|address| address.to_string())
         }
         _ => None,
-    };
-    names.value.general_names.iter().filter_map(host).collect()
+    }
 }
 
 pub(crate) fn dns_names(der: &[u8]) -> Result<Vec<String>, ()> {

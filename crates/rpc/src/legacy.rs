@@ -34,6 +34,7 @@ pub(crate) fn convert_reply(bytes: Bytes) -> Result<Bytes, CodecError> {
         Some("Explain") => convert_reasons,
         _ => return Ok(bytes),
     };
+
     let mut reply: Value = decode(&bytes)?;
     convert(&mut reply)?;
     encode(&reply)

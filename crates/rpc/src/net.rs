@@ -66,11 +66,13 @@ const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// address may lead nowhere.
 pub async fn dial(addr: &str) -> io::Result<TcpStream> {
     let mut addresses = lookup_host(addr).await?;
-    let (mut attempts, mut next) = (FuturesUnordered::new(), addresses.next());
+    let mut next = addresses.next();
+    let mut attempts = FuturesUnordered::new();
     let mut last_error = io::Error::new(
         io::ErrorKind::NotFound,
         format!("`{addr}` does not resolve to an IP address"),
     );
+
     loop {
         attempts.extend(next.take().map(TcpStream::connect));
         tokio::select! {

@@ -66,6 +66,7 @@ impl PeerNames {
             self.ensure_same_cluster("the certificate is for", &peer.cluster)?;
             return Ok(Certified::Node(peer.node));
         }
+
         if names.iter().any(|name| name.eq_ignore_ascii_case(&self.shared)) {
             return Ok(Certified::AnyNode);
         }
@@ -89,6 +90,7 @@ impl PeerNames {
         if let Some(claim) = &hello.claim {
             self.ensure_same_cluster("the connecting node belongs to", &claim.cluster)?;
         }
+
         let node = match (certified, hello.claim.as_ref().map(|claim| claim.node)) {
             (Certified::Node(id), Some(claimed)) if claimed != id => {
                 return Err(refuse(format!(
@@ -99,6 +101,7 @@ impl PeerNames {
             (Certified::Node(id), _) => id,
             (Certified::AnyNode, claimed) => claimed.unwrap_or(NO_ID),
         };
+
         if node == NO_ID && hello.service != DISCOVERY_SERVICE {
             return Err(refuse("a node with a shared certificate must state its node ID"));
         }
@@ -145,9 +148,13 @@ impl ServerCertVerifier for PeerVerifier {
             // The standard verification explains most failures better.
             return verify(addressed).and(Err(CertificateError::NotValidForName.into()));
         };
+
+        // A particular node was addressed, and the certificate names one: they must be the same.
         if certified != Certified::AnyNode && addressed.to_str() != self.names.shared {
             return verify(addressed);
         }
+
+        // The certificate is shared, or any node may respond.
         let name = self.names.server_name(certified);
         verify(&name.map_err(|error| rustls::Error::General(error.to_string()))?)
     }

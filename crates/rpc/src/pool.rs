@@ -38,11 +38,7 @@ impl<L: Link> Slot<L> {
     pub async fn get(&self, dial: impl FnOnce() -> BoxFuture<'static, Dialled<L>>) -> Dialled<L> {
         let shared = {
             let mut slot = self.dial.lock();
-            let usable = slot.as_ref().filter(|shared| match shared.peek() {
-                None => true,
-                Some(Ok(link)) => link.is_alive(),
-                Some(Err(_)) => false,
-            });
+            let usable = slot.as_ref().filter(|shared| is_usable(shared.peek()));
             match usable {
                 Some(shared) => shared.clone(),
                 None => slot.insert(dial().shared()).clone(),
@@ -66,5 +62,14 @@ impl<L: Link> Slot<L> {
             link.discard();
         }
         *slot = None;
+    }
+}
+
+/// Whether a connection attempt is still in progress, or has opened a connection that is alive.
+fn is_usable<L: Link>(result: Option<&Dialled<L>>) -> bool {
+    match result {
+        None => true,
+        Some(Ok(link)) => link.is_alive(),
+        Some(Err(_)) => false,
     }
 }

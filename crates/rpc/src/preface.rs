@@ -133,9 +133,11 @@ impl ClientHello {
                 "invalid protocol handshake: this is the RPC port of a Bailiwick node",
             ));
         }
+
         let newest = self.protocol_max.min(*PROTOCOLS.end());
         if newest < self.protocol_min.max(*PROTOCOLS.start()) {
-            let (ours, theirs) = (PROTOCOLS, self.protocol_min..=self.protocol_max);
+            let ours = PROTOCOLS;
+            let theirs = self.protocol_min..=self.protocol_max;
             let older = if theirs.end() < ours.start() { "client" } else { "node" };
             return Err(Refusal::new(
                 RefusalCode::PROTOCOL,
@@ -296,6 +298,7 @@ pub(crate) async fn send<T: Serialize>(
 ) -> io::Result<()> {
     let body = encode(hello)?;
     let length = u32::try_from(body.len()).map_err(io::Error::other)?;
+
     let mut frame = Vec::with_capacity(body.len() + 4);
     frame.extend_from_slice(&length.to_be_bytes());
     frame.extend_from_slice(&body);
@@ -318,6 +321,7 @@ pub(crate) async fn receive<T: serde::de::DeserializeOwned>(
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
+
     let mut body = vec![0; length];
     io.read_exact(&mut body).await?;
     Ok(decode(&body)?)

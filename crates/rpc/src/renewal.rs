@@ -13,14 +13,14 @@ use std::{fmt, slice};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, RootCertStore};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
 use crate::peer_names::PeerNames;
 use crate::signed::Signed;
 use crate::tls::{
-    CallerTls, Material, NodeSettings, PeerTls, TlsError, caller_config, provider,
+    CallerTls, Material, NodeSettings, PeerTls, TlsError, caller_config, client_verifier, provider,
     read_certificates, roots_of,
 };
 
@@ -48,11 +48,13 @@ impl InUse {
     fn read(settings: &NodeSettings) -> Result<Self, TlsError> {
         let peers = Material::read(&settings.peers)?;
         let callers = Material::read(&settings.callers)?;
-        let own_expiry = |of: &Material| Expiry::earliest(&of.files.own.certificate, &of.chain);
-        let (of_peers, of_callers) = (own_expiry(&peers)?, own_expiry(&callers)?);
-        let ca_expiries = [ca_expiry(&peers, &of_peers), ca_expiry(&callers, &of_callers)];
+
+        let peer_expiry = Expiry::earliest(&peers.files.own.certificate, &peers.chain)?;
+        let caller_expiry = Expiry::earliest(&callers.files.own.certificate, &callers.chain)?;
+        let ca_expiries = [ca_expiry(&peers, &peer_expiry), ca_expiry(&callers, &caller_expiry)];
+
         let ca = ca_expiries.into_iter().flatten().min_by_key(|expiry| expiry.at_s);
-        let own = std::cmp::min_by_key(of_peers, of_callers, |expiry| expiry.at_s);
+        let own = std::cmp::min_by_key(peer_expiry, caller_expiry, |expiry| expiry.at_s);
         Ok(Self { peers, callers, own, ca })
     }
 
@@ -71,12 +73,14 @@ impl InUse {
 fn ca_expiry(material: &Material, own: &Expiry) -> Option<Expiry> {
     // An expired certificate is verified as of before its expiry, so that its CA is found.
     let at = UnixTime::since_unix_epoch(Duration::from_secs(own.at_s.saturating_sub(1)));
-    let (file, certificate) = (&material.files.ca, material.leaf().ok()?);
+    let file = &material.files.ca;
+    let certificate = material.leaf().ok()?;
     let has_signed = |ca: &&CertificateDer<'static>| {
         roots_of(file, vec![(*ca).clone()])
             .is_ok_and(|roots| verify_as_server(certificate, material, &roots, at).is_ok())
     };
     let signers = material.ca.iter().filter(has_signed);
+
     // The file may have both certificates of a renewed CA, and then the later expiry counts.
     signers
         .filter_map(|ca| Expiry::earliest(file, slice::from_ref(ca)).ok())
@@ -101,11 +105,13 @@ impl NodeTls {
         let settings = settings.into();
         let names = PeerNames::new(cluster, settings.peer_name.as_deref())?;
         let in_use = InUse::read(&settings)?;
+
         let peers = Arc::new(PeerTls::from_material(&in_use.peers, names, node)?);
         match in_use.validate(UnixTime::now()) {
             Err(Untrusted::Validity(_)) | Ok(()) => {}
             Err(Untrusted::Permanent(error)) => return Err(error),
         }
+
         let callers = Arc::new(CallerTls::from_material(&in_use.callers)?);
         let in_use = ArcSwap::from_pointee(in_use);
         Ok(Self { settings, peers, callers, in_use, fault: ArcSwapOption::empty() })
@@ -141,13 +147,17 @@ impl NodeTls {
     }
 
     fn reload(&self) -> Result<bool, TlsError> {
-        let (in_use, old) = (InUse::read(&self.settings)?, self.in_use.load());
+        let in_use = InUse::read(&self.settings)?;
+        let old = self.in_use.load();
         if in_use.peers == old.peers && in_use.callers == old.callers {
             return Ok(false);
         }
+
+        // Everything that can fail comes before the first replacement.
         let configs = self.peers.configs(&in_use.peers)?;
         in_use.validate(UnixTime::now()).map_err(Untrusted::into_error)?;
         let caller = caller_config(&in_use.callers)?;
+
         self.peers.replace(configs);
         self.callers.replace(caller);
         self.in_use.store(Arc::new(in_use));
@@ -180,6 +190,29 @@ enum Untrusted {
 }
 
 impl Untrusted {
+    fn new(material: &Material, error: rustls::Error) -> Self {
+        use CertificateError::{
+            BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
+        };
+        use rustls::Error::InvalidCertificate;
+
+        match error {
+            InvalidCertificate(Expired | ExpiredContext { .. }) => {
+                Self::Validity(material.certificate_error("the certificate or its CA has expired"))
+            }
+            InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => {
+                let cause = "the certificate is not valid yet, or this machine's clock is behind";
+                Self::Validity(material.certificate_error(cause))
+            }
+            // The signature is bad if a trusted CA has the same name as the issuer.
+            InvalidCertificate(UnknownIssuer | BadSignature) => {
+                let cause = "the certificate is not signed by a CA that this node trusts";
+                Self::Permanent(material.certificate_error(cause))
+            }
+            other => Self::Permanent(material.certificate_error(other.to_string())),
+        }
+    }
+
     fn into_error(self) -> TlsError {
         match self {
             Self::Validity(error) | Self::Permanent(error) => error,
@@ -187,63 +220,28 @@ impl Untrusted {
     }
 }
 
-/// Judges a node's certificate as the others do, both when they call it and when it calls them.
+/// Verifies a node's certificate as other nodes do, both as a server's and as a client's.
 fn validate_certificate(material: &Material, at: UnixTime) -> Result<(), Untrusted> {
-    let verified = material
-        .roots()
-        .and_then(|roots| verify(material, roots, at))
-        .map_err(Untrusted::Permanent)?;
-    verified.map_err(|error| {
-        use CertificateError::{
-            BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
-        };
-        match error {
-            rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. }) => {
-                Untrusted::Validity(
-                    material.certificate_error("the certificate or its CA has expired"),
-                )
-            }
-            rustls::Error::InvalidCertificate(NotValidYet | NotValidYetContext { .. }) => {
-                Untrusted::Validity(material.certificate_error(
-                    "the certificate is not valid yet, or this machine's clock is behind",
-                ))
-            }
-            // Authorities of one name are told apart by what they sign.
-            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
-                Untrusted::Permanent(material.certificate_error(
-                    "the certificate is not signed by a CA that this node trusts",
-                ))
-            }
-            other => Untrusted::Permanent(material.certificate_error(other.to_string())),
-        }
-    })
-}
+    let roots = Arc::new(material.roots().map_err(Untrusted::Permanent)?);
+    let leaf = material.leaf().map_err(Untrusted::Permanent)?;
+    let verifier = client_verifier(roots.clone()).map_err(Untrusted::Permanent)?;
 
-/// The outer error says that it can't be judged at all.
-fn verify(
-    material: &Material,
-    roots: RootCertStore,
-    at: UnixTime,
-) -> Result<Result<(), rustls::Error>, TlsError> {
-    let (roots, own) = (Arc::new(roots), material.leaf()?);
-    let client_verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
-        .build()
-        .map_err(|error| TlsError::Setup(error.to_string()))?;
-    Ok(verify_as_server(own, material, &roots, at)
-        .and_then(|()| client_verifier.verify_client_cert(own, intermediates(material), at))
-        .map(drop))
+    verify_as_server(leaf, material, &roots, at)
+        .and_then(|()| verifier.verify_client_cert(leaf, intermediates(material), at))
+        .map(drop)
+        .map_err(|error| Untrusted::new(material, error))
 }
 
 /// Verifies a certificate's chain, but not its names.
 fn verify_as_server(
-    own: &CertificateDer<'_>,
+    leaf: &CertificateDer<'_>,
     material: &Material,
     roots: &RootCertStore,
     at: UnixTime,
 ) -> Result<(), rustls::Error> {
-    let (own, between) = (ParsedCertificate::try_from(own)?, intermediates(material));
+    let leaf = ParsedCertificate::try_from(leaf)?;
     let algorithms = provider().signature_verification_algorithms.all;
-    verify_server_cert_signed_by_trust_anchor(&own, roots, between, at, algorithms)
+    verify_server_cert_signed_by_trust_anchor(&leaf, roots, intermediates(material), at, algorithms)
 }
 
 fn intermediates(material: &Material) -> &[CertificateDer<'static>] {
@@ -313,10 +311,12 @@ impl Expiry {
 
     /// Says that it ends within [`NOTICE`], or has ended; none as long as there is time.
     pub fn notice(&self, now: SystemTime) -> Option<String> {
-        let (file, day) = (self.file.display(), self.day());
+        let file = self.file.display();
+        let day = self.day();
         let Some(left) = self.at_s.checked_sub(unix_seconds(now)) else {
             return Some(format!("`{file}` expired on {day}"));
         };
+
         let days = match left / (24 * 3600) {
             0 => "within a day".to_owned(),
             1 => "in 1 day".to_owned(),

@@ -170,12 +170,14 @@ impl<I> Connection<I> {
         let Self { hello, from, io, limits, stop, memory, should_yield, .. } = self;
         let encoder = ResponseEncoder { memory: memory.clone(), format: (&hello).into() };
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
+
         let request_limit = limits.in_flight_max.saturating_mul(2).max(1);
         // Room for the answer of every request that is let in: no handler waits for another's to be
         // written.
         let config = tarpc::server::Config { pending_response_buffer: request_limit };
         let requests =
             BaseChannel::new(config, transport).max_concurrent_requests(request_limit).requests();
+
         let readable = requests
             .take_while(|request| {
                 if let Err(error) = request {
@@ -191,15 +193,19 @@ impl<I> Connection<I> {
             })
             .filter_map(|request| ready(request.ok()))
             .then(move |request| yield_if(should_yield.as_ref().is_some_and(|ask| ask()), request));
+
         // Not limited here: a stream that isn't polled neither writes answers nor notices
         // cancellations. The channel refuses what is above its limit instead.
         let work = readable.for_each_concurrent(None, |request| {
-            let (request_id, serve, encoder) = (request.get().id, serve.clone(), &encoder);
+            let request_id = request.get().id;
+            let serve = serve.clone();
+            let encoder = &encoder;
             request.execute(tarpc::server::serve(async move |context, message| {
-                encoder
-                    .encode(&Response { request_id, message: serve.serve(context, message).await })
+                let message = serve.serve(context, message).await;
+                encoder.encode(&Response { request_id, message })
             }))
         });
+
         let grace_expired = async {
             stop.cancelled().await;
             sleep(limits.grace).await;
@@ -248,7 +254,9 @@ pub async fn serve_connections<T, H>(
         limits,
         stop: stop.clone(),
     });
-    let (pending_max, stats) = (server.limits.handshakes_max, server.stats.clone());
+
+    let pending_max = server.limits.handshakes_max;
+    let stats = server.stats.clone();
     accept_connections(listener, pending_max, stats, stop, |accepted| {
         server.clone().serve(accepted)
     })
@@ -281,6 +289,7 @@ where
             () = self.stop.cancelled() => Err(io::Error::other("the node is shutting down")),
         };
         drop(pending);
+
         let (connection, admitted, permit) = match result {
             Ok(Some(admission)) => admission,
             Ok(None) => return,
@@ -290,6 +299,7 @@ where
                 return;
             }
         };
+
         increment(&self.stats.accepted_total);
         let _open = GaugeGuard::new(&self.stats.connections);
         debug!(
@@ -311,12 +321,14 @@ where
         from: String,
     ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
         let timed_out = |what: &str| io::Error::new(io::ErrorKind::TimedOut, what.to_owned());
+
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(io);
         let handshake = self.stats.auth_log.observe_handshake(&from, handshake);
         let handshaken = timeout(self.limits.handshake_timeout, handshake)
             .await
             .map_err(|_| timed_out("TLS handshake timed out"))?;
         let io = TlsStream::from(handshaken?);
+
         timeout(self.limits.preface_timeout, self.preface(io, from))
             .await
             .map_err(|_| timed_out("protocol handshake timed out"))?
@@ -327,50 +339,52 @@ where
         mut io: SecureIo,
         from: String,
     ) -> io::Result<Option<Admission<T::Identity, H::Admitted>>> {
-        let asked = match preface::receive::<ClientHello>(&mut io).await {
-            Ok(hello) => {
-                let chain = io.get_ref().1.peer_certificates();
-                self.admit(&io, &hello)
-                    .inspect_err(|why| {
-                        self.stats.auth_log.record_refusal(&from, chain, &hello, why)
-                    })
-                    .map(|admitted| (hello, admitted))
-            }
+        let hello = match preface::receive::<ClientHello>(&mut io).await {
+            Ok(hello) => hello,
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                Err(Refusal::new(RefusalCode::PREFACE, error.to_string()))
+                let refusal = Refusal::new(RefusalCode::PREFACE, error.to_string());
+                self.refuse(&mut io, &from, refusal).await?;
+                return Ok(None);
             }
             Err(error) => return Err(error),
         };
-        match asked {
-            Ok((hello, (protocol, who, admitted, permit))) => {
-                preface::send(&mut io, &ServerHello::Accepted(self.accepted(protocol))).await?;
-                let (limits, stop) = (self.limits.clone(), self.stop.child_token());
-                Ok(Some((
-                    Connection {
-                        hello,
-                        who,
-                        protocol,
-                        from,
-                        memory: None,
-                        should_yield: None,
-                        stop,
-                        io,
-                        limits,
-                    },
-                    admitted,
-                    permit,
-                )))
-            }
+
+        let admission = self.admit(&io, &hello).inspect_err(|refusal| {
+            let chain = io.get_ref().1.peer_certificates();
+            self.stats.auth_log.record_refusal(&from, chain, &hello, refusal);
+        });
+        let (protocol, who, admitted, permit) = match admission {
+            Ok(admission) => admission,
             Err(refusal) => {
-                increment(&self.stats.refused_total);
-                // Anyone can cause a refusal, so those that need attention are logged at a limited
-                // rate: by the authentication log, or for an incompatible peer by the handler.
-                debug!(from, code = %refusal.code, reason = refusal.message, "connection refused");
-                preface::send(&mut io, &ServerHello::Refused(refusal)).await?;
-                io.shutdown().await?;
-                Ok(None)
+                self.refuse(&mut io, &from, refusal).await?;
+                return Ok(None);
             }
-        }
+        };
+
+        preface::send(&mut io, &ServerHello::Accepted(self.accepted(protocol))).await?;
+        let connection = Connection {
+            hello,
+            who,
+            protocol,
+            from,
+            memory: None,
+            should_yield: None,
+            stop: self.stop.child_token(),
+            io,
+            limits: self.limits.clone(),
+        };
+        Ok(Some((connection, admitted, permit)))
+    }
+
+    /// Sends a refusal to the client, and closes the connection.
+    async fn refuse(&self, io: &mut SecureIo, from: &str, refusal: Refusal) -> io::Result<()> {
+        increment(&self.stats.refused_total);
+        // Anyone can cause a refusal, so those that need attention are logged at a limited rate: by
+        // the authentication log, or for an incompatible peer by the handler.
+        debug!(from, code = %refusal.code, reason = refusal.message, "connection refused");
+
+        preface::send(io, &ServerHello::Refused(refusal)).await?;
+        io.shutdown().await
     }
 
     /// Who it is and whether it may; the last thing taken is a place, so that a stranger never
@@ -382,11 +396,13 @@ where
     ) -> Result<(u16, T::Identity, H::Admitted, OwnedSemaphorePermit), Refusal> {
         let protocol = hello.agree()?;
         let who = self.tls.identify(io.get_ref().1.peer_certificates(), hello)?;
+
         let services = self.handler.services();
         if !services.contains(&hello.service.as_str()) {
             return Err(Refusal::unknown_service(&hello.service, services));
         }
         let admitted = self.handler.admit(hello, &who)?;
+
         let permit = self.connections.clone().try_acquire_owned().map_err(|_| {
             let message = format!(
                 "the node has reached its limit of {} connections: try another node",

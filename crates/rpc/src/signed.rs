@@ -37,6 +37,7 @@ impl Signed {
             key.choose_scheme(&provider.signature_verification_algorithms.supported_schemes());
         let signer =
             signer.ok_or_else(|| material.certificate_error("its key cannot sign messages"))?;
+
         let signature = signer.sign(&[PREFIX, &message].concat())?.into();
         let chain = material.chain.iter().map(|it| it.to_vec().into()).collect();
         Ok(Self { message: message.into(), signature, chain })
@@ -75,6 +76,7 @@ impl Signed {
         let chain = Vec::from_iter(self.chain.iter().map(|it| CertificateDer::from(&it[..])));
         let (leaf, intermediates) =
             chain.split_first().ok_or_else(|| invalid("it has no certificate"))?;
+
         let roots = roots_of(ca, read_certificates(ca)?)?;
         let algorithms = provider().signature_verification_algorithms.all;
         let at = UnixTime::since_unix_epoch(Duration::from_millis(at.0));

@@ -14,6 +14,7 @@ use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SupportedProtocolVersion};
 
@@ -200,32 +201,18 @@ fn peer_configs(
     let certified = names
         .certified(material.leaf()?)
         .map_err(|refusal| material.certificate_error(refusal.message))?;
-    match certified {
-        Certified::Node(id) if node == NO_ID => {
-            return Err(material.certificate_error(format!(
-                "the certificate is only for node {id}, but a node that has a `name` and no data \
-                 may get any ID: use a certificate from `bailiwick-node certs --shared`, or set \
-                 `node = {id}` instead of `name`"
-            )));
-        }
-        Certified::Node(id) if id != node => {
-            return Err(material.certificate_error(format!(
-                "the certificate is for `{}`, but this node is `{}`",
-                node_dns_name(id, &names.cluster),
-                node_dns_name(node, &names.cluster)
-            )));
-        }
-        Certified::Node(_) | Certified::AnyNode => {}
-    }
+    check_node_id(certified, node, &names.cluster)
+        .map_err(|cause| material.certificate_error(cause))?;
+
     let roots = Arc::new(material.roots()?);
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
-        .build()
-        .map_err(|e| TlsError::Setup(e.to_string()))?;
+    let verifier = client_verifier(roots.clone())?;
     let server = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(PEER_VERSIONS)?
         .with_client_cert_verifier(remember_rejected(verifier))
         .with_single_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.key_error(&e))?;
+
+    // The custom verifier wraps the standard one, to accept shared certificates too.
     let inner = WebPkiServerVerifier::builder_with_provider(roots, provider())
         .build()
         .map_err(|e| TlsError::Setup(e.to_string()))?;
@@ -235,11 +222,29 @@ fn peer_configs(
         .with_custom_certificate_verifier(Arc::new(PeerVerifier { names: names.clone(), inner }))
         .with_client_auth_cert(material.chain.clone(), material.key.clone_key())
         .map_err(|e| material.key_error(&e))?;
+
     Ok(PeerConfigs {
         server: without_resumption(server),
         client: client_without_resumption(client),
         is_shared: certified == Certified::AnyNode,
     })
+}
+
+/// Checks that a certificate is either shared, or for the node with this ID.
+fn check_node_id(certified: Certified, node: u64, cluster: &str) -> Result<(), String> {
+    match certified {
+        Certified::Node(id) if node == NO_ID => Err(format!(
+            "the certificate is only for node {id}, but a node that has a `name` and no data may \
+             get any ID: use a certificate from `bailiwick-node certs --shared`, or set \
+             `node = {id}` instead of `name`"
+        )),
+        Certified::Node(id) if id != node => Err(format!(
+            "the certificate is for `{}`, but this node is `{}`",
+            node_dns_name(id, cluster),
+            node_dns_name(node, cluster)
+        )),
+        Certified::Node(_) | Certified::AnyNode => Ok(()),
+    }
 }
 
 /// TLS of the listeners for callers: the node proves itself, the caller may.
@@ -297,6 +302,7 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
             .allow_unauthenticated()
             .build()
             .map_err(|e| TlsError::Setup(e.to_string()))?;
+
     let config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(CALLER_VERSIONS)?
         .with_client_cert_verifier(remember_rejected(verifier))
@@ -314,6 +320,7 @@ pub fn caller_client_config(
     let builder = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(CALLER_VERSIONS)?
         .with_root_certificates(roots_of(ca, read_certificates(ca)?)?);
+
     let config = match own {
         Some(own) => {
             let (chain, key) = read_pair(own)?;
@@ -331,10 +338,9 @@ pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'stat
     let Some((own, intermediates)) = chain.split_first() else {
         return Err(file_error("the file contains no certificate".to_owned()));
     };
+
     let roots = Arc::new(roots_of(ca, read_certificates(ca)?)?);
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
-        .build()
-        .map_err(|e| TlsError::Setup(e.to_string()))?;
+    let verifier = client_verifier(roots)?;
     match verifier.verify_client_cert(own, intermediates, UnixTime::now()) {
         Ok(_verified) => Ok(own.clone()),
         Err(error) => Err(file_error(format!(
@@ -355,11 +361,10 @@ pub fn verify_client_pem(
         .collect::<Result<_, _>>()
         .map_err(|error| format!("invalid PEM: {error}"))?;
     let (own, intermediates) = chain.split_first().ok_or("expected a PEM `CERTIFICATE` section")?;
+
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(ca);
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider())
-        .build()
-        .map_err(|error| error.to_string())?;
+    let verifier = client_verifier(Arc::new(roots)).map_err(|error| error.to_string())?;
     match verifier.verify_client_cert(own, intermediates, UnixTime::now()) {
         Ok(_verified) => Ok(own.clone()),
         Err(error) => Err(format!(
@@ -380,6 +385,15 @@ pub fn server_name_of(addr: &str) -> Result<ServerName<'static>, TlsError> {
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
+}
+
+/// A verifier that requires a client certificate from one of these CAs.
+pub(crate) fn client_verifier(
+    roots: Arc<RootCertStore>,
+) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
+    WebPkiClientVerifier::builder_with_provider(roots, provider())
+        .build()
+        .map_err(|error| TlsError::Setup(error.to_string()))
 }
 
 fn without_resumption(mut config: ServerConfig) -> Arc<ServerConfig> {
@@ -456,6 +470,7 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Tl
     let text = bailiwick_text::read_keys(path).map_err(|e| file_error(e.to_string()))?;
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let found = found.map_err(|e| file_error(e.to_string()))?;
+
     if found.is_empty() {
         return Err(file_error(
             "the file contains no certificate: expected a PEM `CERTIFICATE` section".to_owned(),

@@ -14,12 +14,10 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-
 use futures::{FutureExt, Sink, Stream, StreamExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tarpc::{ClientMessage, Response, ServerError};
-
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
@@ -55,16 +53,30 @@ type Reservation = Vec<OwnedSemaphorePermit>;
 impl MessageMemory {
     /// Reserves memory for a message. One below a KiB is free, so a check takes no lock.
     fn reserve(&self, bytes: usize) -> Result<Reservation, CodecError> {
-        match u32::try_from(bytes.min(FRAME_BYTES_MAX) / 1_024).unwrap_or(u32::MAX) {
-            0 => Ok(Reservation::new()),
-            kib => self
-                .budgets
-                .iter()
-                .map(|budget| budget.clone().try_acquire_many_owned(kib))
-                .collect::<Result<_, _>>()
-                .inspect_err(|_| (self.on_exceeded)())
-                .map_err(|_| CodecError::NoRoom),
+        let kib = u32::try_from(bytes.min(FRAME_BYTES_MAX) / 1_024).unwrap_or(u32::MAX);
+        if kib == 0 {
+            return Ok(Reservation::new());
         }
+
+        self.budgets
+            .iter()
+            .map(|budget| budget.clone().try_acquire_many_owned(kib))
+            .collect::<Result<_, _>>()
+            .inspect_err(|_| (self.on_exceeded)())
+            .map_err(|_| CodecError::NoRoom)
+    }
+
+    /// Decodes a large request on another thread, and then releases its reservation.
+    fn spawn_decode<Req: DeserializeOwned + Send + 'static>(
+        &self,
+        bytes: BytesMut,
+        reservation: Reservation,
+    ) -> JoinHandle<Result<Incoming<Req>, CodecError>> {
+        self.decoder.spawn_blocking(move || {
+            let decoded = decode_request(&bytes);
+            drop(reservation);
+            decoded
+        })
     }
 }
 
@@ -86,14 +98,12 @@ pub(crate) struct ResponseEncoder {
 impl ResponseEncoder {
     /// An answer in bytes. Fails if those before it, which wait to be sent, leave it no memory.
     pub fn encode<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
-        let written = encode_response(response, self.format).and_then(|bytes| {
-            let memory = self
-                .memory
-                .as_ref()
-                .map_or_else(|| Ok(Reservation::new()), |memory| memory.reserve(bytes.len()))?;
-            Ok(Answer { bytes, memory })
-        });
-        written.map_err(|error| error.to_server_error())
+        let bytes = encode_response(response, self.format).map_err(|e| e.to_server_error())?;
+        let memory = match &self.memory {
+            Some(memory) => memory.reserve(bytes.len()).map_err(|e| e.to_server_error())?,
+            None => Reservation::new(),
+        };
+        Ok(Answer { bytes, memory })
     }
 }
 
@@ -124,18 +134,15 @@ impl<Req> ServerTransport<Req> {
         idle_max: Duration,
         memory: Option<MessageMemory>,
     ) -> Self {
+        let codec = BoundedFrames {
+            frames: frames(),
+            memory: memory.clone(),
+            reservation: None,
+            has_read_length: false,
+        };
         Self {
-            frames: Framed::new(
-                io,
-                BoundedFrames {
-                    frames: frames(),
-                    memory: memory.clone(),
-                    reservation: None,
-                    has_read_length: false,
-                },
-            ),
+            frames: Framed::new(io, codec),
             memory,
-
             decoding: None,
             unsent: Vec::new(),
             refusals: VecDeque::new(),
@@ -172,12 +179,14 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         loop {
+            // A client that does not read its error responses gets no more requests served.
             if self.poll_refusals(cx)?.is_pending() && self.refusals.len() >= REFUSALS_PENDING_MAX {
                 return self.idle.poll(cx).map(|error| Some(Err(error)));
             }
             if self.stop.as_mut().poll(cx).is_ready() {
                 return Poll::Ready(None);
             }
+
             let incoming = if let Some(decoding) = &mut self.decoding {
                 let read = ready!(decoding.poll_unpin(cx));
                 self.decoding = None;
@@ -188,18 +197,18 @@ impl<Req: DeserializeOwned + Send + 'static> Stream for ServerTransport<Req> {
                 };
                 let Some(bytes) = read.transpose()? else { return Poll::Ready(None) };
                 self.idle.touch();
-                if let (Some(reservation), Some(memory)) =
-                    (self.frames.codec_mut().reservation.take(), &self.memory)
+
+                // Only a large request has a reservation.
+                if let Some(reservation) = self.frames.codec_mut().reservation.take()
+                    && let Some(memory) = &self.memory
                 {
-                    self.decoding = Some(memory.decoder.spawn_blocking(move || {
-                        let read = decode_request(&bytes);
-                        drop(reservation);
-                        read
-                    }));
+                    let decoding = memory.spawn_decode(bytes, reservation);
+                    self.decoding = Some(decoding);
                     continue;
                 }
                 decode_request(&bytes)?
             };
+
             match incoming {
                 Incoming::Message(message) => return Poll::Ready(Some(Ok(message))),
                 Incoming::Unreadable { request_id, error } => {
@@ -263,14 +272,16 @@ impl Decoder for BoundedFrames {
     type Error = io::Error;
 
     fn decode(&mut self, bytes: &mut BytesMut) -> io::Result<Option<BytesMut>> {
-        if let (false, Some(memory), Some(length)) =
-            (self.has_read_length, &self.memory, bytes.first_chunk())
+        if !self.has_read_length
+            && let Some(memory) = &self.memory
+            && let Some(length) = bytes.first_chunk()
         {
             let length = u32::from_be_bytes(*length) as usize;
             self.reservation =
                 (length >= LARGE_BYTES).then(|| memory.reserve(length)).transpose()?;
             self.has_read_length = true;
         }
+
         let frame = self.frames.decode(bytes)?;
         if frame.is_some() {
             self.has_read_length = false;
