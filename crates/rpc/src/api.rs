@@ -1,9 +1,9 @@
-//! What callers and nodes say to each other: the messages of the client services.
+//! The messages of the client services.
 //!
-//! The wire is lenient: fields have defaults, unknown ones are ignored, reasons and codes are open
-//! strings, so that a newer node and an older console understand each other. A command is the
-//! exception: it travels as bytes that the node decodes strictly, because half-understood it would
-//! mean something else.
+//! Messages are decoded leniently, so that different releases can communicate: fields have
+//! defaults, unknown ones are ignored, and reasons and codes are open strings. A command is the
+//! exception. It is sent as bytes that the node decodes strictly, because ignoring a field would
+//! change its meaning.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -93,8 +93,8 @@ pub const PREVIEW_COMMANDS_MAX: usize = 64;
 // limits.md: requests
 pub const READS_MAX: usize = 4 * REVERT_CHANGES_MAX;
 
-/// Reads a list, and keeps one element more than `MAX` of a longer one: whoever serves the request
-/// refuses it by that length, and small elements can take a hundred times their bytes in memory.
+/// Decodes a list, and truncates it to `MAX + 1` elements, so that the handler can still refuse it
+/// as too long. Small elements can take a hundred times their encoded size in memory.
 fn bounded<'de, const MAX: usize, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Vec<T>, D::Error> {
@@ -121,7 +121,7 @@ fn bounded<'de, const MAX: usize, T: Deserialize<'de>, D: Deserializer<'de>>(
     from.deserialize_seq(Elements::<T, MAX>(PhantomData))
 }
 
-/// Which state an answer may come from.
+/// The consistency level of a read.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum At {
@@ -144,12 +144,12 @@ pub enum At {
 pub struct Receipt(pub String);
 
 impl Receipt {
-    /// Makes one.
+    /// Creates the receipt of a revision.
     pub fn new(cluster: &str, incarnation: u64, revision: Revision) -> Self {
         Self(format!("{cluster}.{incarnation}.{revision}"))
     }
 
-    /// Takes it apart: cluster, incarnation, revision.
+    /// Parses the receipt into its cluster, incarnation and revision.
     pub fn parts(&self) -> Option<(&str, u64, Revision)> {
         let (rest, revision) = self.0.rsplit_once('.')?;
         let (cluster, incarnation) = rest.rsplit_once('.')?;
@@ -223,7 +223,7 @@ impl ApiError {
     /// The member to replace is running.
     pub const NODE_RUNNING: &'static str = "node_running";
 
-    /// Makes one.
+    /// Creates an error.
     pub fn new(code: &str, message: impl Into<String>) -> Self {
         Self { code: code.to_owned(), message: message.into() }
     }

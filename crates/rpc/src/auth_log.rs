@@ -87,7 +87,7 @@ impl Reason {
     }
 }
 
-/// Is told of every failed attempt, without the limits of the node's log.
+/// Receives every failed attempt, without the rate limits of the node's log.
 pub trait Observer: Debug + Send + Sync + 'static {
     /// Reports one attempt. Must not block.
     fn failed(&self, listener: &str, reason: Reason, source: &Source);

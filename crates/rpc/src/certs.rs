@@ -1,8 +1,8 @@
-//! A small certificate authority: one for each cluster, for `dev` and for those without a PKI of
-//! their own.
+//! A small certificate authority (CA), one for each cluster, for `dev` and for deployments without
+//! their own PKI.
 //!
-//! Node certificates serve and call, operators' call only; so an operator's certificate can't stand
-//! in for a node.
+//! A node's certificate authenticates both a server and a client. An operator's authenticates only
+//! a client, so its holder cannot impersonate a node.
 
 use std::io::{self, Write};
 use std::net::IpAddr;
@@ -26,41 +26,36 @@ pub use crate::identity::fingerprint;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// How long an authority lasts.
+/// The lifetime of a CA certificate.
 pub const AUTHORITY_VALID_FOR: Duration = Duration::from_secs(3650 * 24 * 3600);
 
-/// How long a node's certificate lasts.
+/// The lifetime of a node's certificate.
 pub const NODE_VALID_FOR: Duration = Duration::from_secs(730 * 24 * 3600);
 
-/// How long an operator's certificate lasts.
+/// The lifetime of an operator's certificate.
 pub const OPERATOR_VALID_FOR: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// What an authority's common name starts with; the cluster follows.
+/// The start of a CA's common name. The cluster's name follows it.
 const CA_NAME_PREFIX: &str = "bailiwick authority of ";
 
 /// What the followers' CA has in place of a cluster's name.
 const FOLLOWERS: &str = "enrolled-followers";
 
-/// Why a certificate could not be made, read or kept.
+/// Why a certificate could not be created, read or saved.
 #[derive(Debug, thiserror::Error)]
 pub enum CertError {
-    /// A name that can't stand in a certificate.
+    /// A name is not valid in a certificate.
     #[error("{0}")]
     Name(String),
-    /// The files are no authority of ours.
+    /// The CA is invalid, was not created by Bailiwick, or must not sign this certificate.
     #[error("{0}")]
     Authority(String),
-    /// The library could not make it.
+    /// Generating the key or signing failed.
     #[error("cannot create the certificate: {0}")]
     Make(rcgen::Error),
     /// A file could not be read or written.
     #[error("`{}`: {source}", .path.display())]
-    File {
-        /// Which.
-        path: PathBuf,
-        /// Why.
-        source: io::Error,
-    },
+    File { path: PathBuf, source: io::Error },
 }
 
 impl From<rcgen::Error> for CertError {
@@ -72,11 +67,11 @@ impl From<rcgen::Error> for CertError {
 /// A certificate and its key. The key is never printed by `Debug`.
 #[derive(Clone)]
 pub struct Issued {
-    /// The certificate, PEM.
+    /// The certificate in PEM format.
     pub certificate_pem: String,
-    /// Its private key, PKCS 8 in PEM.
+    /// The private key, as PKCS #8 in PEM format.
     pub key_pem: String,
-    /// What stands for it in the state.
+    /// The hash that identifies the certificate in the state.
     pub fingerprint: [u8; 32],
 }
 
@@ -89,8 +84,8 @@ impl fmt::Debug for Issued {
 }
 
 impl Issued {
-    /// Writes `<stem>.pem` and `<stem>.key` into a folder, the key readable by its owner only;
-    /// returns both paths.
+    /// Writes `<stem>.pem` and `<stem>.key` to a directory, and returns both paths. Only its owner
+    /// can read the key.
     pub fn write(&self, directory: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
         let certificate = directory.join(format!("{stem}.pem"));
         let key = directory.join(format!("{stem}.key"));
@@ -101,7 +96,7 @@ impl Issued {
     }
 }
 
-/// The authority that nodes and callers of one cluster trust.
+/// The CA that the nodes and clients of one cluster trust.
 pub struct Authority {
     cluster: String,
     certificate_pem: String,
@@ -115,7 +110,7 @@ impl fmt::Debug for Authority {
 }
 
 impl Authority {
-    /// A new authority, with a new key.
+    /// Creates a CA with a new key.
     pub fn create(cluster: &str) -> Result<Self, CertError> {
         check_cluster(cluster).map_err(|e| CertError::Name(e.to_string()))?;
         Self::with_key(cluster, KeyPair::generate()?)
@@ -128,8 +123,8 @@ impl Authority {
         Self::create(FOLLOWERS)
     }
 
-    /// The same authority for as long again. It has the same name and key, so that what it has
-    /// signed holds by either certificate, and nobody needs both.
+    /// Renews the CA certificate. Its name and key stay the same, so the old and the new
+    /// certificate each verify everything that the CA has signed.
     pub fn renew(&self) -> Result<Self, CertError> {
         Self::with_key(&self.cluster, KeyPair::from_pem(&self.issuer.key().serialize_pem())?)
     }
@@ -140,7 +135,7 @@ impl Authority {
         Ok(Self { cluster: cluster.to_owned(), certificate_pem, issuer: Issuer::new(params, key) })
     }
 
-    /// An authority made by [`Authority::create`], from its two PEM texts.
+    /// Parses the certificate and the key of a CA from [`Authority::create`].
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, CertError> {
         let invalid = |message: &str| CertError::Authority(message.to_owned());
 
@@ -169,7 +164,7 @@ impl Authority {
         })
     }
 
-    /// Reads `ca.pem` and `ca.key` of a folder, as [`Authority::write`] leaves them.
+    /// Reads the files that [`Authority::write`] has written to a directory.
     pub fn load(directory: &Path) -> Result<Self, CertError> {
         let read = |name: &str| {
             let path = directory.join(name);
@@ -178,8 +173,8 @@ impl Authority {
         Self::from_pem(&read("ca.pem")?, &read("ca.key")?)
     }
 
-    /// Writes `ca.pem` and `ca.key` into a folder, the key readable by its owner only; returns the
-    /// certificate's path.
+    /// Writes `ca.pem` and `ca.key` to a directory, and returns the certificate's path. Only its
+    /// owner can read the key.
     pub fn write(&self, directory: &Path) -> Result<PathBuf, CertError> {
         write_file(&directory.join("ca.key"), &self.issuer.key().serialize_pem(), 0o600)?;
         let certificate = directory.join("ca.pem");
@@ -187,22 +182,22 @@ impl Authority {
         Ok(certificate)
     }
 
-    /// The cluster it speaks for.
+    /// The name of the CA's cluster.
     pub fn cluster(&self) -> &str {
         &self.cluster
     }
 
-    /// Its certificate, which everybody may have.
+    /// The CA certificate, which is not secret.
     pub fn certificate_pem(&self) -> &str {
         &self.certificate_pem
     }
 
-    /// A certificate of a node, which serves under `hosts` too: names or addresses.
+    /// Issues a node's certificate, which is also valid for `hosts`: DNS names or IP addresses.
     pub fn issue_node(&self, node: u64, hosts: &[&str]) -> Result<Issued, CertError> {
         self.issue_node_for(node, hosts, validity_from_now(NODE_VALID_FOR))
     }
 
-    /// A certificate of a node with a term of its own.
+    /// Like [`Self::issue_node`], with the given validity period.
     pub fn issue_node_for(
         &self,
         node: u64,
@@ -212,12 +207,12 @@ impl Authority {
         self.issue_server(&node_dns_name(node, &self.cluster), hosts, validity)
     }
 
-    /// A certificate that all nodes share, which is also valid for `hosts`.
+    /// Issues a certificate that all nodes share, which is also valid for `hosts`.
     pub fn issue_shared(&self, hosts: &[&str]) -> Result<Issued, CertError> {
         self.issue_server(&shared_dns_name(&self.cluster), hosts, validity_from_now(NODE_VALID_FOR))
     }
 
-    /// A certificate for a follower's listener, which cannot authenticate a client.
+    /// Issues a certificate for a follower's listener, which cannot authenticate a client.
     #[doc(hidden)]
     pub fn issue_follower(&self, hosts: &[String]) -> Result<Issued, CertError> {
         if self.cluster != FOLLOWERS {
@@ -247,12 +242,12 @@ impl Authority {
         self.issue(name, names, usages, validity)
     }
 
-    /// A certificate of an operator, named by the URI `bailiwick://<cluster>/operator/<name>`.
+    /// Issues an operator's certificate, with the URI `bailiwick://<cluster>/operator/<name>`.
     pub fn issue_operator(&self, name: &str) -> Result<Issued, CertError> {
         self.issue_operator_for(name, validity_from_now(OPERATOR_VALID_FOR))
     }
 
-    /// A certificate of an operator with a term of its own.
+    /// Like [`Self::issue_operator`], with the given validity period.
     pub fn issue_operator_for(
         &self,
         name: &str,
@@ -315,7 +310,7 @@ fn distinguished_name(common_name: &str) -> DistinguishedName {
     name
 }
 
-/// From yesterday on, since clocks differ.
+/// The period starts a day ago, to allow for clock skew.
 fn validity_from_now(lifetime: Duration) -> (SystemTime, SystemTime) {
     let now = SystemTime::now();
     (now - DAY, now + lifetime)

@@ -1,11 +1,12 @@
-//! Messages to bytes and back: MessagePack with named fields, so that either side may know fields
-//! the other doesn't.
+//! Encodes and decodes messages, as MessagePack with named fields, so that each side can ignore the
+//! fields that it does not know.
 //!
-//! Four things are done here because nobody above could do them. A deadline is clamped before tarpc
-//! decodes it. A message too large is refused by its sender, so that only that call fails and not
-//! the connection. A message that can't be understood is answered or reported by its id, for the
-//! same reason. A long answer is compressed for clients that ask for it: a list takes a tenth of
-//! its bytes then.
+//! Beyond plain encoding, the codec:
+//!
+//! - clamps a deadline before tarpc sees it;
+//! - refuses to send an oversized message, so that only its call fails, and not the connection;
+//! - reports an undecodable message under its request ID, for the same reason;
+//! - compresses long responses for clients that accept that, which shrinks a list to a tenth.
 
 use std::io::{self, Read, Write};
 use std::ops::RangeInclusive;
@@ -25,22 +26,21 @@ use crate::legacy;
 use crate::limits::{DEADLINE_MAX, DEPTH_MAX, FRAME_BYTES_MAX};
 use crate::preface::ClientHello;
 
-/// What a compressed message starts with: a byte that MessagePack never uses. The rest is a DEFLATE
-/// stream.
+/// The first byte of a compressed message, which MessagePack never uses. A DEFLATE stream follows.
 const COMPRESSED: u8 = 0xc1;
 
-/// The bytes of answers that are compressed. Shorter ones fit into a packet or two as they are, and
-/// longer ones would keep others on the same thread waiting.
+/// The sizes of responses that are compressed. Shorter ones already fit into a packet or two, and
+/// compressing longer ones would delay other tasks on the thread.
 const COMPRESSED_BYTES: RangeInclusive<usize> = 2 * 1024..=1024 * 1024;
 
-/// The kind of the error that takes the place of an answer for which there is no room. The call was
-/// served, and its answer is lost, as with a connection that breaks.
+/// The kind of error that replaces a response for which there is no memory. The request was
+/// executed, and its response is lost, as when a connection breaks.
 pub const NO_ROOM: io::ErrorKind = io::ErrorKind::ConnectionAborted;
 
-/// Why a message could not be written or read.
+/// Why a message could not be encoded or decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodecError {
-    /// The message is larger than a frame may be.
+    /// The message exceeds the maximum size of a frame.
     #[error(
         "message too large ({bytes} bytes, the limit is {FRAME_BYTES_MAX}): send or request less \
          data per call"
@@ -49,16 +49,16 @@ pub enum CodecError {
         /// Its size in bytes.
         bytes: usize,
     },
-    /// Others that wait to be read take all the room that there is for messages.
+    /// Pending messages have exhausted the memory budget.
     #[error(
         "the message buffer is full: send fewer concurrent requests, and read the pending \
          responses"
     )]
     NoRoom,
-    /// The message can't be written as MessagePack.
+    /// The message cannot be encoded as MessagePack.
     #[error("cannot encode the message: {0}")]
     Write(String),
-    /// The bytes are no such message.
+    /// The bytes are not a valid message of this type.
     #[error("cannot decode the message: {0}")]
     Read(String),
 }
@@ -77,7 +77,7 @@ impl From<CodecError> for io::Error {
     }
 }
 
-/// Writes a message: MessagePack, named fields, no larger than a frame.
+/// Encodes a message, which must fit into a frame.
 pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, CodecError> {
     let bytes = rmp_serde::to_vec_named(message).map_err(|e| CodecError::Write(e.to_string()))?;
     if bytes.len() > FRAME_BYTES_MAX {
@@ -86,33 +86,28 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, CodecError> {
     Ok(bytes.into())
 }
 
-/// Reads a message. Fields that aren't known are passed over; nesting is bounded.
+/// Decodes a message. Unknown fields are ignored, and the nesting depth is limited.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     let mut deserializer = rmp_serde::Deserializer::from_read_ref(bytes);
     deserializer.set_max_depth(DEPTH_MAX);
     T::deserialize(&mut deserializer).map_err(|e| CodecError::Read(e.to_string()))
 }
 
-/// The frames that messages travel in: four bytes of length, then the message.
+/// The framing: a four-byte length, then the message.
 pub(crate) fn frames() -> LengthDelimitedCodec {
     LengthDelimitedCodec::builder().max_frame_length(FRAME_BYTES_MAX).new_codec()
 }
 
-/// What a server has read.
+/// A message from a client.
 #[derive(Debug)]
 pub(crate) enum Incoming<Req> {
     /// A request or a cancellation.
     Message(ClientMessage<Req>),
-    /// A request whose body makes no sense here; its id is known, so it can be answered.
-    Unreadable {
-        /// The id that the answer must bear.
-        request_id: u64,
-        /// What is wrong with it.
-        error: CodecError,
-    },
+    /// A request whose body cannot be decoded. Its ID is known, so it can get an error response.
+    Unreadable { request_id: u64, error: CodecError },
 }
 
-/// Reads what a client sent, with its deadline clamped to [`DEADLINE_MAX`].
+/// Decodes a client's message, and clamps its deadline to [`DEADLINE_MAX`].
 pub(crate) fn decode_request<Req: DeserializeOwned>(
     bytes: &[u8],
 ) -> Result<Incoming<Req>, CodecError> {
@@ -127,7 +122,7 @@ pub(crate) fn decode_request<Req: DeserializeOwned>(
         Ok(WireMessage::Cancel { trace_context, request_id }) => {
             Ok(Incoming::Message(ClientMessage::Cancel { trace_context, request_id }))
         }
-        // The body alone may be at fault: a newer client's method, a name that doesn't parse.
+        // Only the body may be invalid, such as a newer client's method, or a malformed name.
         Err(error) => match decode::<WireMessage<IgnoredAny>>(bytes) {
             Ok(WireMessage::Request(request)) => {
                 Ok(Incoming::Unreadable { request_id: request.id, error })
@@ -143,7 +138,7 @@ fn compress(bytes: &[u8]) -> io::Result<Bytes> {
     Ok(encoder.finish()?.into())
 }
 
-/// The message in a compressed one, which is no longer than a frame may be.
+/// Decompresses a message, up to the maximum size of a frame.
 fn decompress(bytes: &[u8]) -> Result<Vec<u8>, CodecError> {
     let mut message = Vec::new();
     let longest = u64::try_from(FRAME_BYTES_MAX).unwrap_or(u64::MAX);
@@ -193,12 +188,12 @@ pub(crate) fn encode_response<Resp: Serialize>(
     }
 }
 
-/// The answer to a request that could not be served for how it was written.
+/// The error response to a request that could not be decoded, or whose reply could not be encoded.
 pub(crate) fn refusal(request_id: u64, error: &CodecError) -> Response<()> {
     Response { request_id, message: Err(error.to_server_error()) }
 }
 
-/// tarpc's messages as it would write them, but for the deadline, which is still a duration.
+/// Mirrors tarpc's `ClientMessage`, but keeps the deadline as a duration.
 #[derive(Deserialize)]
 enum WireMessage<T> {
     Request(WireRequest<T>),
@@ -224,7 +219,7 @@ struct WireContext {
     trace_context: trace::Context,
 }
 
-/// As serde writes a duration. Read by hand, since serde's own refuses some that only need
+/// Mirrors serde's encoding of a `Duration`. Its own decoder rejects large values, which only need
 /// clamping.
 #[derive(Deserialize)]
 #[serde(default)]
@@ -234,7 +229,7 @@ struct WireDuration {
 }
 
 impl Default for WireDuration {
-    /// What tarpc assumes when none is given.
+    /// tarpc's default deadline.
     fn default() -> Self {
         Self { secs: 10, nanos: 0 }
     }
@@ -250,15 +245,14 @@ impl From<WireContext> for context::Context {
     }
 }
 
-/// A context whose deadline is that far away, and never farther than [`DEADLINE_MAX`].
+/// A context whose deadline is after `timeout`, and at most after [`DEADLINE_MAX`].
 pub fn context_within(timeout: Duration) -> context::Context {
     let mut context = context::current();
     context.deadline = Instant::now() + timeout.min(DEADLINE_MAX);
     context
 }
 
-/// The client's half, as `tokio_serde` wants it. An answer that can't be understood fails its own
-/// call only.
+/// The client's codec for `tokio_serde`. A response that cannot be decoded fails only its own call.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct ClientCodec;
 

@@ -1,5 +1,5 @@
-//! Opening one connection for one service: reach, TLS, preface. Every step has its timeout, every
-//! failure its kind, since a client does something else about each.
+//! Opens a connection to one service: TCP, TLS, then the preface. Each step has a timeout, and each
+//! kind of failure has its own variant, because clients handle them differently.
 
 use std::sync::Arc;
 use std::{fmt, io};
@@ -23,49 +23,29 @@ use crate::preface::{
 use crate::tls::PeerTls;
 use crate::transport::SecureIo;
 
-/// A client's half of a connection, as tarpc wants it.
+/// The client side of a connection as a tarpc transport.
 pub type ClientTransport<Req, Resp> =
     tarpc::serde_transport::Transport<SecureIo, Response<Resp>, ClientMessage<Req>, ClientCodec>;
 
 /// Why a connection failed. Each message starts with the address, so that clients can group them.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// Nobody answers there, or not in time: try another node.
+    /// The connection failed or timed out. Another node may be reachable.
     #[error("`{addr}` unreachable: {source}")]
-    Unreachable {
-        /// Where.
-        addr: String,
-        /// What the network says.
-        source: io::Error,
-    },
-    /// One side doesn't trust the other: trying again won't help.
+    Unreachable { addr: String, source: io::Error },
+    /// One side does not trust the other's certificate. A retry will not help.
     #[error("`{addr}` failed the TLS handshake: {cause}")]
-    Tls {
-        /// Where.
-        addr: String,
-        /// What TLS says.
-        cause: String,
-    },
-    /// The node said no, and why.
+    Tls { addr: String, cause: String },
+    /// The node refused the preface.
     #[error("`{addr}` refused: {refusal}")]
-    Refused {
-        /// Where.
-        addr: String,
-        /// What it said.
-        refusal: Refusal,
-    },
-    /// What answers there isn't a node, or breaks off in the middle.
+    Refused { addr: String, refusal: Refusal },
+    /// The server does not speak this protocol.
     #[error("`{addr}` did not respond as a Bailiwick node: {cause}")]
-    Protocol {
-        /// Where.
-        addr: String,
-        /// What is wrong.
-        cause: String,
-    },
+    Protocol { addr: String, cause: String },
 }
 
 impl ConnectError {
-    /// Whether the same node may do better in a while. What isn't passing wants a person.
+    /// Whether the failure is transient, so that a retry on the same node may succeed.
     pub fn is_passing(&self) -> bool {
         match self {
             Self::Unreachable { .. } | Self::Protocol { .. } => true,
@@ -75,9 +55,9 @@ impl ConnectError {
     }
 }
 
-/// A connection that was let in.
+/// A connection that the server has accepted.
 pub struct Connected {
-    /// Who answered, and what was agreed on.
+    /// The server's identity, and the negotiated protocol.
     pub hello: Accepted,
     io: SecureIo,
 }
@@ -89,13 +69,13 @@ impl fmt::Debug for Connected {
 }
 
 impl Connected {
-    /// The transport for the generated client of the service that was asked for.
+    /// The transport for the generated client of the requested service.
     pub fn transport<Req: Serialize, Resp: DeserializeOwned>(self) -> ClientTransport<Req, Resp> {
         tarpc::serde_transport::new(Framed::new(self.io, frames()), ClientCodec)
     }
 
-    /// The generated client's settings: no more in progress than the node lets in; those above wait
-    /// here.
+    /// The settings for the generated client, which keep it within the node's limit on requests in
+    /// flight.
     pub fn client_config(&self) -> tarpc::client::Config {
         let mut config = tarpc::client::Config::default();
         let server_limit = usize::try_from(self.hello.in_flight_max).unwrap_or(usize::MAX);
@@ -106,7 +86,7 @@ impl Connected {
     }
 }
 
-/// Opens a connection to `addr`, whose certificate must bear `name`, for the service in `hello`.
+/// Opens a connection to the service in `hello` at `addr`, whose certificate must have `name`.
 pub async fn connect(
     net: &dyn Net,
     addr: &str,
@@ -174,7 +154,7 @@ pub async fn connect_to_peer(
     let hello = ClientHello { claim, ..hello.clone() };
     let connected = connect(net, addr, tls.client_config(), name, &hello).await?;
 
-    // A shared certificate proves neither of these.
+    // A shared certificate proves neither the cluster nor the node ID.
     let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
     let Accepted { node: found, cluster, .. } = &connected.hello;
     names.ensure_same_cluster("the responding node belongs to", cluster).map_err(refused)?;
@@ -185,9 +165,8 @@ pub async fn connect_to_peer(
     Ok(connected)
 }
 
-/// Tells mistrust from a lost connection. In TLS 1.3 a node's word on our certificate comes with
-/// its first bytes, after our side of the handshake is done; so this serves the handshake and the
-/// preface alike.
+/// Distinguishes a TLS failure from a lost connection. In TLS 1.3 a server rejects a client's
+/// certificate after the client's handshake has finished, so errors of the preface need this too.
 fn classify_error(addr: &str, source: io::Error) -> ConnectError {
     let addr = addr.to_owned();
     match source.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {

@@ -1,4 +1,4 @@
-//! Who is at the other end, as certificates and tokens prove it. What that one may do is decided
+//! The identity of a connection's remote end, from its certificate or token. Authorization happens
 //! elsewhere.
 
 use std::fmt;
@@ -13,32 +13,31 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use crate::client_certificate::CertificateFacts;
 use crate::preface::{ClientHello, Refusal, RefusalCode};
 
-/// What the names of nodes end in. `internal` is reserved for private use.
+/// The suffix of nodes' DNS names. `internal` is reserved for private use.
 pub(crate) const NODE_SUFFIX: &str = ".bailiwick.internal";
 
-/// The longest cluster name: it is a label of a DNS name.
+/// A cluster's name is a DNS label, which limits its length.
 const CLUSTER_BYTES_MAX: usize = 63;
 
 /// A node, as its certificate or its preface identifies it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PeerIdentity {
-    /// Its id.
+    /// The node ID.
     pub node: u64,
-    /// The cluster it belongs to, in lower case.
+    /// The name of the node's cluster, in lower case.
     pub cluster: String,
 }
 
-/// A caller, as far as it has proved anything. Both may be missing: then nothing but a refusal is
-/// due.
+/// The credentials that a caller has presented, which may be none.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct CallerIdentity {
-    /// SHA-256 of its certificate, which our CA signed.
+    /// The SHA-256 hash of the certificate, which a trusted CA has signed.
     pub certificate_fingerprint: Option<[u8; 32]>,
-    /// What that certificate says, if this process has verified it.
+    /// The names and validity period of the certificate, if this process has verified it.
     pub certificate: Option<Arc<CertificateFacts>>,
-    /// SHA-256 of its access token.
+    /// The SHA-256 hash of the access token.
     pub token_hash: Option<[u8; 32]>,
-    /// Where its request comes from.
+    /// Where the request comes from.
     pub source: Source,
 }
 
@@ -91,7 +90,7 @@ impl CallerIdentity {
         self.certificate_fingerprint.is_none() && self.token_hash.is_none()
     }
 
-    /// From what TLS has verified and the preface has brought.
+    /// Combines the certificates that TLS has verified with the token in the preface.
     pub(crate) fn new(certificates: Option<&[CertificateDer<'_>]>, hello: &ClientHello) -> Self {
         let token_hash = hello.token.as_ref().map(crate::token::Token::hash);
         Self { token_hash, ..Self::of_certificates(certificates) }
@@ -99,12 +98,12 @@ impl CallerIdentity {
 }
 
 impl PeerIdentity {
-    /// The DNS name that this node's certificate bears.
+    /// The DNS name in this node's certificate.
     pub fn dns_name(&self) -> String {
         node_dns_name(self.node, &self.cluster)
     }
 
-    /// Reads it off a certificate. A certificate that names two nodes names none.
+    /// Reads the identity from a certificate, which must name exactly one node.
     pub fn of_certificate(der: &[u8]) -> Result<Self, Refusal> {
         let refuse = |message: &str| Refusal::new(RefusalCode::CLUSTER, message);
         let names = dns_names(der).map_err(|_| refuse("cannot parse the certificate"))?;
@@ -124,7 +123,7 @@ impl PeerIdentity {
     }
 }
 
-/// The name that stands for a certificate in the state: SHA-256 of its DER.
+/// The hash that identifies a certificate in the state: the SHA-256 of its DER encoding.
 pub fn fingerprint(der: &[u8]) -> [u8; 32] {
     Sha256::digest(der).into()
 }
@@ -139,13 +138,13 @@ pub fn shared_dns_name(cluster: &str) -> String {
     format!("node.{cluster}{NODE_SUFFIX}")
 }
 
-/// Why a text is no name for a cluster.
+/// An invalid cluster name.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("invalid cluster name `{}`: use at most {CLUSTER_BYTES_MAX} lower-case letters, digits \
     and `-`, with no `-` at the start or end", .0.escape_debug())]
 pub struct BadCluster(pub String);
 
-/// A cluster's name is a label of a DNS name, in lower case.
+/// Checks that a cluster's name is a DNS label in lower case.
 pub fn check_cluster(cluster: &str) -> Result<(), BadCluster> {
     let letters =
         cluster.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
@@ -164,13 +163,12 @@ pub(crate) fn parse_node_name(name: &str) -> Option<PeerIdentity> {
     let name = name.to_ascii_lowercase();
     let (node, cluster) = name.strip_suffix(NODE_SUFFIX)?.strip_prefix('n')?.split_once('.')?;
     check_cluster(cluster).ok()?;
-    // One spelling for each id: a leading zero or sign would make a second one.
+    // Each ID has one spelling, so a leading zero or a sign is invalid.
     let node = node.parse::<u64>().ok().filter(|id| id.to_string() == node)?;
     Some(PeerIdentity { node, cluster: cluster.to_owned() })
 }
 
-/// The names and addresses under which a node's certificate lets callers reach it, beside the
-/// node's own name.
+/// The DNS names and IP addresses in a node's certificate, other than the node's own name.
 pub fn hosts_of(der: &[u8]) -> Vec<String> {
     let Ok((_, certificate)) = X509Certificate::from_der(der) else { return Vec::new() };
     let Ok(Some(names)) = certificate.subject_alternative_name() else { return Vec::new() };

@@ -1,11 +1,10 @@
-//! The only crate that knows bytes between processes: how messages are written, who is at the other
-//! end, and what may be asked. It knows neither what a command means nor that there is more than
-//! one node.
+//! The wire protocol: how messages are encoded, how each end of a connection is authenticated, and
+//! which requests exist. This crate knows nothing of a command's meaning, or of failover.
 //!
-//! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`,
-//! `tls` and `renewal` are who; `preface`, `compatibility`, `net`, `connect`, `accept` and `server`
-//! are how two come together; `api`, `reports`, `call` and `services` are what callers say, `peer`
-//! and `discovery` are what nodes say to each other.
+//! Read `limits` first. `codec` and `transport` encode and frame messages. `token`, `identity`,
+//! `certs`, `tls` and `renewal` authenticate. `preface`, `compatibility`, `net`, `connect`,
+//! `accept` and `server` set up connections. `api`, `reports`, `call` and `services` define the
+//! requests of clients, and `peer` and `discovery` those between nodes.
 
 pub mod limits;
 

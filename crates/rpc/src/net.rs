@@ -1,5 +1,5 @@
-//! The network seam: where bytes come from and go to. The real one is TCP; a test puts in one that
-//! loses, delays and cuts.
+//! The network abstraction. Production uses TCP, and tests substitute a network that drops, delays
+//! and partitions.
 
 use std::time::Duration;
 use std::{fmt, io};
@@ -10,44 +10,42 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream, lookup_host};
 use tokio::time::sleep;
 
-/// One connection's bytes, before TLS.
+/// A connection's stream, before TLS.
 pub trait Io: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> Io for T {}
 
-/// Any connection's bytes.
+/// The stream of any network.
 pub type BoxIo = Box<dyn Io>;
 
-/// A way to reach others and to be reached.
+/// Opens connections and listeners.
 pub trait Net: fmt::Debug + Send + Sync + 'static {
-    /// Opens a connection to `addr`, a host and a port. The caller bounds how long it may take.
+    /// Opens a connection to `addr` (`HOST:PORT`). The caller applies the timeout.
     fn connect<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxIo>>;
 
     /// Listens on `addr`; port 0 picks a free one.
     fn bind<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>>;
 }
 
-/// A place where connections arrive.
+/// A source of incoming connections.
 pub trait Listener: Send + 'static {
-    /// Where it listens, with the port that was picked.
+    /// The bound address, with the actual port.
     fn local_addr(&self) -> io::Result<String>;
 
-    /// The next connection, and who seems to be at its other end. May be dropped and called again.
+    /// Returns the next connection and its remote address. The future is safe to cancel.
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxIo, String)>>;
 }
 
-/// How long sent bytes may go unacknowledged before a connection counts as broken. Left to itself,
-/// TCP goes on for a quarter of an hour, and after a cut it waits as long again as the cut has
-/// lasted.
+/// How long sent data may stay unacknowledged before the connection fails. By default TCP retries
+/// for about 15 minutes, and its backoff delays recovery for as long as a partition lasted.
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(5);
 
-/// How long a connection may be idle until TCP asks whether the other end still has it, and how
-/// often it asks again. The other end may have given it up while the line was cut, and can't have
-/// said so: then an answer would be waited for in vain.
+/// How long a connection is idle before the first keep-alive probe. The remote end may have closed
+/// it during a partition, and a caller would otherwise wait in vain for its response.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(2);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// TCP without Nagle's delay: a request is one write and wants an answer at once.
+/// TCP without Nagle's algorithm, because each request is one write that awaits a response.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Tcp;
 
@@ -58,12 +56,11 @@ pub struct QuietTcp;
 
 struct QuietListener(TcpListener);
 
-/// How long an address may take before the next one of the same name is tried beside it, as RFC
-/// 8305 has it.
+/// How long an attempt runs before the next address is tried in parallel, as in RFC 8305.
 const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
-/// Connects to a host and a port. Of several addresses, the first that answers is taken: an IPv6
-/// address may lead nowhere.
+/// Connects to `HOST:PORT`. If the host has several addresses, the first to respond is used,
+/// because an IPv6 address may be unreachable.
 pub async fn dial(addr: &str) -> io::Result<TcpStream> {
     let mut addresses = lookup_host(addr).await?;
     let mut next = addresses.next();

@@ -1,5 +1,5 @@
-//! What nodes say to each other, on a port of its own. Raft's messages are opaque here: storage
-//! owns their form, the node converts, and an entry is encoded once.
+//! The messages between nodes, on the peer listener. Raft's messages are opaque here: `storage`
+//! defines their format, so that an entry is encoded only once.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The name of the service in the preface.
 pub const PEER_SERVICE: &str = "peer";
 
-/// Between nodes only. Callers set each deadline themselves; retries are theirs too.
+/// The service between nodes. Callers set their own deadlines, and do their own retries.
 #[tarpc::service]
 pub trait Peer {
     /// Raft's append-entries; an empty one is a heartbeat. At most 4 MiB of entries.
@@ -18,104 +18,102 @@ pub trait Peer {
     /// Raft's request for a vote.
     async fn vote(request: Bytes) -> Result<Bytes, PeerFault>;
 
-    /// Raft's question whether a vote would be had.
+    /// Raft's pre-vote request.
     async fn pre_vote(request: Bytes) -> Result<Bytes, PeerFault>;
 
-    /// One piece of a snapshot.
+    /// One chunk of a snapshot.
     async fn snapshot_chunk(chunk: SnapshotChunk) -> Result<ChunkAnswer, PeerFault>;
 
-    /// Raft's hint to take over.
+    /// Raft's request to take over leadership.
     async fn transfer_leader(request: Bytes) -> Result<Bytes, PeerFault>;
 
-    /// A caller's write, sent on to the leader. Sent on once: a node that isn't leader answers
-    /// `not_leader`.
+    /// Forwards a client's write to the leader. It is forwarded only once: any other node responds
+    /// with `not_leader`.
     async fn forward(request: ForwardRequest) -> Result<Bytes, PeerFault>;
 
-    /// How far the log is committed for certain, by the leader's word given after this was asked.
+    /// The read index, which the leader confirms after it has received this request.
     async fn read_index() -> Result<ReadIndex, PeerFault>;
 
-    /// How the node is, as it sees itself; the hash over its content only when asked for. Opaque:
-    /// the node's own answer to callers, as it encodes it.
+    /// The node's own status, encoded as for clients. It has the content hash only if `hashes` is
+    /// set.
     async fn node_status(hashes: bool) -> Bytes;
 
-    /// A question about what only that node knows (last-used counters, denials); the node defines
-    /// topics and forms.
+    /// Requests data that only this node has, such as usage counters or denials. `bailiwick-node`
+    /// defines the topics and their formats.
     async fn ask(topic: String, question: Bytes) -> Result<Bytes, PeerFault>;
 }
 
-/// A piece of a snapshot, at most [`crate::limits::SNAPSHOT_CHUNK_BYTES_MAX`] of it.
+/// A chunk of a snapshot, of at most [`crate::limits::SNAPSHOT_CHUNK_BYTES_MAX`] bytes.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SnapshotChunk {
-    /// Which snapshot.
+    /// The snapshot's ID.
     pub id: String,
-    /// Where in it the piece starts, in bytes.
+    /// The chunk's offset in the snapshot, in bytes.
     pub offset: u64,
-    /// The piece.
     pub data: Bytes,
-    /// Whether nothing follows. Sent again without bytes, it asks whether the whole has been
+    /// Whether this is the last chunk. Repeated without data, it asks whether the snapshot has been
     /// installed.
     pub last: bool,
     /// The sender's vote and the snapshot's metadata; opaque.
     pub meta: Bytes,
-    /// Bytes of the whole; 0 from a node that doesn't say.
+    /// The size of the snapshot in bytes, or 0 if the sender does not report it.
     pub len: u64,
 }
 
-/// What became of a piece.
+/// The response to a [`SnapshotChunk`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChunkAnswer {
-    /// Where the receiver wants the next piece to start; less than what was sent when it has lost
-    /// the beginning.
+    /// The offset of the next chunk. It goes back if the receiver has lost earlier chunks.
     pub next_offset: u64,
-    /// Raft's answer, once the whole is installed or when the sender's vote is too old; opaque,
-    /// else empty.
+    /// Raft's opaque response, once the snapshot is installed or if the sender's vote is outdated.
+    /// Otherwise empty.
     pub response: Bytes,
 }
 
-/// A caller's request, as a node sends it on.
+/// A client's request that a node forwards.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ForwardRequest {
-    /// The id of the credential that the caller has proved to the sending node.
+    /// The ID of the credential that the forwarding node has authenticated.
     pub credential: String,
     /// The request; opaque.
     pub request: Bytes,
 }
 
-/// The leader's word on how far the log is committed.
+/// A commit index that the leader has confirmed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReadIndex {
-    /// A state that has applied this index shows all that was acknowledged before the question.
+    /// A state that has applied this index includes every write acknowledged before the request.
     pub log_index: u64,
-    /// The term it was said in.
+    /// The leader's term.
     pub term: u64,
 }
 
-/// Why a node couldn't do as another asked.
+/// Why a request between nodes failed.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, thiserror::Error)]
 #[serde(default)]
 #[error("{message}")]
 pub struct PeerFault {
-    /// For programs.
+    /// The stable code.
     pub code: PeerFaultCode,
-    /// For people.
+    /// The description for operators.
     pub message: String,
-    /// Whom the node takes for the leader.
+    /// The leader, as far as the node knows.
     pub leader: Option<u64>,
 }
 
 impl PeerFault {
-    /// A fault with a code and words.
+    /// Creates a fault that names no leader.
     pub fn new(code: PeerFaultCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into(), leader: None }
     }
 }
 
-/// What kind of fault: an open set, since a newer node may know more kinds. One that isn't known
-/// counts as `unknown`.
+/// The kind of a fault. The set is open, because a newer node may have more codes. An unrecognised
+/// code counts as `unknown`.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PeerFaultCode(std::borrow::Cow<'static, str>);
@@ -123,18 +121,18 @@ pub struct PeerFaultCode(std::borrow::Cow<'static, str>);
 impl PeerFaultCode {
     /// The node isn't leader; nothing was proposed.
     pub const NOT_LEADER: Self = Self(std::borrow::Cow::Borrowed("not_leader"));
-    /// The node can't now, or has too much to do; nothing was proposed.
+    /// The node is unavailable or overloaded; nothing was proposed.
     pub const UNAVAILABLE: Self = Self(std::borrow::Cow::Borrowed("unavailable"));
-    /// The bytes make no sense to the node; nothing was proposed.
+    /// The node cannot decode the request; nothing was proposed.
     pub const MALFORMED: Self = Self(std::borrow::Cow::Borrowed("malformed"));
     /// The node is damaged and has stopped; nothing was proposed.
     pub const STOPPED: Self = Self(std::borrow::Cow::Borrowed("stopped"));
-    /// The caller is no member of the cluster any more, or not yet; nothing was proposed.
+    /// The caller is not a member of the cluster; nothing was proposed.
     pub const NOT_MEMBER: Self = Self(std::borrow::Cow::Borrowed("not_member"));
-    /// The request may have been proposed, and may still happen.
+    /// The request may have been proposed, and may still be committed.
     pub const UNKNOWN: Self = Self(std::borrow::Cow::Borrowed("unknown"));
 
-    /// The code itself.
+    /// The code as it is sent.
     pub fn as_str(&self) -> &str {
         &self.0
     }

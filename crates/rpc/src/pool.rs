@@ -1,5 +1,4 @@
-//! The place of one connection: opened when first wanted, shared by all who want it, and opened
-//! again once it has broken.
+//! A shared connection that is opened on first use, and reopened after it fails.
 
 use std::sync::Arc;
 
@@ -9,19 +8,19 @@ use parking_lot::Mutex;
 
 use crate::connect::ConnectError;
 
-/// An open connection, as its users share it.
+/// A handle to an open connection.
 pub trait Link: Clone {
-    /// Whether it may still be used.
+    /// Whether the connection is still usable.
     fn is_alive(&self) -> bool;
 
-    /// Marks it as no longer to be used: it hangs, though it may not know it.
+    /// Marks the connection as unusable, for example because it hangs without an error.
     fn discard(&self);
 }
 
-/// What dialling comes to; shared, since several may wait for one connection.
+/// The result of a connection attempt, which several callers may await.
 pub type Dialled<L> = Result<L, Arc<ConnectError>>;
 
-/// The place of one connection.
+/// Holds at most one connection, or one attempt to open it.
 pub struct Slot<L: Link> {
     dial: Mutex<Option<Shared<BoxFuture<'static, Dialled<L>>>>>,
 }
@@ -33,8 +32,8 @@ impl<L: Link> Default for Slot<L> {
 }
 
 impl<L: Link> Slot<L> {
-    /// The connection that stands, or that is being made; else a new one by `dial`, which several
-    /// may await.
+    /// Returns the open connection, or joins the attempt in progress. Otherwise starts one with
+    /// `dial`.
     pub async fn get(&self, dial: impl FnOnce() -> BoxFuture<'static, Dialled<L>>) -> Dialled<L> {
         let shared = {
             let mut slot = self.dial.lock();
@@ -47,7 +46,7 @@ impl<L: Link> Slot<L> {
         shared.await
     }
 
-    /// Gives up a connection that is taking too long to come about; the next call dials again.
+    /// Abandons the attempt in progress, if any, so that the next call starts a new one.
     pub fn give_up(&self) {
         let mut slot = self.dial.lock();
         if slot.as_ref().is_some_and(|shared| shared.peek().is_none()) {
@@ -55,7 +54,7 @@ impl<L: Link> Slot<L> {
         }
     }
 
-    /// Forgets the connection: what is in progress on it ends its calls, new calls connect again.
+    /// Discards the connection, so that the next call opens a new one.
     pub fn forget(&self) {
         let mut slot = self.dial.lock();
         if let Some(Ok(link)) = slot.as_ref().and_then(Shared::peek) {

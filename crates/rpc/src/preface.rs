@@ -1,8 +1,8 @@
-//! The first frame each way, before tarpc: who wants which service in which protocol, and whether
-//! it is had.
+//! The preface: the first frame in each direction, before tarpc. The client requests a service and
+//! a protocol version, and the server accepts or refuses.
 //!
-//! It is read by hand, to the byte, so that nothing of what follows is swallowed; it is small, and
-//! has a timeout of its own where it is awaited.
+//! The preface is read without buffering, so that no byte of the next frame is consumed. The
+//! callers apply its timeout.
 
 use std::ops::RangeInclusive;
 use std::{fmt, io};
@@ -18,38 +18,37 @@ use crate::limits::{CLIENT_NAME_BYTES_MAX, PREFACE_BYTES_MAX};
 use crate::peer::PEER_SERVICE;
 use crate::token::Token;
 
-/// What every preface starts with, so that another protocol is told from a damaged preface.
+/// The first field of every preface, which distinguishes this protocol from others.
 pub const MAGIC: &str = "bailiwick";
 
-/// The protocols this program speaks. A method that came with a later one is only called when that
-/// was agreed on.
+/// The protocol versions that this build supports. A method may be called only if the negotiated
+/// version has it.
 pub const PROTOCOLS: RangeInclusive<u16> = 1..=1;
 
-/// What a client says first.
+/// A client's preface.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ClientHello {
     /// [`MAGIC`].
     pub magic: String,
-    /// The oldest protocol it speaks.
+    /// The oldest protocol version that the client supports.
     pub protocol_min: u16,
-    /// The newest protocol it speaks.
+    /// The newest protocol version that the client supports.
     pub protocol_max: u16,
-    /// The service it wants on this connection.
+    /// The service that the client requests for this connection.
     pub service: String,
-    /// Its access token, when it has no certificate.
+    /// The client's access token, if any.
     pub token: Option<Token>,
-    /// What it calls itself, with its version; for logs and the list of connections.
+    /// The client's name and version, for logs and the list of connections.
     pub client: String,
     /// The rules version that it was built with, or 0. Between nodes, see [`PeerVersions::rules`].
     pub rules: u32,
-    /// The data folder it runs on, if it is a node: one on another than it had has forgotten what
-    /// it acknowledged.
+    /// The ID of its data directory, if it is a node. A node with a new directory has lost the
+    /// entries that it acknowledged.
     pub folder: String,
-    /// The incarnation of the cluster that it has the state of, if it is a node. 0 when it has none
-    /// yet.
+    /// The cluster incarnation of its state, if it is a node. 0 if it has no state yet.
     pub incarnation: u64,
-    /// Whether it reads compressed answers.
+    /// Whether it accepts compressed responses.
     pub reads_compressed: bool,
     /// Its cluster versions, if it is a node that is newer than release 4a0de200.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -70,7 +69,7 @@ pub struct NodeClaim {
 }
 
 impl ClientHello {
-    /// A preface for `service`, with all the protocols we speak.
+    /// Creates a preface for `service`, with all supported protocol versions.
     pub fn new(service: &str, client: &str) -> Self {
         Self {
             magic: MAGIC.to_owned(),
@@ -93,30 +92,29 @@ impl ClientHello {
         Self { rules: versions.rules(), versions: Some(versions), ..self }
     }
 
-    /// The same of a client that has long answers compressed, or not.
+    /// Sets whether the client accepts compressed responses.
     pub fn compressed(self, reads_compressed: bool) -> Self {
         Self { reads_compressed, ..self }
     }
 
-    /// The same of a node that runs on a data folder.
+    /// Sets the ID of the node's data directory.
     pub fn on_folder(mut self, folder: &str) -> Self {
         folder.clone_into(&mut self.folder);
         self
     }
 
-    /// The same of a node with the state of an incarnation.
+    /// Sets the cluster incarnation of the node's state.
     pub fn of_incarnation(self, incarnation: u64) -> Self {
         Self { incarnation, ..self }
     }
 
-    /// The same, with an access token.
+    /// Sets the access token.
     pub fn with_token(mut self, token: Option<Token>) -> Self {
         self.token = token;
         self
     }
 
-    /// The client's name as it may be logged: short, and without characters that move a terminal's
-    /// cursor.
+    /// The client's name for logs: truncated, and limited to printable ASCII.
     pub fn client_name(&self) -> String {
         self.client
             .chars()
@@ -125,7 +123,7 @@ impl ClientHello {
             .collect()
     }
 
-    /// The newest protocol that both sides speak; or what to say instead.
+    /// Returns the newest protocol version that both sides support.
     pub fn agree(&self) -> Result<u16, Refusal> {
         if self.magic != MAGIC {
             return Err(Refusal::new(
@@ -155,7 +153,7 @@ impl ClientHello {
     }
 }
 
-/// What a node answers.
+/// A server's preface.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ServerHello {
@@ -165,22 +163,22 @@ pub enum ServerHello {
     Refused(Refusal),
 }
 
-/// What a client learns when it is let in.
+/// The preface of a server that accepts a connection.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Accepted {
     /// [`MAGIC`].
     pub magic: String,
-    /// The protocol that both speak from here on.
+    /// The negotiated protocol version.
     pub protocol: u16,
-    /// The id of the node that answered.
+    /// The ID of the responding node.
     pub node: u64,
-    /// The cluster it belongs to.
+    /// The name of the node's cluster.
     pub cluster: String,
-    /// The node's version, for people.
+    /// The node's version, for display.
     pub version: String,
-    /// How many requests may be in progress on this connection; those above may be refused. 0 when
-    /// it isn't said.
+    /// The limit on requests in flight on this connection, or 0 if unspecified. Further requests
+    /// may be refused.
     pub in_flight_max: u32,
     /// As in [`ClientHello`].
     pub rules: u32,
@@ -195,25 +193,25 @@ pub struct Accepted {
     pub stale_after_ms: Option<u64>,
 }
 
-/// A refusal, with what to do about it.
+/// Why a server refuses a connection.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Refusal {
-    /// For programs.
+    /// The stable code.
     pub code: RefusalCode,
-    /// For people: what is wrong and what would be right.
+    /// What is wrong, and how to correct it.
     pub message: String,
-    /// The services that exist here, when one was asked for that doesn't.
+    /// The available services, if the requested one is unknown.
     pub services: Vec<String>,
 }
 
 impl Refusal {
-    /// A refusal with a code and words.
+    /// Creates a refusal.
     pub fn new(code: RefusalCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into(), services: Vec::new() }
     }
 
-    /// A refusal of a service that isn't there, with those that are.
+    /// Refuses an unknown service, and lists the known ones.
     pub fn unknown_service(asked: &str, known: &[&str]) -> Self {
         Self {
             code: RefusalCode::SERVICE,
@@ -233,21 +231,21 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// Why somebody was refused: an open set, since a newer node may know more reasons.
+/// The reason for a refusal. The set is open, because a newer node may have more codes.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RefusalCode(std::borrow::Cow<'static, str>);
 
 impl RefusalCode {
-    /// The first frame was no preface.
+    /// The first frame is not a valid preface.
     pub const PREFACE: Self = Self(std::borrow::Cow::Borrowed("preface"));
-    /// No protocol in common.
+    /// The two sides have no protocol version in common.
     pub const PROTOCOL: Self = Self(std::borrow::Cow::Borrowed("protocol"));
     /// A node that states no cluster versions, and has another rules version.
     pub const RULES: Self = Self(std::borrow::Cow::Borrowed("rules"));
     /// One of two nodes does not support the cluster version.
     pub const VERSION: Self = Self(std::borrow::Cow::Borrowed("version"));
-    /// A node on another data folder than it had.
+    /// A node has a different data directory than before.
     pub const FORGOT: Self = Self(std::borrow::Cow::Borrowed("forgot"));
     /// No such service on this port.
     pub const SERVICE: Self = Self(std::borrow::Cow::Borrowed("service"));
@@ -258,12 +256,12 @@ impl RefusalCode {
     pub const CLUSTER: Self = Self(std::borrow::Cow::Borrowed("cluster"));
     /// Too many connections: try another node.
     pub const BUSY: Self = Self(std::borrow::Cow::Borrowed("busy"));
-    /// The node can't serve: it is starting, stopping, or its disk is damaged.
+    /// The node is starting or stopping, or its disk is damaged.
     pub const UNAVAILABLE: Self = Self(std::borrow::Cow::Borrowed("unavailable"));
     /// The node has an empty data directory, and is waiting for a node ID.
     pub const WAITING: Self = Self(std::borrow::Cow::Borrowed("waiting"));
 
-    /// The code itself.
+    /// The code as it is sent.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -273,7 +271,7 @@ impl RefusalCode {
         *self == Self::RULES || *self == Self::VERSION
     }
 
-    /// Whether another node, or the same one later, may well say yes.
+    /// Whether the refusal is transient: another node, or a later attempt, may succeed.
     pub fn is_passing(&self) -> bool {
         *self == Self::BUSY || *self == Self::UNAVAILABLE || *self == Self::WAITING
     }
@@ -306,7 +304,7 @@ pub(crate) async fn send<T: Serialize>(
     io.flush().await
 }
 
-/// Reads one preface frame and not a byte more.
+/// Reads exactly one preface frame.
 pub(crate) async fn receive<T: serde::de::DeserializeOwned>(
     io: &mut (impl AsyncRead + Unpin),
 ) -> io::Result<T> {

@@ -1,9 +1,8 @@
-//! A node's certificate while it runs: its files are read again, new ones are judged as others will
-//! judge them, and then used by all new connections. Whatever is wrong with them, the old ones stay
-//! in use.
+//! Reloads a running node's certificates. New ones are verified as other nodes will verify them,
+//! and then used for all new connections. If they are invalid, the old ones stay in use.
 //!
-//! Files are compared by what they say, not by their times: a link that is turned to another folder
-//! counts too.
+//! Files are compared by content, not by modification time, so that a symbolic link to a new target
+//! counts as a change.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,10 +23,10 @@ use crate::tls::{
     read_certificates, roots_of,
 };
 
-/// How long before its end a certificate is spoken of.
+/// How long before its expiry a certificate causes a warning.
 pub const NOTICE: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// The certificate of a running node, on both its listeners and towards other nodes.
+/// The certificates of a running node, for its listeners and its connections to other nodes.
 pub struct NodeTls {
     settings: NodeSettings,
     peers: Arc<PeerTls>,
@@ -39,7 +38,7 @@ pub struct NodeTls {
 struct InUse {
     peers: Material,
     callers: Material,
-    /// Of the certificate that expires first.
+    /// The earliest expiry among the node's own certificates.
     own: Expiry,
     ca: Option<Expiry>,
 }
@@ -58,7 +57,7 @@ impl InUse {
         Ok(Self { peers, callers, own, ca })
     }
 
-    /// Judges the certificates as the other nodes and the clients do.
+    /// Verifies the certificates as the other nodes and the clients do.
     fn validate(&self, at: UnixTime) -> Result<(), Untrusted> {
         validate_certificate(&self.peers, at)?;
         match validate_certificate(&self.callers, at) {
@@ -117,12 +116,12 @@ impl NodeTls {
         Ok(Self { settings, peers, callers, in_use, fault: ArcSwapOption::empty() })
     }
 
-    /// TLS between nodes.
+    /// The configuration for connections between nodes.
     pub fn peers(&self) -> &Arc<PeerTls> {
         &self.peers
     }
 
-    /// TLS of the listener for callers.
+    /// The configuration for the client listeners.
     pub fn callers(&self) -> &Arc<CallerTls> {
         &self.callers
     }
@@ -138,8 +137,8 @@ impl NodeTls {
         self.in_use.load().callers.ca.clone()
     }
 
-    /// Reads the files again, and uses them for new connections if they have changed; says whether
-    /// they had.
+    /// Reads the files again, and uses them for new connections if they have changed. Returns
+    /// whether they had.
     pub fn renew(&self) -> Result<bool, TlsError> {
         let renewed = self.reload();
         self.fault.store(renewed.as_ref().err().map(|error| Arc::new(error.to_string())));
@@ -164,28 +163,28 @@ impl NodeTls {
         Ok(true)
     }
 
-    /// Why the files can't be used as they are now, if so: those that were read before are in use.
+    /// Why the last reload failed, if it did. The previous certificates are then still in use.
     pub fn fault(&self) -> Option<Arc<String>> {
         self.fault.load_full()
     }
 
-    /// When the certificate in use ends.
+    /// When the certificate in use expires.
     pub fn expiry(&self) -> Expiry {
         self.in_use.load().own.clone()
     }
 
-    /// When the authority ends that signed it. Nodes don't check that, but gateways that use
-    /// OpenSSL refuse all nodes from then on.
+    /// When the issuing CA expires. Nodes do not check that, but gateways that use OpenSSL refuse
+    /// all nodes from then on.
     pub fn authority_expiry(&self) -> Option<Expiry> {
         self.in_use.load().ca.clone()
     }
 }
 
-/// Why nobody would trust a certificate.
+/// Why other nodes would reject a certificate.
 enum Untrusted {
-    /// It has ended, or hasn't begun.
+    /// The certificate has expired, or is not valid yet.
     Validity(TlsError),
-    /// It will never do.
+    /// The certificate is invalid at any time.
     Permanent(TlsError),
 }
 
@@ -248,12 +247,12 @@ fn intermediates(material: &Material) -> &[CertificateDer<'static>] {
     material.chain.get(1..).unwrap_or_default()
 }
 
-/// When a certificate ends, in seconds since 1970; none if it can't be read.
+/// When a certificate expires, in seconds since the Unix epoch. `None` if it cannot be parsed.
 pub fn end(der: &[u8]) -> Option<u64> {
     validity_period(der).map(|(end, _begin)| end)
 }
 
-/// When a certificate ends, and when it began.
+/// The end and the start of a certificate's validity. In that order, the minimum expires first.
 fn validity_period(der: &[u8]) -> Option<(u64, u64)> {
     let (_, certificate) = X509Certificate::from_der(der).ok()?;
     let validity = certificate.validity();
@@ -261,19 +260,19 @@ fn validity_period(der: &[u8]) -> Option<(u64, u64)> {
     Some((end, u64::try_from(validity.not_before.timestamp()).unwrap_or(0)))
 }
 
-/// When a certificate ends.
+/// When a certificate expires.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expiry {
-    /// The file that it is in.
+    /// The file that contains the certificate.
     pub file: PathBuf,
-    /// When the certificate began, in seconds since 1970.
+    /// The start of the validity period, in seconds since the Unix epoch.
     from_s: u64,
-    /// Seconds since 1970.
+    /// The end of the validity period, in seconds since the Unix epoch.
     at_s: u64,
 }
 
 impl Expiry {
-    /// When the first certificate of a file ends that does.
+    /// The earliest expiry among the certificates in a file.
     pub fn of_file(file: &Path) -> Result<Self, TlsError> {
         Self::earliest(file, &read_certificates(file)?)
     }
@@ -287,29 +286,29 @@ impl Expiry {
         Ok(Self { file: file.to_owned(), from_s, at_s })
     }
 
-    /// The day, as `2027-01-31`.
+    /// The date of the expiry, such as `2027-01-31`.
     pub fn day(&self) -> String {
         let time = i64::try_from(self.at_s).ok().and_then(|s| ASN1Time::from_timestamp(s).ok());
         time.map_or_else(String::new, |time| time.to_datetime().date().to_string())
     }
 
-    /// Seconds until it ends; 0 if it has.
+    /// The seconds until the expiry, or 0 after it.
     pub fn seconds_left(&self, now: SystemTime) -> u64 {
         self.at_s.saturating_sub(unix_seconds(now))
     }
 
-    /// Whether it has ended.
+    /// Whether the certificate has expired.
     pub fn is_over(&self, now: SystemTime) -> bool {
         self.at_s < unix_seconds(now)
     }
 
-    /// Whether a program that replaces certificates would have replaced it by now. Such programs do
-    /// that when a third of the term is left, so less than a quarter is late.
+    /// Whether automatic renewal is overdue. Such tools renew when a third of the lifetime is left,
+    /// so less than a quarter is late.
     pub fn is_late(&self, now: SystemTime) -> bool {
         self.seconds_left(now) < self.at_s.saturating_sub(self.from_s) / 4
     }
 
-    /// Says that it ends within [`NOTICE`], or has ended; none as long as there is time.
+    /// A warning, if the certificate has expired or will within [`NOTICE`].
     pub fn notice(&self, now: SystemTime) -> Option<String> {
         let file = self.file.display();
         let day = self.day();

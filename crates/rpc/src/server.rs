@@ -1,10 +1,7 @@
-//! A server: takes connections in, finds out who is there, and hands them to the node with the
-//! service they want.
+//! The RPC server: accepts connections, authenticates them, and passes them to a [`Handler`].
 //!
-//! Nothing here grows without bound. Handshakes run off the accept loop with a timeout; when too
-//! many are unfinished, the oldest makes room, so that those who never finish can't keep out those
-//! who do. Connections are counted, and requests on each; requests are served on their connection's
-//! task, and the reading goes on while they are.
+//! Handshakes, connections and the requests on each connection are all limited. Each connection has
+//! one task, which runs its handshake, and keeps reading while it serves requests.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -39,21 +36,21 @@ use crate::transport::{MessageMemory, ResponseEncoder, SecureIo, ServerTransport
 /// Limits of one server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// Connections that were let in. One more is refused and told to try another node.
+    /// The maximum number of admitted connections. A further client is told to try another node.
     pub connections_max: usize,
-    /// Connections that haven't finished TLS and preface. One more makes the oldest give way.
+    /// The maximum number of connections in the TLS handshake or the preface. A further connection
+    /// evicts one of them.
     pub handshakes_max: usize,
-    /// Requests in progress on one connection, as told to the client. Twice as many are borne,
-    /// since a client forgets a request it has given up sooner than the node; one more is refused.
+    /// The limit on requests in flight that is announced to each client. The server allows twice as
+    /// many, because a client forgets an abandoned request sooner than the server does.
     pub in_flight_max: usize,
-    /// How long TLS may take.
+    /// The timeout for the TLS handshake.
     pub handshake_timeout: Duration,
-    /// How long the preface may take after that.
+    /// The timeout for the preface, which follows the TLS handshake.
     pub preface_timeout: Duration,
-    /// How long a connection may stand without a message either way. Must be longer than a long
-    /// poll.
+    /// How long a connection may be idle in both directions. Must be longer than a long poll.
     pub idle_max: Duration,
-    /// How long requests in progress may go on after a stop.
+    /// How long requests in flight may continue after shutdown begins.
     pub grace: Duration,
 }
 
@@ -71,23 +68,22 @@ impl Default for Limits {
     }
 }
 
-/// What a node says of itself to clients.
+/// How a node identifies itself in the preface.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NodeName {
-    /// The node's id.
+    /// The node ID.
     pub node: u64,
     /// The cluster's name.
     pub cluster: String,
     /// The program's version.
     pub version: String,
-    /// The data folder it runs on, as it tells other nodes; callers are told nothing.
+    /// The ID of the node's data directory. Empty on the client listener.
     pub folder: String,
 }
 
-/// What a node does with new connections. `I` is what the server's TLS has found out about the
-/// other end.
+/// Admits and serves connections. `I` is the client's identity, from [`ServerTls`].
 pub trait Handler<I>: Send + Sync + 'static {
-    /// What was found out or reserved when a connection was admitted.
+    /// The state that [`Self::admit`] passes to [`Self::serve`], such as a reservation.
     type Admitted: Send;
 
     /// The services of this server.
@@ -103,13 +99,12 @@ pub trait Handler<I>: Send + Sync + 'static {
         None
     }
 
-    /// Whether this one may use this service, of those there are. Asked once for each connection;
-    /// what may change while it stands (a credential that is revoked) is asked again at each
-    /// request.
+    /// Decides whether the client may use the service in `hello`, which exists. This is called once
+    /// for each connection, so anything that can change, such as revocation, must also be checked
+    /// for each request.
     fn admit(&self, hello: &ClientHello, who: &I) -> Result<Self::Admitted, Refusal>;
 
-    /// Serves the connection until it ends: finds the service by its name and calls
-    /// [`Connection::run`].
+    /// Serves the connection until it closes, by calling [`Connection::run`] with its service.
     fn serve(&self, connection: Connection<I>, admitted: Self::Admitted) -> BoxFuture<'static, ()>;
 }
 
@@ -117,31 +112,30 @@ fn increment(counter: &AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }
 
-/// A connection that was let in.
+/// An admitted connection.
 pub struct Connection<I> {
-    /// What the client said. Its service is one of the handler's.
+    /// The client's preface. Its service is one of the handler's.
     pub hello: ClientHello,
-    /// Who it is.
+    /// The client's identity.
     pub who: I,
-    /// The protocol that was agreed on.
+    /// The negotiated protocol version.
     pub protocol: u16,
-    /// Where it comes from, as the network says.
+    /// The remote address, as `HOST:PORT`.
     pub from: String,
-    /// What messages may take. None is as much as they like.
+    /// The memory budgets for messages. `None` means unlimited.
     pub memory: Option<MessageMemory>,
     /// Called for each request that is read. If it returns true, the task yields before it serves
     /// the request or reads another.
     pub should_yield: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
-    /// Once this is cancelled, no more requests are read; those in progress have their grace. The
-    /// server's stop cancels it too.
+    /// Cancelling this stops the reading of requests, and starts the grace period for those in
+    /// flight. The server's shutdown cancels it too.
     pub stop: CancellationToken,
     io: SecureIo,
     limits: Limits,
 }
 
 impl<I> Connection<I> {
-    /// When the certificate that the other end has shown ends, in seconds since 1970; none if it
-    /// has shown none.
+    /// When the client's certificate expires, if it presented one, in seconds since the Unix epoch.
     pub fn certificate_ends(&self) -> Option<u64> {
         end(self.io.get_ref().1.peer_certificates()?.first()?)
     }
@@ -158,9 +152,8 @@ impl<I: fmt::Debug> fmt::Debug for Connection<I> {
 }
 
 impl<I> Connection<I> {
-    /// Serves requests on this task until the client goes, the connection breaks, or the stop and
-    /// its grace are over. A handler that outlives its deadline or its caller is dropped where it
-    /// awaits.
+    /// Serves requests on this task until the connection closes, or the grace period after `stop`
+    /// ends. A handler is dropped if its deadline passes or its caller cancels it.
     pub async fn run<S>(self, serve: S)
     where
         S: Serve + Clone,
@@ -172,8 +165,8 @@ impl<I> Connection<I> {
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
 
         let request_limit = limits.in_flight_max.saturating_mul(2).max(1);
-        // Room for the answer of every request that is let in: no handler waits for another's to be
-        // written.
+        // The buffer holds a response for every request in flight, so no handler waits for
+        // another's response to be written.
         let config = tarpc::server::Config { pending_response_buffer: request_limit };
         let requests =
             BaseChannel::new(config, transport).max_concurrent_requests(request_limit).requests();
@@ -194,8 +187,8 @@ impl<I> Connection<I> {
             .filter_map(|request| ready(request.ok()))
             .then(move |request| yield_if(should_yield.as_ref().is_some_and(|ask| ask()), request));
 
-        // Not limited here: a stream that isn't polled neither writes answers nor notices
-        // cancellations. The channel refuses what is above its limit instead.
+        // The channel enforces the limit by refusing requests. A limit here would stop polling the
+        // stream, which would then neither write responses nor notice cancellations.
         let work = readable.for_each_concurrent(None, |request| {
             let request_id = request.get().id;
             let serve = serve.clone();
@@ -232,7 +225,8 @@ fn source_of(error: &dyn std::error::Error) -> String {
     error.source().map(ToString::to_string).unwrap_or_default()
 }
 
-/// Serves a server until `stop`, then until its connections have ended or their grace is over.
+/// Serves connections until `stop` is cancelled, then waits until they have closed or their grace
+/// period has ended.
 pub async fn serve_connections<T, H>(
     listener: Box<dyn Listener>,
     tls: Arc<T>,
@@ -273,8 +267,7 @@ struct Server<T, H> {
     stop: CancellationToken,
 }
 
-/// A connection that passed the preface, what its handler has admitted it as, and its place among
-/// those that stand.
+/// An admitted connection, its handler's state, and its permit under the connection limit.
 type Admission<I, A> = (Connection<I>, A, OwnedSemaphorePermit);
 
 impl<T, H> Server<T, H>
@@ -282,7 +275,7 @@ where
     T: ServerTls,
     H: Handler<T::Identity>,
 {
-    /// One connection from its first byte to its last.
+    /// Runs a connection from its handshake until it closes.
     async fn serve(self: Arc<Self>, accept::Accepted { io, from, pending }: accept::Accepted) {
         let result = tokio::select! {
             result = self.handshake(io, from.clone()) => result,
@@ -314,7 +307,7 @@ where
         drop(permit);
     }
 
-    /// TLS and preface. None when it was refused, and told so.
+    /// Runs the TLS handshake and the preface. Returns `None` if the client was refused.
     async fn handshake(
         &self,
         io: BoxIo,
@@ -387,8 +380,8 @@ where
         io.shutdown().await
     }
 
-    /// Who it is and whether it may; the last thing taken is a place, so that a stranger never
-    /// holds one.
+    /// Authenticates and authorizes a client. The permit is taken last, so that a refused client
+    /// never holds one.
     fn admit(
         &self,
         io: &SecureIo,

@@ -8,37 +8,36 @@ use serde_bytes::ByteBuf;
 use crate::api;
 use crate::token::Token;
 
-/// Checks: what enforcement points call.
+/// The checks that enforcement points call.
 #[tarpc::service]
 pub trait Check {
-    /// Decides one.
+    /// Decides a check.
     async fn check(request: api::CheckRequest) -> Result<api::CheckReply, api::ApiError>;
-    /// Decides several at one revision.
+    /// Decides several checks at one revision.
     async fn check_many(
         request: api::CheckManyRequest,
     ) -> Result<api::CheckManyReply, api::ApiError>;
-    /// Decides one and says why.
+    /// Decides a check, and explains the decision.
     async fn explain(request: api::CheckRequest) -> Result<api::ExplainReply, api::ApiError>;
 }
 
-/// Changes: what operators and scripts call.
+/// The changes that administrators and scripts make.
 #[tarpc::service]
 pub trait Admin {
-    /// Makes a change. Runs to its end even if the caller goes away.
+    /// Submits a change, which continues if the caller disconnects.
     async fn submit(request: api::SubmitRequest) -> Result<api::SubmitReply, api::ApiError>;
-    /// What became of a request.
+    /// The outcome of an earlier request.
     async fn outcome(request_id: RequestId) -> Result<api::OutcomeReply, api::ApiError>;
-    /// What changes would do.
+    /// Previews changes without applying them.
     async fn preview(request: api::PreviewRequest) -> Result<api::PreviewReply, api::ApiError>;
-    /// Every row of a put that can't be taken, at the revision named beside.
+    /// Every invalid row of an encoded command, and the revision at which it was validated.
     async fn faults(command: ByteBuf) -> Result<(Revision, Vec<api::RowFault>), api::ApiError>;
-    /// The command that would undo an entry of the audit, as it travels: to be previewed and
-    /// submitted like any other.
+    /// The encoded command that would undo an audit log entry. It is previewed and submitted like
+    /// any other.
     async fn inverse(of: Revision) -> Result<ByteBuf, api::ApiError>;
 }
 
-/// What is there and what was: lists, objects, changes as they come, the audit, and what follows
-/// from them.
+/// Reads of the policy and its history: lists, objects, watches, the audit log and reports.
 #[tarpc::service]
 pub trait Browse {
     /// Who the caller is.
@@ -49,22 +48,22 @@ pub trait Browse {
     async fn get(id: ObjectId, at: api::At) -> Result<api::GetReply, api::ApiError>;
     /// Waits for changes.
     async fn watch(request: api::WatchRequest) -> Result<api::WatchReply, api::ApiError>;
-    /// A page of the audit.
+    /// A page of the audit log.
     async fn audit(query: api::AuditQuery) -> Result<api::AuditReply, api::ApiError>;
-    /// One entry of the audit with all that it changed.
+    /// One audit log entry with its changes.
     async fn audit_entry(revision: Revision) -> Result<api::AuditEntry, api::ApiError>;
-    /// What differs between two revisions of an org, and whose access does. Either may be the
-    /// older.
+    /// The objects and the access that differ between two revisions of an organisation. Either may
+    /// be the older.
     async fn diff(
         org: Option<OrgCode>,
         from: Revision,
         to: Revision,
     ) -> Result<api::DiffReply, api::ApiError>;
-    /// What was refused lately, by every node's own count.
+    /// Recent denials, merged from all nodes.
     async fn denies(request: api::DeniesRequest) -> Result<api::DeniesReply, api::ApiError>;
-    /// When grants were last used, by every node's own count.
+    /// When grants were last used, merged from all nodes.
     async fn usage(request: api::UsageRequest) -> Result<api::UsageReply, api::ApiError>;
-    /// A group derived from what was called.
+    /// Suggests an access group that permits the given calls.
     async fn suggest(request: api::SuggestRequest) -> Result<api::SuggestReply, api::ApiError>;
     /// Who may do something.
     async fn who_can(request: api::WhoCanRequest) -> Result<api::WhoCanReply, api::ApiError>;
@@ -74,9 +73,9 @@ pub trait Browse {
     async fn effective_scopes(
         request: api::ScopesRequest,
     ) -> Result<api::ScopesReply, api::ApiError>;
-    /// All that a user or an application holds, by which way and until when.
+    /// The rights of a user or an application, with their source and expiry.
     async fn holdings(request: api::HoldingsRequest) -> Result<api::HoldingsReply, api::ApiError>;
-    /// What is valid in an org and still most likely a mistake.
+    /// Likely mistakes in an organisation's policy.
     async fn lint(org: Option<OrgCode>) -> Result<api::LintReply, api::ApiError>;
 }
 
@@ -139,19 +138,19 @@ pub trait Reports {
     ) -> Result<api::SchedulesReply, api::ApiError>;
 }
 
-/// The cluster.
+/// The status, membership and backups of the cluster.
 #[tarpc::service]
 pub trait Cluster {
-    /// How every member is; those that don't answer within a second are said not to.
+    /// The status of every member. One that does not respond within a second is reported as such.
     async fn status(hashes: bool) -> Result<api::ClusterStatus, api::ApiError>;
-    /// How the node that answers is.
+    /// The status of the responding node.
     async fn node(hashes: bool) -> Result<api::NodeStatus, api::ApiError>;
-    /// Adds, promotes or removes a node, or moves leadership. Runs to its end even if the caller
-    /// goes away.
+    /// Adds, promotes or removes a node, or transfers leadership. The change continues if the
+    /// caller disconnects.
     async fn change_members(
         request: api::MemberChangeRequest,
     ) -> Result<api::MemberChangeReply, api::ApiError>;
-    /// Takes a backup, or sends the next piece of one.
+    /// Starts a backup, or returns its next chunk.
     async fn backup(request: api::BackupRequest) -> Result<api::BackupReply, api::ApiError>;
 }
 

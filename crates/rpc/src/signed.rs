@@ -64,7 +64,8 @@ impl Signed {
         }
     }
 
-    /// Verifies that a node of `cluster` signed the message, with a certificate that was valid `at`.
+    /// Verifies that a node of `cluster` signed the message, with a certificate that was valid at
+    /// the given time.
     pub fn verify(
         &self,
         ca: &Path,

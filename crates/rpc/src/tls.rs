@@ -1,9 +1,9 @@
-//! TLS on both listeners: between nodes mutual and 1.3 only, for callers with a certificate or
-//! without.
+//! The TLS configurations. Connections between nodes use mutual TLS 1.3. For clients, a certificate
+//! is optional.
 //!
-//! A running node replaces what it read by `renewal::NodeTls`; connections that stand keep what
-//! they were made with. Sessions are never resumed: a resumed one would keep the word of a CA that
-//! is gone.
+//! `renewal::NodeTls` replaces the configurations of a running node, and open connections keep the
+//! ones that they started with. Session resumption is disabled, because a resumed session would
+//! still trust a CA that has been removed.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ use crate::identity::{CallerIdentity, PeerIdentity, node_dns_name};
 use crate::peer_names::{Certified, PeerNames, PeerVerifier};
 use crate::preface::{ClientHello, Refusal};
 
-/// Nodes are upgraded together, so they need nothing older.
+/// Every build of a node supports TLS 1.3.
 const PEER_VERSIONS: &[&SupportedProtocolVersion] = &[&rustls::version::TLS13];
 
 /// Gateways and load balancers in front of the callers' listeners may be older.
@@ -34,18 +34,18 @@ const CALLER_VERSIONS: &[&SupportedProtocolVersion] =
 /// A certificate with its key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KeyFiles {
-    /// The certificate, with those between it and the CA, PEM.
+    /// The certificate and its intermediates, in PEM format.
     pub certificate: PathBuf,
-    /// Its private key, PEM.
+    /// The private key, in PEM format.
     pub key: PathBuf,
 }
 
-/// What a node needs: whom to trust, and who it is.
+/// The files of a node's trusted CAs, certificate and key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NodeFiles {
-    /// The certificates of the authorities that are believed, PEM.
+    /// The certificates of the trusted CAs, in PEM format.
     pub ca: PathBuf,
-    /// The node's own.
+    /// The node's own certificate and key.
     pub own: KeyFiles,
 }
 
@@ -69,15 +69,10 @@ impl From<NodeFiles> for NodeSettings {
 /// Why TLS could not be set up. Nothing has changed when this is returned.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A file is missing or not what it should be.
+    /// A file is missing or invalid.
     #[error("`{}`: {cause}", .path.display())]
-    File {
-        /// Which.
-        path: PathBuf,
-        /// What is wrong with it.
-        cause: String,
-    },
-    /// The files don't fit together, or not this node.
+    File { path: PathBuf, cause: String },
+    /// The files or settings are inconsistent with each other, or with this node.
     #[error("{0}")]
     Setup(String),
 }
@@ -88,17 +83,16 @@ impl From<rustls::Error> for TlsError {
     }
 }
 
-/// The accepting side of a listener: its present configuration, and whom it takes the other end
-/// for.
+/// The server side of TLS on a listener: its current configuration, and how it identifies clients.
 pub trait ServerTls: Send + Sync + 'static {
-    /// What it finds out about the other end.
+    /// The identity of a client.
     type Identity: Clone + fmt::Debug + Send + Sync + 'static;
 
     /// The configuration for the next handshake.
     fn server_config(&self) -> Arc<ServerConfig>;
 
-    /// Who is there, by the certificates that TLS has verified and the preface; or why nobody may
-    /// be.
+    /// Identifies a client by its preface and the certificates that TLS has verified, or refuses
+    /// it.
     fn identify(
         &self,
         certificates: Option<&[CertificateDer<'_>]>,
@@ -106,7 +100,7 @@ pub trait ServerTls: Send + Sync + 'static {
     ) -> Result<Self::Identity, Refusal>;
 }
 
-/// TLS between nodes, both ways.
+/// The server and client configurations for connections between nodes.
 pub struct PeerTls {
     names: PeerNames,
     node: u64,
@@ -141,7 +135,7 @@ impl PeerTls {
         Ok(Self { names, node, current })
     }
 
-    /// The same node with other files, for [`PeerTls::replace`].
+    /// Builds this node's configurations from new files, for [`PeerTls::replace`].
     pub(crate) fn configs(&self, material: &Material) -> Result<PeerConfigs, TlsError> {
         peer_configs(material, &self.names, self.node)
     }
@@ -155,12 +149,12 @@ impl PeerTls {
         self.current.load().is_shared
     }
 
-    /// Connections from here on use these.
+    /// Replaces the configurations for new connections.
     pub(crate) fn replace(&self, configs: PeerConfigs) {
         self.current.store(Arc::new(configs));
     }
 
-    /// The id of the node whose it is.
+    /// The ID of this node.
     pub fn node(&self) -> u64 {
         self.node
     }
@@ -247,7 +241,7 @@ fn check_node_id(certified: Certified, node: u64, cluster: &str) -> Result<(), S
     }
 }
 
-/// TLS of the listeners for callers: the node proves itself, the caller may.
+/// The configuration of the client listeners, on which a client certificate is optional.
 pub struct CallerTls {
     current: ArcSwap<ServerConfig>,
 }
@@ -274,7 +268,7 @@ impl CallerTls {
         self.replace(other.server_config());
     }
 
-    /// Connections from here on use this.
+    /// Replaces the configuration for new connections.
     pub(crate) fn replace(&self, config: Arc<ServerConfig>) {
         self.current.store(config);
     }
@@ -311,8 +305,7 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
     Ok(without_resumption(config))
 }
 
-/// The configuration of somebody who calls a node: trusts `ca`, and shows a certificate if there is
-/// one.
+/// The configuration of a client that trusts `ca`, and presents the certificate `own`, if given.
 pub fn caller_client_config(
     ca: &Path,
     own: Option<&KeyFiles>,
@@ -331,7 +324,7 @@ pub fn caller_client_config(
     Ok(client_without_resumption(config))
 }
 
-/// Reads a certificate that is to let a caller in, and checks it as nodes do that trust `ca`.
+/// Reads a client certificate, and verifies it as a node that trusts `ca` would.
 pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'static>, TlsError> {
     let file_error = |cause: String| TlsError::File { path: file.to_owned(), cause };
     let chain = read_certificates(file)?;
@@ -374,7 +367,7 @@ pub fn verify_client_pem(
     }
 }
 
-/// The name that a certificate must bear when `addr` (a host and a port) is called.
+/// The name that the certificate of the server at `addr` (`HOST:PORT`) must have.
 pub fn server_name_of(addr: &str) -> Result<ServerName<'static>, TlsError> {
     let host = addr.rsplit_once(':').map_or(addr, |(host, _)| host);
     let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
@@ -430,12 +423,12 @@ impl Material {
         self.chain.first().ok_or_else(|| self.certificate_error("the file contains no certificate"))
     }
 
-    /// The node's certificate can't be used.
+    /// An error that names the certificate's file.
     pub(crate) fn certificate_error(&self, cause: impl Into<String>) -> TlsError {
         TlsError::File { path: self.files.own.certificate.clone(), cause: cause.into() }
     }
 
-    /// The certificate and the key don't belong together, or the key can't be used.
+    /// An error that names the key's file: the key is invalid, or does not match the certificate.
     fn key_error(&self, error: &rustls::Error) -> TlsError {
         let cause = match error {
             rustls::Error::InconsistentKeys(_) => {

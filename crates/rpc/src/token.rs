@@ -1,5 +1,4 @@
-//! Access tokens: 256 random bits as text. Whoever makes one shows it once and keeps its hash;
-//! nothing here prints it.
+//! Access tokens: 256 random bits as text. A token is shown once, and only its hash is stored.
 
 use std::fmt;
 
@@ -8,29 +7,29 @@ use sha2::{Digest, Sha256};
 
 use crate::limits::TOKEN_BYTES_MAX;
 
-/// A secret that lets its bearer in. Never printed by `Debug`; there is no `Display`.
+/// A bearer token. `Debug` does not print it, and it has no `Display`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Token(String);
 
-/// Why a text can't be an access token. The text itself is not repeated.
+/// An invalid access token. The message does not include the text.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("invalid access token: expected 1 to {TOKEN_BYTES_MAX} visible ASCII characters")]
 pub struct BadToken;
 
-/// What generated tokens begin with. Scanners of repositories find those that got away by it, and
-/// gateways keep them from the APIs.
+/// The prefix of generated tokens. Secret scanners recognise leaked tokens by it, and gateways use
+/// it to withhold them from upstream APIs.
 pub const PREFIX: &str = "bw_";
 
 impl Token {
-    /// A new token.
+    /// Generates a random token.
     pub fn generate() -> Self {
         let bits: [u8; 32] = rand::random();
         let hex: String = bits.iter().map(|byte| format!("{byte:02x}")).collect();
         Self(format!("{PREFIX}{hex}"))
     }
 
-    /// Takes a token as typed or as read from a file; a line's end is cut off.
+    /// Parses a token from user input or a file, ignoring trailing line breaks.
     pub fn parse(text: &str) -> Result<Self, BadToken> {
         let text = text.trim_end_matches(['\r', '\n']);
         if text.is_empty()
@@ -42,8 +41,7 @@ impl Token {
         Ok(Self(text.to_owned()))
     }
 
-    /// What may be stored and compared: SHA-256 of the text. Long random secrets need no slower
-    /// hash.
+    /// The SHA-256 hash, which is stored and compared. A long random secret needs no slower hash.
     pub fn hash(&self) -> [u8; 32] {
         Sha256::digest(self.0.as_bytes()).into()
     }

@@ -80,23 +80,23 @@ impl MessageMemory {
     }
 }
 
-/// An answer as it is sent. It is written as soon as it is made, so that all that wait to be sent
-/// are counted.
+/// An encoded response. Responses are encoded at once, so that queued ones count towards the memory
+/// budgets.
 pub struct Answer {
     bytes: Bytes,
     memory: Reservation,
 }
 
-/// Writes the answers of a connection.
+/// Encodes the responses of one connection.
 #[derive(Clone)]
 pub(crate) struct ResponseEncoder {
-    /// Without it, answers take what they like.
+    /// `None` means unlimited.
     pub memory: Option<MessageMemory>,
     pub format: ReplyFormat,
 }
 
 impl ResponseEncoder {
-    /// An answer in bytes. Fails if those before it, which wait to be sent, leave it no memory.
+    /// Encodes a response, and reserves its memory. Fails if a budget is exhausted.
     pub fn encode<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
         let bytes = encode_response(response, self.format).map_err(|e| e.to_server_error())?;
         let memory = match &self.memory {
@@ -107,18 +107,18 @@ impl ResponseEncoder {
     }
 }
 
-/// A connection's bytes, once TLS stands.
+/// A connection's stream after the TLS handshake.
 pub type SecureIo = TlsStream<BoxIo>;
 
-/// Requests in, answers out.
+/// A stream of requests, and a sink for responses.
 pub struct ServerTransport<Req> {
     frames: Framed<SecureIo, BoundedFrames>,
     memory: Option<MessageMemory>,
-    /// A large message that is being read. No other is taken in meanwhile.
+    /// The large request that another thread is decoding. No frame is read meanwhile.
     decoding: Option<JoinHandle<Result<Incoming<Req>, CodecError>>>,
-    /// Reservation of answers that aren't sent yet.
+    /// The memory of the responses in the write buffer.
     unsent: Reservation,
-    /// Answers of our own that wait for space in the socket; no more is read while it is full.
+    /// Error responses to undecodable requests, which wait for space in the socket.
     refusals: VecDeque<Bytes>,
     stop: Pin<Box<WaitForCancellationFutureOwned>>,
     idle: IdleTimer,
@@ -126,8 +126,8 @@ pub struct ServerTransport<Req> {
 }
 
 impl<Req> ServerTransport<Req> {
-    /// Over `io`, until `stop`, or until nothing has moved for `idle_max`. Without bounds for their
-    /// `memory`, messages take what they like.
+    /// Creates a transport that reads until `stop` is cancelled, or the connection has been idle
+    /// for `idle_max`. Without `memory`, the memory of messages is unlimited.
     pub fn new(
         io: SecureIo,
         stop: CancellationToken,
@@ -156,7 +156,7 @@ impl<Req> ServerTransport<Req> {
         Pin::new(&mut self.frames)
     }
 
-    /// Frees the memory of answers, once all are sent.
+    /// Releases the memory of responses once the write buffer is empty.
     fn release_sent(&mut self) {
         if self.frames.write_buffer().is_empty() {
             self.unsent.clear();
@@ -257,13 +257,13 @@ impl<Req> Sink<Response<Answer>> for ServerTransport<Req> {
     }
 }
 
-/// Frames of which the large ones need memory before they are read: whoever sends the beginnings of
-/// many would otherwise take the node's memory without a single request.
+/// A codec that reserves a large frame's memory before buffering it. Otherwise a client could
+/// exhaust the node's memory by starting many frames, without completing a request.
 struct BoundedFrames {
     frames: LengthDelimitedCodec,
     memory: Option<MessageMemory>,
     reservation: Option<Reservation>,
-    /// Whether the length of the present frame has been read.
+    /// Whether the current frame's length has been read.
     has_read_length: bool,
 }
 
@@ -298,7 +298,7 @@ impl Encoder<Bytes> for BoundedFrames {
     }
 }
 
-/// Notes when something moved last. The timer is set again only when it fires, not at each message.
+/// Detects an idle connection. The timer is reset only when it fires, not for each message.
 struct IdleTimer {
     max: Duration,
     last_activity: Instant,
@@ -315,7 +315,7 @@ impl IdleTimer {
         self.last_activity = Instant::now();
     }
 
-    /// Ready once nothing has moved for long enough.
+    /// Returns the timeout error once the connection has been idle for `max`.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<io::Error> {
         loop {
             ready!(self.timer.as_mut().poll(cx));
