@@ -90,6 +90,9 @@ impl Issued {
         let certificate = directory.join(format!("{stem}.pem"));
         let key = directory.join(format!("{stem}.key"));
 
+        // The pair is not replaced atomically. A crash between the writes leaves the new key beside
+        // the old certificate, if any. A running node then keeps the pair that it has loaded, but
+        // no node can start with these files until they are issued again.
         write_file(&key, &self.key_pem, 0o600)?;
         write_file(&certificate, &self.certificate_pem, 0o644)?;
         Ok((certificate, key))
@@ -176,6 +179,8 @@ impl Authority {
     /// Writes `ca.pem` and `ca.key` to a directory, and returns the certificate's path. Only its
     /// owner can read the key.
     pub fn write(&self, directory: &Path) -> Result<PathBuf, CertError> {
+        // A crash between the writes leaves a new CA's key without a certificate, so loading fails
+        // before anything has been issued. A renewal keeps the key, so the old pair stays valid.
         write_file(&directory.join("ca.key"), &self.issuer.key().serialize_pem(), 0o600)?;
         let certificate = directory.join("ca.pem");
         write_file(&certificate, &self.certificate_pem, 0o644)?;
@@ -365,6 +370,7 @@ fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
 
 /// Replaces a file, so that a reader sees either all of its old contents or all of the new ones.
 fn replace_atomically(path: &Path, text: &str, mode: u32) -> io::Result<()> {
+    // An earlier crash may have left the temporary file. Nothing reads it.
     let temporary = path.with_extension("new");
     if let Err(error) = fs::remove_file(&temporary)
         && error.kind() != io::ErrorKind::NotFound
@@ -380,6 +386,7 @@ fn replace_atomically(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
 
+    // The directory is not synced, so a power loss can undo the rename even after this returns.
     fs::rename(&temporary, path)
 }
 
