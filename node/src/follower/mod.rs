@@ -105,9 +105,9 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);
     synchroniser.checkpoint();
 
-    let ([mut duties, mut listeners], stop) =
+    let ([mut reloaders, mut listeners], stop) =
         (<[Supervisor; 2]>::default(), CancellationToken::new());
-    duties.spawn("blocks", runtime, reload_blocks(config.data.clone(), source.clone()));
+    reloaders.spawn("blocks", runtime, reload_blocks(config.data.clone(), source.clone()));
 
     let server = http::Server::new(pdp.clone(), None, stop.clone());
     let net = host.net();
@@ -119,7 +119,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         source.machine.lock().certificate_expires = expires;
 
         let tls = Arc::new(tls);
-        duties.spawn(
+        reloaders.spawn(
             "certificates",
             runtime,
             reload_tls(config.clone(), tls.clone(), source.clone()),
@@ -142,7 +142,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let result = tokio::select! {
         _ = signals.received() => Ok(()),
         stopped = listeners.first_stopped() => Err(stopped.into()),
-        stopped = duties.first_stopped() => Err(stopped.into()),
+        stopped = reloaders.first_stopped() => Err(stopped.into()),
         never = synchronise(&mut synchroniser, host, config, token) => match never {},
     };
     pdp.reader().begin_shutdown();

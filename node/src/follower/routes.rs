@@ -33,7 +33,7 @@ pub fn monitoring(pdp: &Pdp, source: &Arc<Source>) -> Router {
 
 /// Gives refusals and probes the header that decisions have.
 async fn add_age(State(source): State<Arc<Source>>, mut response: Response) -> Response {
-    if let Ok((_, age)) = source.present() {
+    if let Ok((_, age)) = source.current() {
         response.headers_mut().entry(STALENESS).or_insert(millis_rounded_up(age).into());
     }
     response
@@ -50,7 +50,7 @@ async fn metrics(
     pdp.register_metrics(&mut registry);
     let held = source.held().map(|it| (it.copy.view.revision.0, it.copy.terms.offline_seconds));
     let (revision, offline_seconds) = held.unwrap_or_default();
-    let age = source.present().map_or(f64::INFINITY, |(_, age)| age.as_secs_f64());
+    let age = source.current().map_or(f64::INFINITY, |(_, age)| age.as_secs_f64());
     for (name, help, value) in [
         ("copy_age_seconds", "Upper bound on the age of the copy", age),
         (

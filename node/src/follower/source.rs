@@ -95,7 +95,7 @@ impl Source {
         }
         drop(self.held.send_replace(held));
         let now = Timestamp::now();
-        if let Ok((_, age)) = self.present() {
+        if let Ok((_, age)) = self.current() {
             let (boot, wall) = (now.boot.saturating_sub(age), now.wall.saturating_sub(age));
             self.freshness.record(Timestamp { boot, wall }, Duration::ZERO);
         }
@@ -114,7 +114,7 @@ impl Source {
     /// What a poll tells head office.
     pub fn describe(&self) -> Machine {
         let mut machine = self.machine.lock().clone();
-        let Ok((held, _)) = self.present() else { return machine };
+        let Ok((held, _)) = self.current() else { return machine };
 
         machine.clock_error_ms = Some(held.anchor.clock_error_ms());
 
@@ -127,7 +127,7 @@ impl Source {
     }
 
     /// The copy with the anchor for this moment, and an upper bound for its age.
-    pub fn present(&self) -> Result<(Held, Duration), Unusable> {
+    pub fn current(&self) -> Result<(Held, Duration), Unusable> {
         let Held { copy, anchor } = self.held()?;
         if !self.trusts_clock && anchor.predates_boot(self.boot_id.as_deref()) {
             return Err(Unusable::ClockUntrusted);
@@ -141,9 +141,9 @@ impl Source {
         Ok((Held { copy, anchor }, age))
     }
 
-    /// Like [`Self::present`], within the offline period.
+    /// Like [`Self::current`], within the offline period.
     pub fn usable(&self) -> Result<(Held, Duration), Unusable> {
-        let (held, age) = self.present()?;
+        let (held, age) = self.current()?;
         if age.as_secs() < held.copy.terms.offline_seconds {
             Ok((held, age))
         } else {
@@ -157,18 +157,18 @@ impl StateSource for Source {
         let Ok((Held { copy, anchor }, _)) = self.usable() else { return self.empty.clone() };
         let restricted = self.restrictions.lock().apply(&copy, &anchor);
 
-        let at_present = || {
+        let current_view = || {
             self.time_limits
                 .view_at(restricted.clone(), anchor.time())
                 .unwrap_or_else(|_| self.empty.clone())
         };
-        let view = at_present();
+        let view = current_view();
         if view.state.clock.0 <= anchor.time().0 + CLOCK_TOLERANCE_MS {
             return view;
         }
         // A forward jump of the clock has been corrected.
         self.time_limits.release();
-        at_present()
+        current_view()
     }
 
     fn freshness(&self) -> &Freshness {
@@ -184,11 +184,11 @@ impl StateSource for Source {
     }
 
     fn now(&self) -> Tick {
-        self.present().map_or_else(|_| wall_clock(), |(held, _)| held.anchor.time())
+        self.current().map_or_else(|_| wall_clock(), |(held, _)| held.anchor.time())
     }
 
     fn earliest_time(&self) -> Option<Tick> {
-        let (Held { anchor, .. }, _) = self.present().ok()?;
+        let (Held { anchor, .. }, _) = self.current().ok()?;
         Some(anchor.steady_time()).filter(|it| it.0 + CLOCK_TOLERANCE_MS < anchor.time().0)
     }
 
@@ -206,13 +206,13 @@ impl StateSource for Source {
 
     fn confirm_within(&self, bound: Duration) -> BoxFuture<'_, Option<ReadView>> {
         Box::pin(async move {
-            let asked = Timestamp::now();
+            let started = Timestamp::now();
             let mut held = self.held.subscribe();
 
             while self.is_connected.load(Ordering::Relaxed) {
-                let accepted = bound + asked.elapsed();
+                let max_age = bound + started.elapsed();
                 let (_, staleness) = self.usable().ok()?;
-                if staleness <= accepted {
+                if staleness <= max_age {
                     return Some(ReadView { view: self.view(), staleness });
                 }
 

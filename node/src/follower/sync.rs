@@ -21,8 +21,9 @@ use super::verify::{Refusal, Trust, Verified};
 use crate::error::BoxError;
 use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, retain_known};
 
-/// The first pause after a failure. It doubles up to the second.
-const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+/// The bounds of the exponential backoff after a failed poll.
+const RETRY_PAUSE_MIN: Duration = Duration::from_millis(100);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(15);
 /// The pause after a poll on demand, which limits the load that checks can put on the cluster.
 const DEMAND_PAUSE: Duration = Duration::from_millis(200);
 /// How long an obsolete copy is kept, so that a wrong clock or setting can be corrected.
@@ -40,7 +41,7 @@ pub struct Synchroniser {
     marks: Marks,
     marks_due: Instant,
     /// The view when uses were last collected.
-    collected: Arc<PolicyView>,
+    collected_view: Arc<PolicyView>,
     /// What the next poll tells the cluster.
     problem: Option<String>,
     /// Since when the stored copy has been unusable, or older than any offline period.
@@ -70,7 +71,7 @@ impl Synchroniser {
             error!(%error, "cannot use the stored copy: waiting for a new one");
             Marks::new()
         });
-        let (collected, marks_due) = (source.view(), Instant::now());
+        let (collected_view, marks_due) = (source.view(), Instant::now());
         Self {
             pdp,
             source,
@@ -79,25 +80,25 @@ impl Synchroniser {
             upstream,
             marks,
             marks_due,
-            collected,
+            collected_view,
             problem: None,
             obsolete_since: None,
         }
     }
 
     pub async fn run(&mut self) -> Infallible {
-        let mut pause = RETRY_PAUSES.0;
+        let mut pause = RETRY_PAUSE_MIN;
         let mut logged = Vec::new();
         loop {
             let result = self.next_poll().await;
             let was_connected = self.source.is_connected.swap(result.is_ok(), Ordering::Relaxed);
 
             if let Err(error) = result {
-                self.note_failure(&error, &mut logged);
+                self.record_failure(&error, &mut logged);
                 self.upstream.fail_over();
                 self.checkpoint();
                 tokio::time::sleep(rand::random_range(pause / 2..pause)).await;
-                pause = (pause * 2).min(RETRY_PAUSES.1);
+                pause = (pause * 2).min(RETRY_PAUSE_MAX);
                 continue;
             }
 
@@ -105,7 +106,7 @@ impl Synchroniser {
                 let revision = self.source.view().revision.0;
                 info!(upstream = self.upstream.address(), revision, "the copy is current");
             }
-            pause = RETRY_PAUSES.0;
+            pause = RETRY_PAUSE_MIN;
             logged.clear();
 
             self.report().await;
@@ -131,7 +132,7 @@ impl Synchroniser {
         self.collect_uses();
         let is_obsolete = self
             .source
-            .present()
+            .current()
             .map_or(true, |(_, age)| age > Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX));
         if is_obsolete
             && self.obsolete_since.get_or_insert_with(Instant::now).elapsed() > DELETION_DELAY
@@ -141,7 +142,7 @@ impl Synchroniser {
         self.obsolete_since.take_if(|_| !is_obsolete);
         let Ok(stored) = self.source.held() else { return };
         // A time that ends the copy's use may be wrong, and must remain correctable.
-        let held = self.source.usable().map_or(stored, |(present, _)| present);
+        let held = self.source.usable().map_or(stored, |(advanced, _)| advanced);
         self.save(&held);
         self.source.publish(Ok(held));
     }
@@ -170,7 +171,7 @@ impl Synchroniser {
     }
 
     /// Logs each failure once. Several upstreams may take turns with different errors.
-    fn note_failure(&mut self, error: &BoxError, logged: &mut Vec<[String; 2]>) {
+    fn record_failure(&mut self, error: &BoxError, logged: &mut Vec<[String; 2]>) {
         if error.is::<Refusal>() || error.is::<Rejected>() {
             self.problem = Some(error.to_string());
         }
@@ -199,7 +200,7 @@ impl Synchroniser {
             position: old.as_ref().map(|it| it.lease.position).unwrap_or_default(),
             terms: old.as_ref().map(|it| it.terms),
             chain: old.as_ref().map(|it| it.signed.chain_hash().into()),
-            age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
+            age_ms: self.source.current().ok().map(|(_, age)| millis_rounded_up(age)),
             problem: self.problem.clone(),
             version: Some(VersionRange::SUPPORTED.max),
             machine: self.source.describe(),
@@ -251,16 +252,17 @@ impl Synchroniser {
             self.delete_files();
         }
         self.source.publish(Ok(held));
-        self.collected = self.source.view();
+        self.collected_view = self.source.view();
         self.obsolete_since = None;
-        let mut issuers = self.collected.state.orgs.values().flat_map(|org| org.issuers());
+        let mut issuers = self.collected_view.state.orgs.values().flat_map(|org| org.issuers());
         if let Some(issuer) = issuers.find(|it| it.keys == KeySource::Fixed(Vec::new())) {
             self.problem.get_or_insert(format!("the copy has no keys of issuer `{}`", issuer.id));
         }
 
         // A new key can be that of another organisation, which must not get the waiting denials.
-        let is_same_org =
-            old.is_some_and(|old| old.view.state.orgs.keys().eq(self.collected.state.orgs.keys()));
+        let is_same_org = old.is_some_and(|old| {
+            old.view.state.orgs.keys().eq(self.collected_view.state.orgs.keys())
+        });
         if !is_same_org || old.is_some_and(|old| old.terms.last_erasure != terms.last_erasure) {
             self.pdp.deny_feed().drain();
         }
@@ -278,7 +280,7 @@ impl Synchroniser {
     fn delete(&mut self, reason: Unusable) {
         self.delete_files();
         self.source.publish(Err(reason));
-        (self.marks, self.collected) = (Marks::new(), self.source.view());
+        (self.marks, self.collected_view) = (Marks::new(), self.source.view());
         self.pdp.deny_feed().drain();
     }
 
@@ -291,8 +293,8 @@ impl Synchroniser {
     fn collect_uses(&mut self) {
         let (now, view) = (self.source.now(), self.source.view());
         // A grant may have started or ended since the last collection.
-        let views = [std::mem::replace(&mut self.collected, view.clone()), view];
-        self.pdp.usage().reset_filter(&self.collected);
+        let views = [std::mem::replace(&mut self.collected_view, view.clone()), view];
+        self.pdp.usage().reset_filter(&self.collected_view);
         for (_, used) in self.pdp.usage().take() {
             for grant in views.iter().flat_map(|view| used.grants(&view.state)) {
                 self.marks.entry(grant.key()).or_insert((now, now)).1 = now;

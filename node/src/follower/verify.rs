@@ -63,7 +63,7 @@ impl Trust {
         nonce: Option<u64>,
         held: Option<&Verified>,
     ) -> Result<Option<Verified>, Refusal> {
-        let lease = self.lease(&update.lease)?;
+        let lease = self.verify_lease(&update.lease)?;
 
         // The stored copy and the held one may be from before a change of the key.
         let is_for_other_key = nonce.is_some() && lease.key != self.key;
@@ -112,7 +112,7 @@ impl Trust {
         }))
     }
 
-    fn lease(&self, signed: &Signed) -> Result<Lease, Refusal> {
+    fn verify_lease(&self, signed: &Signed) -> Result<Lease, Refusal> {
         let lease: Lease =
             strict::from_slice("lease", &signed.message).map_err(|fault| match fault.kind {
                 FaultKind::Newer => Refusal::Newer(fault.cause.to_string()),

@@ -35,16 +35,16 @@ pub(in crate::service) struct Delivery<'a> {
 
 /// A credential's right to wait for confirmations, which one of its changes has at a time. A wait
 /// reads the whole fleet repeatedly, so a program's parallel changes would overload the node.
-struct Turn<'a>(&'a Context);
+struct WaitPermit<'a>(&'a Context);
 
-impl<'a> Turn<'a> {
+impl<'a> WaitPermit<'a> {
     fn take(cx: &'a Context) -> Option<Self> {
         let is_free = cx.service.followers.waiting.lock().insert(cx.viewer().credential.clone());
         if is_free { Some(Self(cx)) } else { None }
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for WaitPermit<'_> {
     fn drop(&mut self) {
         self.0.service.followers.waiting.lock().remove(&self.0.viewer().credential);
     }
@@ -59,9 +59,9 @@ impl Delivery<'_> {
     /// Returns well before the sender's deadline, so that the outcome itself is not lost.
     pub async fn warning(&self, deadline: Instant) -> Option<String> {
         let time_left = deadline.saturating_duration_since(Instant::now());
-        let turn = self.is_revocation.then(|| Turn::take(self.cx)).flatten();
+        let permit = self.is_revocation.then(|| WaitPermit::take(self.cx)).flatten();
         let search = async {
-            match turn {
+            match permit {
                 Some(_) => urgently(self.find_unreached(true)).await,
                 None if self.overdue().is_empty() => Ok(Vec::new()),
                 None => self.find_unreached(false).await,
