@@ -156,8 +156,10 @@ impl Position {
 
 impl Packed {
     pub fn new(part: &Part) -> io::Result<Self> {
-        let (plain, mut bytes) = (strict::to_positional(part), Vec::new());
+        let plain = strict::to_positional(part);
         check_size(&plain)?;
+
+        let mut bytes = Vec::new();
         DeflateEncoder::new(&plain[..], Compression::default()).read_to_end(&mut bytes)?;
         Ok(Bytes::from(bytes).into())
     }
@@ -168,6 +170,7 @@ impl Packed {
             .take(COPY_PART_BYTES_MAX as u64 + 1)
             .read_to_end(&mut plain)?;
         check_size(&plain)?;
+
         let part: Part = strict::from_slice("part", &plain)
             .map_err(|it| io::Error::other(it.cause.to_string()))?;
         if part.objects.iter().any(Stored::is_undecodable) {

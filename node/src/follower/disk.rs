@@ -43,6 +43,7 @@ struct Record {
 impl Disk {
     pub fn open(directory: &Path) -> Result<Self, BoxError> {
         make_folder(directory)?;
+
         let failed =
             |cause: &dyn std::fmt::Display| format!("cannot use `data` {directory:?}: {cause}");
         let lock = File::options().create(true).append(true).open(directory.join(LOCK));
@@ -58,6 +59,7 @@ impl Disk {
         let Some(Record { lease, anchor, marks }) = read_record(&self.directory)? else {
             return Ok(None);
         };
+
         let parts = self
             .files()?
             .iter()
@@ -81,9 +83,11 @@ impl Disk {
             }
             kept.push(file);
         }
+
         let record =
             Record { lease: copy.signed.clone(), anchor: anchor.clone(), marks: marks.clone() };
         write_whole(&self.file(LEASE), &frame::wrap(VERSION, &strict::to_named(&record)))?;
+
         self.delete_except(&kept)
     }
 

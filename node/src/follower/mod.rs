@@ -83,30 +83,25 @@ pub(crate) fn check_files(config: &FollowerConfig) -> Result<(), BoxError> {
 }
 
 async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
-    let (mut signals, _ignored) = (StopSignals::default(), host.signal(SignalKind::hangup())?);
+    let mut signals = StopSignals::default();
+    // Listening for SIGHUP keeps it from ending the process.
+    let _hangup = host.signal(SignalKind::hangup())?;
     signals.listen(host)?;
+
     let token = read_token(config)?;
     let trust = build_trust(config, &token)?;
     let upstream = build_upstream(host.web_net(), config, token.clone())?;
     let disk = Disk::open(&config.data)?;
 
-    let runtime = &Handle::current();
-    let has_hardware_clock =
-        clock::has_kept_time(host.hardware_clock(), disk.saved_anchor().as_ref());
-    let source = Arc::new(Source::new(
-        host.boot_id(),
-        has_hardware_clock,
-        trusts_clock(has_hardware_clock, config),
-    ));
-    *source.machine.lock() = describe_machine(has_hardware_clock);
-    source.set_blocks(Blocks::read(&config.data)?);
-
+    let source = build_source(host, config, &disk)?;
     let pdp = build_pdp(config, &source)?;
     let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);
     synchroniser.checkpoint();
 
-    let ([mut reloaders, mut listeners], stop) =
-        (<[Supervisor; 2]>::default(), CancellationToken::new());
+    let runtime = &Handle::current();
+    let mut reloaders = Supervisor::default();
+    let mut listeners = Supervisor::default();
+    let stop = CancellationToken::new();
     reloaders.spawn("blocks", runtime, reload_blocks(config.data.clone(), source.clone()));
 
     let server = http::Server::new(pdp.clone(), None, stop.clone());
@@ -129,7 +124,8 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         listeners.spawn("HTTP listener", runtime, serving);
     }
     if let Some(address) = &config.plain_listen {
-        let (local, remote) = (routes::all(&pdp, &source), routes::monitoring(&pdp, &source));
+        let local = routes::all(&pdp, &source);
+        let remote = routes::monitoring(&pdp, &source);
         listeners.spawn(
             "plain HTTP listener",
             runtime,
@@ -145,6 +141,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         stopped = reloaders.first_stopped() => Err(stopped.into()),
         never = synchronise(&mut synchroniser, host, config, token) => match never {},
     };
+
     pdp.reader().begin_shutdown();
     stop.cancel();
     listeners.join().await;
@@ -208,6 +205,22 @@ fn load_new_key(
     let upstream = build_upstream(host.web_net(), config, new.clone())?;
     *token = new;
     Ok(Some((trust, upstream)))
+}
+
+/// Creates a source that has the stored blocks, but no copy yet.
+fn build_source(
+    host: &dyn Host,
+    config: &FollowerConfig,
+    disk: &Disk,
+) -> Result<Arc<Source>, BoxError> {
+    let has_hardware_clock =
+        clock::has_kept_time(host.hardware_clock(), disk.saved_anchor().as_ref());
+    let source =
+        Source::new(host.boot_id(), has_hardware_clock, trusts_clock(has_hardware_clock, config));
+
+    *source.machine.lock() = describe_machine(has_hardware_clock);
+    source.set_blocks(Blocks::read(&config.data)?);
+    Ok(Arc::new(source))
 }
 
 fn build_pdp(config: &FollowerConfig, source: &Arc<Source>) -> Result<Pdp, BoxError> {
@@ -281,11 +294,9 @@ fn load_tls(config: &FollowerConfig) -> Result<(CallerTls, Option<Tick>), BoxErr
     let files = config.tls_files()?;
     let chain = read_certificates(&files.own.certificate)?;
     if chain.iter().any(|it| is_node_certificate(it, config.tls.peer_name.as_deref())) {
-        return Err(
-            "`tls.certificate` is a node's certificate, with which a thief could join the \
-                    cluster: use an ordinary server certificate"
-                .into(),
-        );
+        let message = "`tls.certificate` is a node's certificate, with which a thief could join \
+                       the cluster: use an ordinary server certificate";
+        return Err(message.into());
     }
 
     let end_seconds = chain.iter().filter_map(|it| renewal::end(it)).min();

@@ -48,6 +48,7 @@ async fn metrics(
 ) -> Result<impl IntoResponse, StatusCode> {
     let mut registry = Registry::with_prefix("bailiwick");
     pdp.register_metrics(&mut registry);
+
     let held = source.held().map(|it| (it.copy.view.revision.0, it.copy.terms.offline_seconds));
     let (revision, offline_seconds) = held.unwrap_or_default();
     let age = source.current().map_or(f64::INFINITY, |(_, age)| age.as_secs_f64());
@@ -62,6 +63,7 @@ async fn metrics(
     ] {
         registry.register(name, help, ConstGauge::new(value));
     }
+
     let mut text = String::new();
     encode(&mut text, &registry).map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
     Ok(([(CONTENT_TYPE, OPENMETRICS)], text))

@@ -94,9 +94,11 @@ impl Source {
             self.time_limits.release();
         }
         drop(self.held.send_replace(held));
+
         let now = Timestamp::now();
         if let Ok((_, age)) = self.current() {
-            let (boot, wall) = (now.boot.saturating_sub(age), now.wall.saturating_sub(age));
+            let boot = now.boot.saturating_sub(age);
+            let wall = now.wall.saturating_sub(age);
             self.freshness.record(Timestamp { boot, wall }, Duration::ZERO);
         }
     }
@@ -166,6 +168,7 @@ impl StateSource for Source {
         if view.state.clock.0 <= anchor.time().0 + CLOCK_TOLERANCE_MS {
             return view;
         }
+
         // A forward jump of the clock has been corrected.
         self.time_limits.release();
         current_view()

@@ -11,6 +11,7 @@ use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::issuer::KeySource;
 use bailiwick_policy::limits::FOLLOWER_OFFLINE_MS_MAX;
 use bailiwick_policy::version::VersionRange;
+use bailiwick_rpc::api::Denial;
 use tracing::{debug, error, info, warn};
 
 use super::clock::Anchor;
@@ -19,7 +20,7 @@ use super::source::{Held, Source, Unusable};
 use super::upstream::{Rejected, Upstream};
 use super::verify::{Refusal, Trust, Verified};
 use crate::error::BoxError;
-use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, retain_known};
+use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, Terms, retain_known};
 
 /// The bounds of the exponential backoff after a failed poll.
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(100);
@@ -57,21 +58,13 @@ impl Synchroniser {
         trust: Trust,
         upstream: Upstream,
     ) -> Self {
-        let restore = || {
-            let Some((update, anchor, marks)) = disk.load()? else { return Ok(Marks::new()) };
-            let copy = trust.verify(update, None, None)?.ok_or(Unusable::Revoked)?;
-            info!(revision = copy.view.revision.0, "loaded the stored copy");
-            if copy.lease.key != trust.key {
-                warn!("the copy is from before this key: if it is another shop's, empty `data`");
-            }
-            source.publish(Ok(Held { copy: Arc::new(copy), anchor }));
-            Ok::<_, BoxError>(marks)
-        };
-        let marks = restore().unwrap_or_else(|error| {
+        let marks = restore(&disk, &trust, &source).unwrap_or_else(|error| {
             error!(%error, "cannot use the stored copy: waiting for a new one");
             Marks::new()
         });
-        let (collected_view, marks_due) = (source.view(), Instant::now());
+
+        let collected_view = source.view();
+        let marks_due = Instant::now();
         Self {
             pdp,
             source,
@@ -130,16 +123,17 @@ impl Synchroniser {
     /// Saves the uses and the time, so that a reboot with an earlier time is noticed.
     pub fn checkpoint(&mut self) {
         self.collect_uses();
-        let is_obsolete = self
-            .source
-            .current()
-            .map_or(true, |(_, age)| age > Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX));
-        if is_obsolete
-            && self.obsolete_since.get_or_insert_with(Instant::now).elapsed() > DELETION_DELAY
-        {
-            return self.delete(self.source.held().err().unwrap_or(Unusable::NoCopy));
+
+        if is_obsolete(&self.source) {
+            let since = self.obsolete_since.get_or_insert_with(Instant::now);
+            if since.elapsed() > DELETION_DELAY {
+                self.delete(self.source.held().err().unwrap_or(Unusable::NoCopy));
+                return;
+            }
+        } else {
+            self.obsolete_since = None;
         }
-        self.obsolete_since.take_if(|_| !is_obsolete);
+
         let Ok(stored) = self.source.held() else { return };
         // A time that ends the copy's use may be wrong, and must remain correctable.
         let held = self.source.usable().map_or(stored, |(advanced, _)| advanced);
@@ -184,6 +178,7 @@ impl Synchroniser {
             Ok(_) => "the last good copy stays in use".to_owned(),
             Err(reason) => reason.to_string(),
         };
+
         let status = [error.to_string(), consequence.clone()];
         if !logged.contains(&status) {
             warn!(upstream = self.upstream.address(), %error, consequence, "cannot update the copy");
@@ -194,22 +189,13 @@ impl Synchroniser {
 
     async fn poll(&mut self, waits: bool) -> Result<(), BoxError> {
         let old = self.source.held().ok().map(|held| held.copy);
-        let poll = Poll {
-            nonce: rand::random(),
-            waits,
-            position: old.as_ref().map(|it| it.lease.position).unwrap_or_default(),
-            terms: old.as_ref().map(|it| it.terms),
-            chain: old.as_ref().map(|it| it.signed.chain_hash().into()),
-            age_ms: self.source.current().ok().map(|(_, age)| millis_rounded_up(age)),
-            problem: self.problem.clone(),
-            version: Some(VersionRange::SUPPORTED.max),
-            machine: self.source.describe(),
-            has_deleted_copy: false,
-        };
+        let poll = self.build_poll(waits, old.as_deref());
         self.upstream.not_before = old.as_ref().map(|it| it.lease.time).unwrap_or_default();
+
         let sent = Timestamp::now();
         let mut update = self.upstream.poll(&poll).await?;
-        let (received, round_trip) = (Timestamp::now(), sent.elapsed_max());
+        let received = Timestamp::now();
+        let round_trip = sent.elapsed_max();
 
         if let Some(old) = &old {
             update.lease.restore_chain(&old.signed);
@@ -222,11 +208,28 @@ impl Synchroniser {
             }
             return Err(Unusable::Revoked.into());
         };
+
+        // The copy is as old as it was when the node signed it, plus at most the time in transit.
         let in_transit = round_trip.saturating_sub(Duration::from_millis(copy.lease.held_ms));
         let age = in_transit + Duration::from_millis(copy.lease.staleness_ms);
         let anchor = Anchor::new(age, copy.lease.time, received, self.source.boot_id.clone());
         self.install(Held { copy: Arc::new(copy), anchor }, old.as_deref());
         Ok(())
+    }
+
+    fn build_poll(&self, waits: bool, held: Option<&Verified>) -> Poll {
+        Poll {
+            nonce: rand::random(),
+            waits,
+            position: held.map(|copy| copy.lease.position).unwrap_or_default(),
+            terms: held.map(|copy| copy.terms),
+            chain: held.map(|copy| copy.signed.chain_hash().into()),
+            age_ms: self.source.current().ok().map(|(_, age)| millis_rounded_up(age)),
+            problem: self.problem.clone(),
+            version: Some(VersionRange::SUPPORTED.max),
+            machine: self.source.describe(),
+            has_deleted_copy: false,
+        }
     }
 
     /// A last poll takes a revoked follower off the cluster's list.
@@ -245,25 +248,26 @@ impl Synchroniser {
         if is_changed {
             retain_known(&mut self.marks, &held.copy.view.state);
         }
+
         if self.save(&held) {
             self.problem = None;
         } else if is_changed {
             // A restart must not bring back what the new copy revokes.
             self.delete_files();
         }
+
         self.source.publish(Ok(held));
         self.collected_view = self.source.view();
         self.obsolete_since = None;
+
         let mut issuers = self.collected_view.state.orgs.values().flat_map(|org| org.issuers());
         if let Some(issuer) = issuers.find(|it| it.keys == KeySource::Fixed(Vec::new())) {
             self.problem.get_or_insert(format!("the copy has no keys of issuer `{}`", issuer.id));
         }
 
-        // A new key can be that of another organisation, which must not get the waiting denials.
-        let is_same_org = old.is_some_and(|old| {
-            old.view.state.orgs.keys().eq(self.collected_view.state.orgs.keys())
-        });
-        if !is_same_org || old.is_some_and(|old| old.terms.last_erasure != terms.last_erasure) {
+        let keeps_denials =
+            old.is_some_and(|old| may_keep_denials(old, &self.collected_view, &terms));
+        if !keeps_denials {
             self.pdp.deny_feed().drain();
         }
     }
@@ -280,7 +284,9 @@ impl Synchroniser {
     fn delete(&mut self, reason: Unusable) {
         self.delete_files();
         self.source.publish(Err(reason));
-        (self.marks, self.collected_view) = (Marks::new(), self.source.view());
+
+        self.marks = Marks::new();
+        self.collected_view = self.source.view();
         self.pdp.deny_feed().drain();
     }
 
@@ -291,7 +297,9 @@ impl Synchroniser {
     }
 
     fn collect_uses(&mut self) {
-        let (now, view) = (self.source.now(), self.source.view());
+        let now = self.source.now();
+        let view = self.source.view();
+
         // A grant may have started or ended since the last collection.
         let views = [std::mem::replace(&mut self.collected_view, view.clone()), view];
         self.pdp.usage().reset_filter(&self.collected_view);
@@ -305,28 +313,65 @@ impl Synchroniser {
     /// Uploads what is due. After a failure, it is sent with the next report.
     async fn report(&mut self) {
         let Ok(Held { copy, .. }) = self.source.held() else { return };
-        let due = if self.marks_due <= Instant::now() { REPORT_ROWS_MAX } else { 0 };
-        let feed = self.pdp.deny_feed();
-        let keep = |rows: &[_]| {
-            copy.view.state.orgs.keys().for_each(|org| feed.import(org.as_str(), rows))
-        };
-        let mut denials = feed.drain();
-        keep(&denials.split_off(REPORT_ROWS_MAX.min(denials.len())));
+        let mark_limit = if self.marks_due <= Instant::now() { REPORT_ROWS_MAX } else { 0 };
+
+        let mut denials = self.pdp.deny_feed().drain();
+        let excess = denials.split_off(REPORT_ROWS_MAX.min(denials.len()));
+        requeue_denials(&self.pdp, &copy, &excess);
+
+        let due_marks = self.marks.iter().take(mark_limit);
         let report = Report {
-            marks: self.marks.iter().take(due).map(|(key, mark)| (key.clone(), *mark)).collect(),
+            marks: due_marks.map(|(key, mark)| (key.clone(), *mark)).collect(),
             denials,
             last_erasure: copy.terms.last_erasure,
         };
         if report.marks.is_empty() && report.denials.is_empty() {
             return;
         }
+
         if let Err(error) = self.upstream.report(&report).await {
             debug!(%error, "cannot report uses and denials");
-            return keep(&report.denials);
+            requeue_denials(&self.pdp, &copy, &report.denials);
+            return;
         }
+
         self.marks.retain(|key, _| !report.marks.contains_key(key));
         if self.marks.is_empty() && !report.marks.is_empty() {
             self.marks_due = Instant::now() + USAGE_INTERVAL;
         }
+    }
+}
+
+/// Verifies and publishes the stored copy, if there is one. Returns its unreported uses.
+fn restore(disk: &Disk, trust: &Trust, source: &Source) -> Result<Marks, BoxError> {
+    let Some((update, anchor, marks)) = disk.load()? else { return Ok(Marks::new()) };
+    let copy = trust.verify(update, None, None)?.ok_or(Unusable::Revoked)?;
+
+    info!(revision = copy.view.revision.0, "loaded the stored copy");
+    if copy.lease.key != trust.key {
+        warn!("the copy is from before this key: if it is another shop's, empty `data`");
+    }
+
+    source.publish(Ok(Held { copy: Arc::new(copy), anchor }));
+    Ok(marks)
+}
+
+/// Whether the copy is missing, of unknown age, or older than any offline period.
+fn is_obsolete(source: &Source) -> bool {
+    let Ok((_, age)) = source.current() else { return true };
+    age > Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX)
+}
+
+/// Whether the denials from the old copy may still be uploaded. A new key can be that of another
+/// organisation, which must not get them, and after an erasure they may name the erased user.
+fn may_keep_denials(old: &Verified, new_view: &PolicyView, new_terms: &Terms) -> bool {
+    let is_same_org = old.view.state.orgs.keys().eq(new_view.state.orgs.keys());
+    is_same_org && old.terms.last_erasure == new_terms.last_erasure
+}
+
+/// Keeps denials for a later report.
+fn requeue_denials(pdp: &Pdp, copy: &Verified, denials: &[Denial]) {
+    for org in copy.view.state.orgs.keys() {
+        pdp.deny_feed().import(org.as_str(), denials);
     }
 }

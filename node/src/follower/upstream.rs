@@ -100,12 +100,16 @@ impl Upstream {
             .header(AUTHORIZATION, format!("Bearer {}", self.token.reveal()))
             .header(CONTENT_TYPE, "application/msgpack")
             .body(Full::from(strict::to_named(body)))?;
+
+        // The connection is put back only after a complete response, so an error or a
+        // cancellation closes it.
         let mut connection = match self.connection.take().filter(|it| !it.sender.is_closed()) {
             Some(open) => open,
             None => {
                 timeout(TIMEOUT, self.connect()).await.map_err(|_| "the connection timed out")??
             }
         };
+
         let exchange = async {
             connection.sender.ready().await?;
             connection.sender.send_request(request).await
@@ -114,28 +118,15 @@ impl Upstream {
             .await
             .map_err(|_| "the request timed out")??
             .into_parts();
+
         let download = Limited::new(body, 2 * COPY_PART_BYTES_MAX).collect();
         let body = timeout(DOWNLOAD_TIMEOUT, download)
             .await
             .map_err(|_| "the download timed out")??
             .to_bytes();
         self.connection = Some(connection);
-        let text = || {
-            String::from_iter(
-                String::from_utf8_lossy(&body)
-                    .chars()
-                    .filter(|it| !it.is_control())
-                    .take(TEXT_CHARS_MAX),
-            )
-        };
-        match head.status {
-            StatusCode::OK => Ok(body),
-            StatusCode::BAD_REQUEST => Err(Rejected(text()).into()),
-            StatusCode::UNAUTHORIZED => {
-                Err("the upstream does not know this key: check `token_file`".into())
-            }
-            status => Err(format!("{status}: {}", text()).into()),
-        }
+
+        check_status(head.status, body)
     }
 
     /// If a certificate starts after this machine's time, the clock is taken to be behind, and the
@@ -162,6 +153,23 @@ impl Upstream {
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         Ok(Connection { sender, _task: AbortOnDropHandle::new(tokio::spawn(connection)) })
     }
+}
+
+/// Returns the body of a successful response, or else the error that it describes.
+fn check_status(status: StatusCode, body: Bytes) -> Result<Bytes, BoxError> {
+    match status {
+        StatusCode::OK => Ok(body),
+        StatusCode::BAD_REQUEST => Err(Rejected(printable(&body)).into()),
+        StatusCode::UNAUTHORIZED => {
+            Err("the upstream does not know this key: check `token_file`".into())
+        }
+        status => Err(format!("{status}: {}", printable(&body)).into()),
+    }
+}
+
+/// Makes the body of an error safe to log.
+fn printable(body: &[u8]) -> String {
+    String::from_utf8_lossy(body).chars().filter(|c| !c.is_control()).take(TEXT_CHARS_MAX).collect()
 }
 
 /// Omits the default port, because load balancers route by the header's exact text.

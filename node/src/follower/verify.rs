@@ -11,6 +11,7 @@ use bailiwick_rpc::signed::Signed;
 use bailiwick_rpc::tls::TlsError;
 use bailiwick_storage::FaultKind;
 use bailiwick_storage::codec::strict;
+use bytes::Bytes;
 
 use crate::lease::{FORMAT, Hash, Lease, Packed, Terms, Update};
 
@@ -64,52 +65,53 @@ impl Trust {
         held: Option<&Verified>,
     ) -> Result<Option<Verified>, Refusal> {
         let lease = self.verify_lease(&update.lease)?;
+        self.check_addressee_and_order(&lease, nonce, held)?;
 
-        // The stored copy and the held one may be from before a change of the key.
-        let is_for_other_key = nonce.is_some() && lease.key != self.key;
-        let earlier =
-            held.filter(|it| it.lease.key == lease.key || it.lease.cluster == lease.cluster);
-        if is_for_other_key || earlier.is_some_and(|it| it.lease.cluster != lease.cluster) {
-            return Err(Refusal::Foreign);
-        }
-        if nonce.is_some_and(|nonce| nonce != lease.nonce) {
-            return Err(Refusal::Replayed);
-        }
-        if earlier.is_some_and(|it| it.lease.position > lease.position) {
-            return Err(Refusal::Older(lease.position.revision));
-        }
+        // A revocation has no parts, so it applies whatever its format.
         let Some(terms) = lease.terms else { return Ok(None) };
         if lease.format != FORMAT {
             return Err(Refusal::Newer(lease.format.to_string()));
         }
-        let received = update.parts.into_iter().map(Packed::from);
-        let all = Vec::from_iter(received.chain(held.into_iter().flat_map(|it| it.parts.clone())));
-        let [Some(common), Some(local)] =
-            terms.parts.map(|hash| all.iter().find(|it| it.hash == hash).cloned())
-        else {
-            return Err(Refusal::Damaged(
-                "a part is missing, or differs from the signed one".to_owned(),
-            ));
-        };
-        let revision = lease.position.revision;
-        let view = match held.filter(|it| it.terms.parts == terms.parts) {
+
+        let parts = find_parts(&terms, update.parts, held)?;
+        let view = match held.filter(|held| held.terms.parts == terms.parts) {
+            // The same parts need no new index.
             Some(same) => PolicyView::with_index(
                 same.view.index.clone(),
-                State { revision, ..same.view.state.clone() },
+                State { revision: lease.position.revision, ..same.view.state.clone() },
             ),
-            None => {
-                let [common, local] = [&common, &local]
-                    .map(|it| it.unpack().map_err(|error| Refusal::Newer(error.to_string())));
-                PolicyView::new(assemble([&common?, &local?], revision, lease.clock))
-            }
+            None => build_view(&lease, &parts)?,
         };
-        Ok(Some(Verified {
-            signed: update.lease,
-            lease,
-            terms,
-            parts: [common, local],
-            view: Arc::new(view),
-        }))
+        Ok(Some(Verified { signed: update.lease, lease, terms, parts, view: Arc::new(view) }))
+    }
+
+    /// Checks that a lease is for this follower, answers this poll, and is not older than `held`.
+    fn check_addressee_and_order(
+        &self,
+        lease: &Lease,
+        nonce: Option<u64>,
+        held: Option<&Verified>,
+    ) -> Result<(), Refusal> {
+        // A stored lease may be from before a change of the key.
+        if nonce.is_some() && lease.key != self.key {
+            return Err(Refusal::Foreign);
+        }
+
+        // Only a new key can move a follower to another cluster, whose positions are unrelated.
+        let earlier = held
+            .map(|held| &held.lease)
+            .filter(|earlier| earlier.key == lease.key || earlier.cluster == lease.cluster);
+        if earlier.is_some_and(|earlier| earlier.cluster != lease.cluster) {
+            return Err(Refusal::Foreign);
+        }
+
+        if nonce.is_some_and(|nonce| nonce != lease.nonce) {
+            return Err(Refusal::Replayed);
+        }
+        if earlier.is_some_and(|earlier| earlier.position > lease.position) {
+            return Err(Refusal::Older(lease.position.revision));
+        }
+        Ok(())
     }
 
     fn verify_lease(&self, signed: &Signed) -> Result<Lease, Refusal> {
@@ -118,8 +120,36 @@ impl Trust {
                 FaultKind::Newer => Refusal::Newer(fault.cause.to_string()),
                 _other => Refusal::Damaged(fault.cause.to_string()),
             })?;
+
         // At the lease's time, so that a copy outlasts a short-lived certificate.
         signed.verify(&self.ca, &lease.cluster, self.peer_name.as_deref(), lease.time)?;
         Ok(lease)
     }
+}
+
+/// Finds the parts that the signed terms name by hash, among the received and the held ones.
+fn find_parts(
+    terms: &Terms,
+    received: Vec<Bytes>,
+    held: Option<&Verified>,
+) -> Result<[Packed; 2], Refusal> {
+    let mut candidates: Vec<Packed> = received.into_iter().map(Packed::from).collect();
+    if let Some(held) = held {
+        candidates.extend_from_slice(&held.parts);
+    }
+
+    let found = terms.parts.map(|hash| candidates.iter().find(|part| part.hash == hash).cloned());
+    let [Some(common), Some(local)] = found else {
+        let cause = "a part is missing, or differs from the signed one";
+        return Err(Refusal::Damaged(cause.to_owned()));
+    };
+    Ok([common, local])
+}
+
+fn build_view(lease: &Lease, [common, local]: &[Packed; 2]) -> Result<PolicyView, Refusal> {
+    // The parts match their signed hashes, so one that cannot be decoded is from a newer build.
+    let common = common.unpack().map_err(|error| Refusal::Newer(error.to_string()))?;
+    let local = local.unpack().map_err(|error| Refusal::Newer(error.to_string()))?;
+
+    Ok(PolicyView::new(assemble([&common, &local], lease.position.revision, lease.clock)))
 }

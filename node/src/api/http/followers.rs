@@ -37,6 +37,7 @@ async fn poll(
     let body =
         timeout(POLL_UPLOAD_TIMEOUT, to_bytes(body, POLL_BYTES_MAX)).await.map_err(invalid)?;
     let poll = rmp_serde::from_slice(&body.map_err(invalid)?).map_err(invalid)?;
+
     let update = service.poll(&connection.caller(&headers)?, &connection.slot, poll).await;
     Ok(strict::to_named(&update.inspect_err(|error| connection.record_error(&headers, error))?))
 }
@@ -50,6 +51,7 @@ async fn report(
     let caller = connection.caller(&headers)?;
     let viewer =
         pdp.authenticate(&caller).inspect_err(|error| connection.record_error(&headers, error))?;
+
     let read = body::read(pdp.admission(), Tenant::from_viewer(&viewer), body, REPORT_BYTES_MAX);
     let (body, _) = read.await.map_err(invalid)?;
     Ok(service.report(&caller, body).await?)

@@ -52,8 +52,13 @@ pub(super) struct Followers {
 
 impl Followers {
     pub fn new(sign: Signer) -> Self {
-        let (publisher, contacts, silent_nodes, waiting) = Default::default();
-        Self { sign, publisher, contacts, silent_nodes, waiting }
+        Self {
+            sign,
+            publisher: Publisher::default(),
+            contacts: ContactLog::default(),
+            silent_nodes: Cache::default(),
+            waiting: Mutex::default(),
+        }
     }
 }
 
@@ -73,43 +78,16 @@ impl Service {
         let received = Timestamp::now();
         let offer = match self.admit(caller, Access::Follow, 0).await {
             Ok(cx) => {
-                self.0
-                    .pdp
-                    .reader()
-                    .until_shutdown(self.wait_for_offer(cx, connection, &poll))
-                    .await??
+                let waiting = self.wait_for_offer(cx, connection, &poll);
+                self.0.pdp.reader().until_shutdown(waiting).await??
             }
             Err(error @ Error::Unauthenticated(_)) => {
                 self.revocation(caller, &poll).ok_or(error)?
             }
             Err(error) => return Err(error),
         };
-        let Offer { position, clock, read: (read_at, staleness), content } = offer;
-        let lease = Lease {
-            format: FORMAT,
-            cluster: self.0.cluster_name.clone(),
-            key: Hash::new(caller.token_hash.unwrap_or_default()),
-            nonce: poll.nonce,
-            position,
-            time: self.0.pdp.reader().now().max(clock),
-            clock,
-            held_ms: received.elapsed().as_millis() as u64,
-            staleness_ms: millis_rounded_up(staleness + read_at.elapsed_max()),
-            terms: content.terms(),
-        };
-        let mut parts = match content {
-            Content::Copy { parts, .. } => Vec::from(parts),
-            Content::Revoked => Vec::new(),
-            Content::Failed(message) => return Err(Error::BadRequest(message)),
-        };
-        parts.retain(|part| poll.terms.is_none_or(|held| !held.parts.contains(&part.hash)));
 
-        let mut lease = (self.0.followers.sign)(strict::to_named(&lease))
-            .map_err(|error| Error::Unavailable(format!("cannot sign the lease: {error}")))?;
-        if poll.chain == Some(Hash::new(lease.chain_hash())) {
-            lease.omit_chain();
-        }
-        Ok(Update { lease, parts: parts.into_iter().map(|part| part.bytes).collect() })
+        self.sign_offer(offer, caller, &poll, received)
     }
 
     /// Adds a follower's uses and denials to this node's own. `body` is an encoded [`Report`].
@@ -138,10 +116,8 @@ impl Service {
         if offers.borrow().as_ref().is_some_and(|it| it.position < poll.position) {
             tokio::time::sleep(CATCH_UP_WAIT).await;
         }
-        let is_due = |it: &Offer| {
-            !poll.waits || it.content.terms() != poll.terms || it.position < poll.position
-        };
-        let due = offers.wait_for(|offer| offer.as_ref().is_some_and(is_due));
+
+        let due = offers.wait_for(|offer| offer.as_ref().is_some_and(|offer| is_due(offer, poll)));
         let unavailable = |message: &str| Error::Unavailable(message.to_owned());
         match timeout(POLL_WAIT, superseded.run_until_cancelled(due)).await {
             Ok(None) => {
@@ -161,21 +137,57 @@ impl Service {
         Ok(offer)
     }
 
-    fn record_contact(&self, id: CredentialId, key: CredentialId, poll: &Poll) {
-        let (mut contact, now) = (Contact::default(), self.0.pdp.reader().now());
-        let own = Position::of(&self.0.views.policy().state);
-        let printable = |text: &String| {
-            text.chars().filter(|it| !it.is_control()).take(TEXT_CHARS_MAX).collect()
+    /// Turns an offer into a signed lease. Omits the parts and certificates that the follower has.
+    fn sign_offer(
+        &self,
+        offer: Offer,
+        caller: &CallerIdentity,
+        poll: &Poll,
+        received: Timestamp,
+    ) -> Result<Update, Error> {
+        let Offer { position, clock, read: (read_at, staleness), content } = offer;
+        let lease = Lease {
+            format: FORMAT,
+            cluster: self.0.cluster_name.clone(),
+            key: Hash::new(caller.token_hash.unwrap_or_default()),
+            nonce: poll.nonce,
+            position,
+            time: self.0.pdp.reader().now().max(clock),
+            clock,
+            held_ms: received.elapsed().as_millis() as u64,
+            staleness_ms: millis_rounded_up(staleness + read_at.elapsed_max()),
+            terms: content.terms(),
         };
+
+        let mut parts = match content {
+            Content::Copy { parts, .. } => Vec::from(parts),
+            Content::Revoked => Vec::new(),
+            Content::Failed(message) => return Err(Error::BadRequest(message)),
+        };
+        parts.retain(|part| poll.terms.is_none_or(|held| !held.parts.contains(&part.hash)));
+
+        let mut lease = (self.0.followers.sign)(strict::to_named(&lease))
+            .map_err(|error| Error::Unavailable(format!("cannot sign the lease: {error}")))?;
+        if poll.chain == Some(Hash::new(lease.chain_hash())) {
+            lease.omit_chain();
+        }
+        Ok(Update { lease, parts: parts.into_iter().map(|part| part.bytes).collect() })
+    }
+
+    fn record_contact(&self, id: CredentialId, key: CredentialId, poll: &Poll) {
+        let now = self.0.pdp.reader().now();
+        let own = Position::of(&self.0.views.policy().state);
+
+        let mut contact = Contact::default();
         contact.at = now;
         contact.key = Some(key);
         contact.confirmed_at = poll.age_ms.map(|age| Tick(now.0.saturating_sub(age)));
         contact.revision = (poll.terms.is_some() && poll.position.incarnation == own.incarnation)
             .then_some(poll.position.revision);
         contact.offline_seconds = poll.terms.map(|it| it.offline_seconds);
-        contact.problem = poll.problem.as_ref().map(printable);
+        contact.problem = poll.problem.as_deref().map(printable);
         contact.machine = poll.machine.clone();
-        contact.machine.build = poll.machine.build.as_ref().map(printable);
+        contact.machine.build = poll.machine.build.as_deref().map(printable);
 
         self.0.followers.contacts.record(id, contact);
     }
@@ -210,6 +222,16 @@ impl Service {
             content: Content::Revoked,
         })
     }
+}
+
+/// Whether to answer a poll now, instead of waiting for a change.
+fn is_due(offer: &Offer, poll: &Poll) -> bool {
+    !poll.waits || offer.content.terms() != poll.terms || offer.position < poll.position
+}
+
+/// Makes a follower's text safe to display.
+fn printable(text: &str) -> String {
+    text.chars().filter(|c| !c.is_control()).take(TEXT_CHARS_MAX).collect()
 }
 
 /// A load balancer can send a report to a node that the follower has never polled.

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::freshness::Timestamp;
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::follower::Follower;
-use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
+use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::report::projection::{Changes, Projector, Selection};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
@@ -112,6 +113,7 @@ impl Publisher {
             self.has_added.notify_one();
             Fleet::new()
         });
+
         let previous = fleet.remove(id).inspect(|it| it.superseded.cancel());
         if fleet.len() >= NODE_FOLLOWERS_MAX {
             return Err(Error::Unavailable(format!(
@@ -156,49 +158,29 @@ impl Publisher {
         let mut cache = Cache::default();
         while let Some(subscribers) = self.subscribers(&org) {
             let started = Timestamp::now();
-            let pass = async {
-                let read = pdp.reader().read(&At::Local).await?;
-                let (own, org, view) = (pdp.clone(), org.clone(), read.view.clone());
-                let old = std::mem::take(&mut cache);
-                let versions =
-                    subscribers.iter().map(|(id, it)| (id.clone(), it.version)).collect();
-                cache = pdp
-                    .admission()
-                    .pool()
-                    .run_blocking(move || old.update(&own, &view.state, &org, versions))
-                    .await?;
-                Ok::<_, Error>(read)
-            };
-            let Ok(read) = pass.await else {
+            let Ok(read) = run_pass(pdp, &org, &subscribers, &mut cache).await else {
                 // This ends the polls, which then go to another node.
-                return drop(self.fleets.lock().remove(&org));
+                self.fleets.lock().remove(&org);
+                return;
             };
-            let (position, clock) = (Position::of(&read.view.state), read.view.state.clock);
-            for (id, Subscription { offers, .. }) in subscribers {
+
+            let position = Position::of(&read.view.state);
+            let clock = read.view.state.clock;
+            for (id, subscription) in subscribers {
                 let Some(content) = cache.contents.get(&id).cloned() else { continue };
-                offers.send_if_modified(|offer| {
-                    let terms = content.terms();
-                    let old = offer.replace(Offer {
-                        position,
-                        clock,
-                        read: (started, read.staleness),
-                        content,
-                    });
-                    old.is_none_or(|old| old.content.terms() != terms)
-                });
+                let offer = Offer { position, clock, read: (started, read.staleness), content };
+                subscription.publish(offer);
             }
+
             tokio::time::sleep(PASS_INTERVAL.max(started.elapsed())).await;
         }
     }
 
+    /// Drops the inactive subscriptions, and returns the rest. Removes a fleet that has none left.
     fn subscribers(&self, org: &OrgCode) -> Option<Fleet> {
         let mut fleets = self.fleets.lock();
         let fleet = fleets.get_mut(org)?;
-        fleet.retain(|_, it| {
-            let is_revoked =
-                matches!(*it.offers.borrow(), Some(Offer { content: Content::Revoked, .. }));
-            it.polled.elapsed() < SUBSCRIPTION_TTL && !is_revoked
-        });
+        fleet.retain(|_, subscription| subscription.is_active());
         if fleet.is_empty() {
             fleets.remove(org);
             return None;
@@ -207,7 +189,43 @@ impl Publisher {
     }
 }
 
+/// Brings the cache up to date with this node's state, on the background pool. Returns that state.
+async fn run_pass(
+    pdp: &Pdp,
+    org: &OrgCode,
+    subscribers: &Fleet,
+    cache: &mut Cache,
+) -> Result<ReadView, Error> {
+    let read = pdp.reader().read(&At::Local).await?;
+    let versions: Versions = subscribers.iter().map(|(id, it)| (id.clone(), it.version)).collect();
+
+    let update = {
+        let pdp = pdp.clone();
+        let org = org.clone();
+        let view = read.view.clone();
+        let old = std::mem::take(cache);
+        move || old.update(&pdp, &view.state, &org, versions)
+    };
+    *cache = pdp.admission().pool().run_blocking(update).await?;
+    Ok(read)
+}
+
 impl Subscription {
+    /// Replaces the offer. A waiting poll is woken only by the first offer, or by new terms.
+    fn publish(&self, offer: Offer) {
+        let terms = offer.content.terms();
+        self.offers.send_if_modified(|current| {
+            let old = current.replace(offer);
+            old.is_none_or(|old| old.content.terms() != terms)
+        });
+    }
+
+    fn is_active(&self) -> bool {
+        let is_revoked =
+            matches!(*self.offers.borrow(), Some(Offer { content: Content::Revoked, .. }));
+        self.polled.elapsed() < SUBSCRIPTION_TTL && !is_revoked
+    }
+
     fn has_partial_copy(&self) -> bool {
         let offer = self.offers.borrow();
         matches!(*offer, Some(Offer { content: Content::Copy { is_partial: true, .. }, .. }))
@@ -215,6 +233,25 @@ impl Subscription {
 }
 
 impl Content {
+    fn new(
+        common: &CachedPart,
+        local: &CachedPart,
+        follower: &Follower,
+        last_erasure: Revision,
+    ) -> Self {
+        let parts = match (common.packed.clone(), local.packed.clone()) {
+            (Ok(common), Ok(local)) => [common, local],
+            (Err(error), _) | (_, Err(error)) => return Self::Failed(error),
+        };
+
+        let terms = Terms {
+            parts: parts.each_ref().map(|part| part.hash),
+            offline_seconds: follower.offline_seconds,
+            last_erasure,
+        };
+        Self::Copy { terms, parts, is_partial: local.is_partial }
+    }
+
     pub fn terms(&self) -> Option<Terms> {
         if let Self::Copy { terms, .. } = self { Some(*terms) } else { None }
     }
@@ -223,6 +260,8 @@ impl Content {
 impl Cache {
     fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, versions: Versions) -> Self {
         let Some(org) = state.orgs.get(org) else { return Self::default() };
+
+        // Between full passes, only what has changed since the last pass is selected again.
         let previous = self.selected.take().filter(|(_, at)| at.elapsed() < FULL_PASS_INTERVAL);
         let old = previous.as_ref().and_then(|(old, _)| Some((old, old.orgs.get(&org.org.org)?)));
         if self.versions == versions && old.is_some_and(|old| is_unchanged(old, (state, org))) {
@@ -254,15 +293,7 @@ impl Cache {
                 stale => CachedPart::new(projector.local(follower), version, stale),
             };
 
-            let content = match (common.packed.clone(), local.packed.clone()) {
-                (Ok(common), Ok(packed)) => {
-                    let parts = [common.hash, packed.hash];
-                    let terms =
-                        Terms { parts, offline_seconds: follower.offline_seconds, last_erasure };
-                    Content::Copy { terms, parts: [common, packed], is_partial: local.is_partial }
-                }
-                (Err(error), _) | (_, Err(error)) => Content::Failed(error),
-            };
+            let content = Content::new(&common, &local, follower, last_erasure);
             new.contents.insert(id.clone(), content);
             new.local.insert(id, local);
         }
