@@ -48,7 +48,7 @@ pub const REPORT_ROWS_MAX: usize = 256;
 /// A SHA-256 hash.
 pub type Hash = ByteArray<32>;
 
-/// Asks for a lease.
+/// A follower's request for a lease.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Poll {
@@ -82,6 +82,7 @@ pub struct Update {
     pub parts: Vec<Bytes>,
 }
 
+/// A node's statement of a follower's current copy, in answer to one poll.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Lease {
     pub format: u32,
@@ -109,10 +110,10 @@ pub struct Position {
     pub revision: Revision,
 }
 
-/// What a follower must learn of at once.
+/// The contents of a lease whose change ends a waiting poll.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Terms {
-    /// The common part, and the follower's own.
+    /// The hashes of the part that an organisation's followers share, and of the follower's own.
     pub parts: [Hash; 2],
     pub offline_seconds: u64,
     pub last_erasure: Revision,
@@ -140,8 +141,9 @@ pub struct Packed {
 }
 
 impl Poll {
-    /// The first followers name no version. None gets less than they do, because omitting an older
-    /// object, such as an action table, could widen access.
+    /// The cluster version for the follower's copy. The earliest followers name none, and support
+    /// version 3. No copy is for an older version, because omitting an object such as an action
+    /// table could widen access.
     pub fn supported_version(&self) -> ClusterVersion {
         self.version.unwrap_or_default().max(ClusterVersion::V3)
     }

@@ -48,7 +48,7 @@ pub fn unblock(Options { data, user }: &Options) -> Result<String, BoxError> {
     list(data, &copy)
 }
 
-/// An ID takes precedence, so that every user can be named.
+/// Finds a user by ID or external ID. An ID takes precedence, so that every user can be named.
 fn find<'a>(copy: &'a State, name: &'a str) -> Option<&'a str> {
     let org = copy.orgs.values().next()?;
     if org.users.contains_key(name) {

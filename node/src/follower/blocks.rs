@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 
 const PREFIX: &str = "bailiwick-block-";
 
-/// The names of the files.
+/// The file names of the blocks.
 #[derive(PartialEq, Eq, Default)]
 pub struct Blocks(BTreeSet<String>);
 

@@ -25,8 +25,9 @@ pub fn has_kept_time(hardware_clock: Option<Duration>, saved: Option<&Anchor>) -
 
 /// What a follower knew at one moment. Within one boot, the boot clock advances it.
 ///
-/// A forward jump of the wall clock may be an error, or follow the pause of a virtual machine. It is
-/// kept apart, so that it ends grants without starting any, and correcting the clock undoes it.
+/// A forward jump of the wall clock may be an error, or follow the pause of a virtual machine. It
+/// is tracked separately, so that it ends grants without starting any, and correcting the clock
+/// undoes it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Anchor {
     age: Duration,
@@ -90,6 +91,7 @@ impl Anchor {
         })
     }
 
+    /// Whether the anchor is from an earlier boot than `boot_id`.
     pub fn predates_boot(&self, boot_id: Option<&str>) -> bool {
         self.boot_id.as_deref() != boot_id
     }

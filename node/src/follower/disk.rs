@@ -1,7 +1,7 @@
 //! A follower's data directory: the parts as they were received, and one file that names them.
 //!
-//! That file is replaced atomically after the parts are synced, so a power loss leaves either the old
-//! copy or the new one.
+//! That file is replaced atomically after the parts are synced, so a power loss leaves either the
+//! old copy or the new one.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,7 +1,8 @@
 //! A follower: serves checks for one place from a signed copy, outside Raft.
 //!
 //! `sync` polls the `upstream`, has `verify` check each update, saves it to the `disk`, and
-//! publishes it in the `source` that the PDP reads.
+//! publishes it in the `source` that the PDP reads. Start at `sync`. The messages are in
+//! `crate::lease`.
 
 mod blocks;
 mod clock;
@@ -289,7 +290,7 @@ fn read_token(config: &FollowerConfig) -> Result<Token, String> {
     Token::parse(bailiwick_text::trim(&text)).map_err(|error| failed(&error))
 }
 
-/// Also returns when the certificate expires.
+/// Loads the listener's certificate, and returns when it expires.
 fn load_tls(config: &FollowerConfig) -> Result<(CallerTls, Option<Tick>), BoxError> {
     let files = config.tls_files()?;
     let chain = read_certificates(&files.own.certificate)?;

@@ -31,7 +31,7 @@ pub fn monitoring(pdp: &Pdp, source: &Arc<Source>) -> Router {
     router_without_checks(pdp.clone(), metrics_route(pdp, source))
 }
 
-/// Gives refusals and probes the header that decisions have.
+/// Adds the staleness header, which decisions already have, to errors and probes.
 async fn add_age(State(source): State<Arc<Source>>, mut response: Response) -> Response {
     if let Ok((_, age)) = source.current() {
         response.headers_mut().entry(STALENESS).or_insert(millis_rounded_up(age).into());

@@ -35,7 +35,7 @@ pub struct Source {
     trusts_clock: bool,
     /// Whether the last poll succeeded.
     pub is_connected: AtomicBool,
-    /// Asks for a poll that does not wait for a change.
+    /// Requests a poll that does not wait for a change.
     pub poll_now: Notify,
     /// The part of [`Self::describe`] that does not depend on the copy.
     pub machine: Mutex<Machine>,
@@ -46,6 +46,7 @@ pub struct Source {
     empty: Arc<PolicyView>,
 }
 
+/// A verified copy, and what is known of its age.
 #[derive(Clone)]
 pub struct Held {
     pub copy: Arc<Verified>,
@@ -103,7 +104,8 @@ impl Source {
         }
     }
 
-    /// Applies the blocks, and has head office told if they differ.
+    /// Applies the blocks. If they have changed, requests a poll, which reports them to the
+    /// cluster.
     pub fn set_blocks(&self, blocks: Blocks) {
         let mut restrictions = self.restrictions.lock();
         if *restrictions.blocks() != blocks {
@@ -113,14 +115,14 @@ impl Source {
         }
     }
 
-    /// What a poll tells head office.
+    /// The status of this machine, for a poll.
     pub fn describe(&self) -> Machine {
         let mut machine = self.machine.lock().clone();
         let Ok((held, _)) = self.current() else { return machine };
 
         machine.clock_error_ms = Some(held.anchor.clock_error_ms());
 
-        // Head office most needs to know of those whom it has not suspended.
+        // The list is truncated, so the users whom the cluster has not suspended come first.
         let mut blocked = self.restrictions.lock().blocks().users(&held.copy.view.state);
         blocked.sort_by_key(|user| !user.active);
         machine.blocked_count = blocked.len() as u64;

@@ -43,7 +43,7 @@ pub struct Synchroniser {
     marks_due: Instant,
     /// The view when uses were last collected.
     collected_view: Arc<PolicyView>,
-    /// What the next poll tells the cluster.
+    /// The problem that the next poll reports.
     problem: Option<String>,
     /// Since when the stored copy has been unusable, or older than any offline period.
     obsolete_since: Option<Instant>,
@@ -164,7 +164,8 @@ impl Synchroniser {
         Ok(())
     }
 
-    /// Logs each failure once. Several upstreams may take turns with different errors.
+    /// Records a failed poll. Each distinct failure is logged once, since several upstreams may
+    /// alternate with different errors.
     fn record_failure(&mut self, error: &BoxError, logged: &mut Vec<[String; 2]>) {
         if error.is::<Refusal>() || error.is::<Rejected>() {
             self.problem = Some(error.to_string());

@@ -41,7 +41,8 @@ pub struct Upstream {
     ca: PathBuf,
     token: Token,
     connection: Option<Connection>,
-    /// A time that has passed. Certificates are verified as of then if the clock is behind it.
+    /// A time that is known to have passed. If the clock is behind it, certificates are verified as
+    /// of this time.
     pub not_before: Tick,
 }
 

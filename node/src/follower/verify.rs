@@ -15,7 +15,7 @@ use bytes::Bytes;
 
 use crate::lease::{FORMAT, Hash, Lease, Packed, Terms, Update};
 
-/// Whose signatures a follower accepts, and who it is.
+/// Whose signatures a follower accepts, and the hash of its own key.
 pub struct Trust {
     pub ca: PathBuf,
     pub peer_name: Option<String>,
@@ -31,6 +31,7 @@ pub struct Verified {
     pub view: Arc<PolicyView>,
 }
 
+/// Why an update is refused. The held copy stays in use.
 #[derive(Debug, thiserror::Error)]
 pub enum Refusal {
     #[error("the copy is damaged: {0}")]
@@ -56,8 +57,8 @@ pub enum Refusal {
 }
 
 impl Trust {
-    /// Returns the copy that follows `held`, or `None` if the follower is revoked. `nonce` is that of
-    /// the poll, unless the update was stored.
+    /// Returns the copy that replaces `held`, or `None` if the follower is revoked. `nonce` is the
+    /// poll's, or `None` for an update from the disk.
     pub fn verify(
         &self,
         update: Update,
@@ -121,7 +122,7 @@ impl Trust {
                 _other => Refusal::Damaged(fault.cause.to_string()),
             })?;
 
-        // At the lease's time, so that a copy outlasts a short-lived certificate.
+        // The certificate is verified as of the lease's time, so that a copy can outlast it.
         signed.verify(&self.ca, &lease.cluster, self.peer_name.as_deref(), lease.time)?;
         Ok(lease)
     }

@@ -1,5 +1,5 @@
-//! What the nodes last heard from followers. Every node keeps the contacts of the others too, so
-//! that they outlive the node that had them.
+//! The last contact with each follower. Every node also keeps the contacts of the other nodes, so
+//! that they survive the loss of one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,7 +37,8 @@ struct Entry {
 type Offers = watch::Receiver<Option<Offer>>;
 
 impl Entry {
-    /// A copy is as good as any later revision that leaves its terms as they are.
+    /// Advances the contact's revision: a copy is current for every later revision with the same
+    /// terms.
     fn advance(&mut self) {
         if let Some((terms, offers)) = &self.unanswered
             && let Some(offer) = &*offers.borrow()
@@ -85,7 +86,7 @@ impl ContactLog {
         overdue.map(|(id, entry)| (id.clone(), entry.contact.clone())).collect()
     }
 
-    /// Adopts a contact from elsewhere, unless the known one is as recent.
+    /// Merges a contact from another node or from the disk, unless the known one is as recent.
     fn merge(&self, id: CredentialId, mut contact: Contact) {
         let mut entries = self.0.lock();
         if let Some(known) = entries.get_mut(&id) {
@@ -144,7 +145,7 @@ pub(in crate::service) fn known_contacts(service: &Inner, org: Option<&OrgCode>)
     all
 }
 
-/// Returns the nodes that did not reply.
+/// Merges the contacts of the other nodes, and returns the nodes that did not reply.
 async fn fetch_from_peers(service: &Inner) -> Vec<u64> {
     // This fails only for a request that cannot be encoded.
     let (replies, silent) = ask_members::<Contacts>(service, TOPIC, &None::<OrgCode>, PEER_WAIT)

@@ -16,7 +16,7 @@ use crate::service::access::Context;
 
 /// Time that the result of a revocation waits for connected followers to confirm it.
 ///
-/// A link that was cut within the last minute shows in no other way.
+/// Nothing else reveals a link that has failed within the last minute.
 // limits.md: requests
 const CONFIRMATION_WAIT: Duration = Duration::from_secs(2);
 const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(200);
@@ -56,7 +56,8 @@ pub(in crate::service) fn any_exist(cx: &Context) -> bool {
 }
 
 impl Delivery<'_> {
-    /// Returns well before the sender's deadline, so that the outcome itself is not lost.
+    /// The warning about followers that lack the change, if any. Returns well before the sender's
+    /// deadline, so that the outcome itself is not lost.
     pub async fn warning(&self, deadline: Instant) -> Option<String> {
         let time_left = deadline.saturating_duration_since(Instant::now());
         let permit = self.is_revocation.then(|| WaitPermit::take(self.cx)).flatten();

@@ -1,4 +1,4 @@
-//! Answers the polls of followers with signed leases, and takes their reports.
+//! Answers the polls of followers with signed leases, and imports their reports.
 
 mod contacts;
 mod delivery;
@@ -202,7 +202,7 @@ impl Service {
             return None;
         }
 
-        // The holder of a retired key does not speak for the shop.
+        // A retired key may have leaked, so it cannot confirm the deletion.
         let attachments = &state.orgs.get(follower.kind.org()?)?.attachments;
         let is_retired = attachments.follower_key(&credential.id).is_some_and(|it| it.retired);
 
@@ -234,7 +234,8 @@ fn printable(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(TEXT_CHARS_MAX).collect()
 }
 
-/// A load balancer can send a report to a node that the follower has never polled.
+/// Imports a report. This needs no subscription, because a load balancer can send a report to a
+/// node that the follower has never polled.
 async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
     let (org, id) = follower_of(&cx)?;
     let view = cx.latest();
@@ -250,7 +251,7 @@ async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
     cx.service.usage.import(org, report.marks).await
 }
 
-/// Drops the uses of grants that the follower's copy does not have.
+/// Decodes a report, and drops the uses of grants that the follower's copy does not have.
 fn decode_report(
     body: &[u8],
     state: &State,

@@ -24,9 +24,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::lease::{Packed, Position, Terms};
 
-/// The least pause between two passes, which bounds how often a follower gets a new copy.
+/// The minimum pause between two passes, which limits how often a follower gets a new copy.
 const PASS_INTERVAL: Duration = Duration::from_millis(100);
-/// How often all objects are selected, even without a change. An issuer's keys are not in the state.
+/// How often all objects are selected even without a change, since an issuer's keys are not in the
+/// state.
 const FULL_PASS_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a copy is kept after its follower's last poll.
 const SUBSCRIPTION_TTL: Duration = Duration::from_secs(60);

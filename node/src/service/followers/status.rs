@@ -1,4 +1,4 @@
-//! The status of the fleet, as monitoring sees it.
+//! The alarms and metrics about followers.
 
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::report::fleet::{
@@ -13,7 +13,8 @@ use super::contacts::known_contacts;
 use crate::cluster::{Alarm, AlarmKind};
 use crate::service::Inner;
 
-/// How long a contact can raise an alarm, so that a shop that is switched off does not keep one on.
+/// How long a contact can raise an alarm, so that a shop that is switched off does not keep it
+/// raised.
 const ALARM_AGE_MS: u64 = 24 * 3_600_000;
 
 /// Users of every organisation can read alarms, so these name no follower.
