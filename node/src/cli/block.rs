@@ -27,6 +27,8 @@ pub fn block(Options { data, user }: &Options) -> Result<String, BoxError> {
         format!("`user:{user}` names no single user in this follower's copy: check the ID")
     })?;
 
+    // The block is on disk before success is reported. A running follower finds it at its next scan
+    // of the directory, and a stopped one when it starts.
     Blocks::add(data, id).map_err(|error| describe_failure(data, &error))?;
     if !applies_blocks(data) {
         return Err("the block is saved, but the follower last started with a build that ignores \

@@ -30,6 +30,8 @@ impl Blocks {
         Ok(Self(names))
     }
 
+    /// Blocks a user durably. An interrupted call may or may not have blocked them, and can be
+    /// repeated.
     pub fn add(data: &Path, user: &str) -> io::Result<()> {
         let file = data.join(file_name(user));
         if !file.exists() {
@@ -38,6 +40,7 @@ impl Blocks {
         File::open(data)?.sync_all()
     }
 
+    /// Removes a block. A power loss before this returns can bring it back, which only denies more.
     pub fn remove(data: &Path, user: &str) -> io::Result<()> {
         fs::remove_file(data.join(file_name(user)))?;
         File::open(data)?.sync_all()

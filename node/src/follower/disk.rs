@@ -41,6 +41,7 @@ struct Record {
 }
 
 impl Disk {
+    /// Creates and locks the directory. The kernel releases the lock if the process dies.
     pub fn open(directory: &Path) -> Result<Self, BoxError> {
         make_folder(directory)?;
 
@@ -60,6 +61,8 @@ impl Disk {
             return Ok(None);
         };
 
+        // Every file is a candidate. Verification picks the parts by hash, and so ignores whatever
+        // an interrupted save has left.
         let parts = self
             .files()?
             .iter()
@@ -75,6 +78,8 @@ impl Disk {
 
     /// Saves a copy, and deletes all older parts. A damaged part is written again.
     pub fn save(&self, Held { copy, anchor }: &Held, marks: &Marks) -> Result<(), BoxError> {
+        // Parts are named by their hashes, so a new one never replaces an old one. After a crash
+        // here, the old record and its parts are intact, and the next start uses the old copy.
         let mut kept = vec![self.file(LEASE)];
         for part in &copy.parts {
             let file = self.file(&hex::encode(part.hash.as_slice()));
@@ -84,13 +89,18 @@ impl Disk {
             kept.push(file);
         }
 
+        // This is the commit point: once the record is replaced, the next start uses the new copy.
         let record =
             Record { lease: copy.signed.clone(), anchor: anchor.clone(), marks: marks.clone() };
         write_whole(&self.file(LEASE), &frame::wrap(VERSION, &strict::to_named(&record)))?;
 
+        // A crash here leaves unused parts, which the next save deletes.
         self.delete_except(&kept)
     }
 
+    /// Deletes all records and parts except `kept`, in no particular order. If a crash interrupts
+    /// the deletion of a whole copy, the next start finds no record, or one with a missing part,
+    /// and waits for a new copy. Until the directory is synced, a power loss can restore the files.
     pub fn delete_except(&self, kept: &[PathBuf]) -> Result<(), BoxError> {
         let mut files = self.files()?;
         files.retain(|file| !kept.contains(file));

@@ -94,6 +94,8 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let upstream = build_upstream(host.web_net(), config, token.clone())?;
     let disk = Disk::open(&config.data)?;
 
+    // The blocks and the stored copy are loaded before any listener opens, so a restart never
+    // permits a blocked user.
     let source = build_source(host, config, &disk)?;
     let pdp = build_pdp(config, &source)?;
     let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);

@@ -120,7 +120,9 @@ impl Synchroniser {
         }
     }
 
-    /// Saves the uses and the time, so that a reboot with an earlier time is noticed.
+    /// Saves the uses and the time, so that a reboot with an earlier time is noticed, or deletes a
+    /// copy that has long been obsolete. A crash loses only the uses and the time since the last
+    /// save.
     pub fn checkpoint(&mut self) {
         self.collect_uses();
 
@@ -202,6 +204,8 @@ impl Synchroniser {
             update.lease.restore_chain(&old.signed);
         }
         let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
+            // The revocation is not stored. After a crash, the next start uses whatever copy is
+            // still complete, until its first poll gets the notice again.
             self.delete(Unusable::Revoked);
             error!("{}", Unusable::Revoked);
             if old.is_some() {
@@ -233,7 +237,8 @@ impl Synchroniser {
         }
     }
 
-    /// A last poll takes a revoked follower off the cluster's list.
+    /// A last poll takes a revoked follower off the cluster's list. If the process dies before it,
+    /// the next start has no copy and does not confirm, so the follower stays listed as revoked.
     async fn confirm_deletion(&mut self) {
         let is_deleted = matches!(self.disk.load(), Ok(None));
         let poll = Poll { has_deleted_copy: true, ..Poll::default() };
@@ -250,10 +255,13 @@ impl Synchroniser {
             retain_known(&mut self.marks, &held.copy.view.state);
         }
 
+        // The copy is saved before it is published, so that the next start has no older policy than
+        // the one that last answered a check.
         if self.save(&held) {
             self.problem = None;
         } else if is_changed {
-            // A restart must not bring back what the new copy revokes.
+            // A restart must not bring back what the new copy revokes. Without its files, the next
+            // start does not decide until it has reached a node.
             self.delete_files();
         }
 
@@ -336,6 +344,7 @@ impl Synchroniser {
             return;
         }
 
+        // The disk keeps these marks until the next save, so a restart may upload them again.
         self.marks.retain(|key, _| !report.marks.contains_key(key));
         if self.marks.is_empty() && !report.marks.is_empty() {
             self.marks_due = Instant::now() + USAGE_INTERVAL;
