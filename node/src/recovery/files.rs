@@ -6,18 +6,60 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use bailiwick_encryption::Recipients;
-use bailiwick_policy::ids::Revision;
 use bailiwick_policy::state::State;
-use bailiwick_storage::{SnapshotFile, content_hash};
-use openraft::storage::RaftLogStorage;
+use bailiwick_storage::{Opened, SnapshotFile, content_hash};
 
 use super::open::open_stopped;
+use super::renew::{catch_up, last_log_id};
 use super::verify::describe_redactions;
-use super::{Input, path_error, renew};
+use super::{Input, path_error, refuse_diverged};
 use crate::error::BoxError;
 
 /// The buffer size for copying.
 const COPY_BYTES: usize = 4 * 1024 * 1024;
+
+/// Writes a backup from a stopped node's data to a file, or to standard output for `-`.
+pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result<String, BoxError> {
+    let is_stdout = file.as_os_str() == "-";
+    check_destination(file, is_stdout)?;
+    refuse_diverged(data)?;
+
+    // The backup is first written to an unlinked file in the data directory. If the process dies
+    // before it has unlinked the file, the storage deletes it when it is next opened.
+    let (identity, mut opened) = open_stopped(data)?;
+    catch_up(&mut opened, identity.node).await?;
+    let backup = opened.storage.backup().await?;
+
+    let destination = if is_stdout {
+        copy(&backup, recipients, io::stdout().lock(), file)?;
+        "standard output".to_owned()
+    } else {
+        copy_to_file(&backup, recipients, file)?;
+        format!("`{}`", file.display())
+    };
+
+    let revision = opened.views.load().revision;
+    let omissions = describe_omissions(&mut opened).await?;
+    opened.storage.close();
+
+    let unit = if recipients.is_empty() { "bytes" } else { "bytes before encryption" };
+    Ok(format!(
+        "node {} of cluster `{}`, revision {revision}: {} {unit} in {destination}{omissions}",
+        identity.node,
+        identity.cluster,
+        backup.len()
+    ))
+}
+
+/// Validates a whole backup and returns a summary of its contents.
+pub fn verify(mut input: Input) -> Result<String, BoxError> {
+    let (state, audit, sha256) = input.read(|_| Ok(()))?;
+
+    let state = describe_state(&state);
+    let encryption = if input.is_encrypted() { " and encrypted" } else { "" };
+    let redactions = describe_redactions(&audit);
+    Ok(format!("{state}: the backup is valid{encryption}{redactions}\nsha256 {sha256}"))
+}
 
 /// Describes a state in one line.
 pub(super) fn describe_state(state: &State) -> String {
@@ -27,17 +69,7 @@ pub(super) fn describe_state(state: &State) -> String {
     format!("{cluster}, revision {}, content {}", state.revision, hex::encode(content_hash(state)))
 }
 
-/// Validates a whole backup and returns a summary of its contents.
-pub fn verify(mut input: Input) -> Result<String, BoxError> {
-    let (state, audit, sha256) = input.read(|_| Ok(()))?;
-    let encryption = if input.is_encrypted() { " and encrypted" } else { "" };
-    let (state, redactions) = (describe_state(&state), describe_redactions(&audit));
-    Ok(format!("{state}: the backup is valid{encryption}{redactions}\nsha256 {sha256}"))
-}
-
-/// Writes a backup from a stopped node's data to a file, or to standard output for `-`.
-pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result<String, BoxError> {
-    let is_stdout = file.as_os_str() == "-";
+fn check_destination(file: &Path, is_stdout: bool) -> Result<(), BoxError> {
     if is_stdout && io::stdout().is_terminal() {
         return Err(
             "cannot write a backup to a terminal: redirect standard output, or specify a file"
@@ -53,54 +85,43 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
             "the file already exists, and backups are never overwritten: choose another file name",
         ));
     }
-    super::refuse_diverged(data)?;
-    let (identity, mut opened) = open_stopped(data)?;
-    renew::catch_up(&mut opened, identity.node).await?;
-    let written = opened.storage.backup().await?;
-    let target = if is_stdout {
-        copy(&written, recipients, io::stdout().lock(), file)?;
-        "standard output".to_owned()
-    } else {
-        copy_to_file(&written, recipients, file)?;
-        format!("`{}`", file.display())
-    };
-    let size = if recipients.is_empty() { "bytes" } else { "bytes before encryption" };
-    let last = renew::log(&mut opened).get_log_state().await?.last_log_id.map(|last| last.index);
+    Ok(())
+}
+
+/// Describes what a backup of this node lacks. Each line begins with a newline.
+async fn describe_omissions(opened: &mut Opened) -> Result<String, BoxError> {
+    let last_index = last_log_id(opened).await?.map_or(0, |last| last.index);
     let view = opened.views.load();
-    let unapplied = last.unwrap_or(0).saturating_sub(view.applied_index().unwrap_or(0));
-    let revision: Revision = view.revision;
+    let mut omissions = String::new();
+
     let floor = opened.audit.floor()?;
-    opened.storage.close();
-    let mut summary = format!(
-        "node {} of cluster `{}`, revision {revision}: {} {size} in {target}",
-        identity.node,
-        identity.cluster,
-        written.len()
-    );
     if floor > view.state.oldest_retained() {
-        summary += &format!(
+        omissions += &format!(
             "\nThe backup lacks the audit log before revision {floor}, because this node does not \
              have it. Another node may have all of it"
         );
     }
-    Ok(match unapplied {
-        0 => summary,
-        _ => format!(
-            "{summary}\n\
-             The backup does not include the unapplied entries in this node's Raft log \
+
+    let unapplied = last_index.saturating_sub(view.applied_index().unwrap_or(0));
+    if unapplied > 0 {
+        omissions += &format!(
+            "\nThe backup does not include the unapplied entries in this node's Raft log \
              ({unapplied}), which may have been acknowledged. Another node may have applied them, \
              and `force-new-cluster` keeps them"
-        ),
-    })
+        );
+    }
+    Ok(omissions)
 }
 
-/// Copies a snapshot to a temporary file, and renames that file once it is synced. Only the owner
-/// may read it, because it contains hashes of secrets.
+/// Copies a snapshot to a file that appears only when it is complete. Only the owner may read it,
+/// because it contains hashes of secrets.
 fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Result<(), BoxError> {
     let mut part = to.as_os_str().to_owned();
     part.push(".part");
     let part = Path::new(&part);
     let fail = |error: io::Error| path_error(part, error);
+
+    // A crash before the rename leaves only the `.part` file, which a repeated command overwrites.
     let mut target = OpenOptions::new()
         .write(true)
         .create(true)
@@ -113,12 +134,15 @@ fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Resu
         drop(std::fs::remove_file(part));
         return Err(error);
     }
-    target.sync_all().and_then(|()| std::fs::rename(part, to)).map_err(fail)?;
+    target.sync_all().map_err(fail)?;
+
     // Sync the directory to make the rename durable.
+    std::fs::rename(part, to).map_err(fail)?;
     let dir = to.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| path_error(dir, error))
 }
 
+/// Copies a snapshot, encrypting it if there are recipients. Errors refer to the output as `name`.
 fn copy(
     from: &SnapshotFile,
     recipients: &Recipients,
@@ -127,6 +151,7 @@ fn copy(
 ) -> Result<(), BoxError> {
     let fail = |error: io::Error| path_error(name, format!("cannot write the backup: {error}"));
     let mut writer = recipients.writer(output).map_err(fail)?;
+
     let mut offset = 0;
     while offset < from.len() {
         let bytes = from.read_at(offset, COPY_BYTES)?;

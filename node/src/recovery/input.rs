@@ -37,33 +37,34 @@ impl Input {
             let opened = File::open(file).map_err(|error| super::path_error(file, error))?;
             (format!("`{}`", file.display()), Box::new(opened))
         };
+
         let (plaintext, is_encrypted) = bailiwick_encryption::reader(source, identities)
             .map_err(|error| format!("{name}: {error}"))?;
         Ok(Self { name, plaintext, is_encrypted })
     }
 
-    /// How messages refer to the backup.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Whether the backup is encrypted.
     pub(super) fn is_encrypted(&self) -> bool {
         self.is_encrypted
     }
 
-    /// Validates the whole backup, and passes its plaintext to `copy`. Returns its state, what
-    /// its audit log holds, and the SHA-256 of the plaintext.
+    /// Validates the whole backup, and passes its plaintext to `copy`. Returns its state, a summary
+    /// of its audit log, and the SHA-256 of the plaintext.
     pub(super) fn read(
         &mut self,
         copy: impl FnMut(&[u8]) -> Result<(), Fault>,
     ) -> Result<(State, ChainVerdict, String), BoxError> {
         let mut tee = Tee { input: self, copy, hash: Sha256::new(), failure: None };
         let state = snapshot::state_of("", BufReader::with_capacity(READ_BYTES, &mut tee));
+
         let Tee { hash, failure, .. } = tee;
         if let Some(failure) = failure {
             return Err(failure);
         }
+
         let (state, audit) = state.map_err(|fault| {
             format!(
                 "{}: cannot read the backup ({}): it is incomplete or corrupt, is not a backup, \
@@ -75,6 +76,7 @@ impl Input {
     }
 
     fn explain_read_error(&self, error: &io::Error) -> BoxError {
+        // An error that does not come from the operating system comes from the decryption.
         if self.is_encrypted && error.raw_os_error().is_none() {
             let name = &self.name;
             format!(
@@ -110,6 +112,7 @@ impl<F: FnMut(&[u8]) -> Result<(), Fault>> Read for Tee<'_, F> {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return Err(error),
             Err(error) => self.input.explain_read_error(&error),
         };
+
         self.failure = Some(failure);
         Err(io::ErrorKind::Other.into())
     }

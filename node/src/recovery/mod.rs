@@ -3,7 +3,7 @@
 //!
 //! A backup is a snapshot file, in the format that nodes send to each other. A cluster that starts
 //! from a backup or from one node is a new incarnation (`renew`), which refuses the receipts and
-//! the nodes of the old one.
+//! the nodes of the old one. Start at `restore::restore` or `survivor::force_new_cluster`.
 
 pub mod files;
 mod input;
@@ -16,6 +16,7 @@ pub mod verify;
 
 use std::path::Path;
 
+use bailiwick_policy::object::Secret;
 use bailiwick_rpc::identity::fingerprint;
 use bailiwick_rpc::tls::read_certificates;
 use bailiwick_storage::Folders;
@@ -35,6 +36,11 @@ pub fn fingerprint_of(pem: &Path) -> Result<[u8; 32], BoxError> {
         .first()
         .ok_or_else(|| format!("`{}` contains no certificate", pem.display()))?;
     Ok(fingerprint(first))
+}
+
+/// The secret of a credential for the operator's certificate in a PEM file.
+pub(crate) fn operator_secret(pem: &Path) -> Result<Secret, BoxError> {
+    fingerprint_of(pem).map(Secret::CertificateFingerprint)
 }
 
 /// Refuses a data directory whose state is known to have diverged from the cluster's.

@@ -13,9 +13,11 @@ pub fn open_stopped(data: &Path) -> Result<(Identity, Opened), BoxError> {
     let identity = Identity::read(data)?.ok_or_else(|| {
         format!("`{}` is not a node's data directory: it has no `identity` file", data.display())
     })?;
+
     // Opening writes files even if nothing changes. The owner is taken from the identity file,
     // because the directory itself may belong to root, as a mount point does.
     ensure_same_owner(&data.join("identity"))?;
+
     let expected = IdentityExpectation { cluster: identity.cluster.clone(), node: identity.node };
     let opened =
         Storage::open(data, &expected).map_err(|fault| explain_open_error(data, &fault))?;

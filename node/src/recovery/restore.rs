@@ -2,17 +2,17 @@
 //! with empty directories and receive the state like any node that joins later. The cluster thus
 //! has a single origin, and two nodes cannot form different clusters.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
 use bailiwick_storage::{IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig};
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 
 use super::renew::{Renewal, renew};
-use super::{Input, ensure_same_owner, files, path_error};
+use super::{Input, ensure_same_owner, files, operator_secret, path_error};
 use crate::config::{Config, InitialMember};
 use crate::error::BoxError;
 
@@ -22,6 +22,56 @@ const STAGING_DIR: &str = "restoring";
 const PARTS: [&str; 4] = ["raft", "state", "snapshots", "identity"];
 /// The parts that a node adds while it runs.
 const RUNTIME_PARTS: [&str; 2] = ["folders", "usage"];
+
+/// Restores a backup, and returns a summary with the next steps.
+///
+/// The node's data is built in a staging directory. If the process dies while that exists, the node
+/// refuses to start, and a repeated restore discards all partial work.
+pub async fn restore(
+    mut input: Input,
+    config: &Config,
+    operator: Option<&Path>,
+) -> Result<String, BoxError> {
+    let config = &Config { node: bootstrap_node_id(config)?, ..config.clone() };
+    let operator = operator.map(operator_secret).transpose()?;
+    let data = &config.data;
+    ensure_same_owner(data)?;
+    prepare_directory(data)?;
+
+    // Opening the storage creates the staging directory, and syncs its name.
+    let staging = data.join(STAGING_DIR);
+    let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
+    let mut opened = Storage::open(&staging, &expected)?;
+
+    let (backup, revision) = match install(&mut opened, &mut input, &config.cluster).await {
+        Ok(installed) => installed,
+        Err(error) => {
+            close(opened);
+            // If this fails too, the next restore removes the directory.
+            drop(remove_if_exists(&staging));
+            return Err(error);
+        }
+    };
+    // Read the retention before the new incarnation clears it.
+    let retention_note = describe_cleared_retention(&opened.views.load().state);
+
+    let renewal = Renewal {
+        node: config.node,
+        voters: initial_voters(config),
+        // All data directories of the new cluster are new, so its nodes may reuse former node IDs.
+        retired: Vec::new(),
+        operator,
+        reason: format!("restored from a backup of revision {revision}"),
+    };
+    renew(&mut opened, renewal).await?;
+    let restored = files::describe_state(&opened.views.load().state);
+
+    close(opened);
+    publish(data)?;
+
+    let next = describe_next_step(config);
+    Ok(format!("backup:   {backup}\nrestored: {restored}\nnext: {next}{retention_note}"))
+}
 
 /// Rejects a data directory that holds an incomplete restore.
 pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
@@ -48,66 +98,6 @@ fn ensure_no_node_data(data: &Path) -> Result<(), BoxError> {
     Ok(())
 }
 
-/// Restores a backup, and returns a summary with the next steps.
-pub async fn restore(
-    mut input: Input,
-    config: &Config,
-    operator: Option<&Path>,
-) -> Result<String, BoxError> {
-    let config = &Config { node: bootstrap_node_id(config)?, ..config.clone() };
-    let operator =
-        operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
-    let data = &config.data;
-    ensure_same_owner(data)?;
-    prepare_directory(data)?;
-
-    let staging = data.join(STAGING_DIR);
-    let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
-    let mut opened = Storage::open(&staging, &expected)?;
-    let (backup, revision) = match install(&mut opened, &mut input, &config.cluster).await {
-        Ok(installed) => installed,
-        Err(error) => {
-            opened.storage.close();
-            drop(opened);
-            // If this fails too, the next restore removes the directory.
-            drop(remove_if_exists(&staging));
-            return Err(error);
-        }
-    };
-    let retention = opened.views.load().state.retention().days.map(|days| {
-        format!("\nthe audit log is now kept forever: run `bailiwick audit retention {days}d` to prune it again")
-    });
-    let reason = format!("restored from a backup of revision {revision}");
-    let voters = config
-        .initial_ids()
-        .map(|(id, m)| (id, PeerNode { peer: m.peer.clone(), client: m.client.clone() }))
-        .collect();
-    // All data directories of the new cluster are new, so its nodes may reuse former node IDs.
-    renew(
-        &mut opened,
-        Renewal { node: config.node, voters, retired: Vec::new(), operator, reason },
-    )
-    .await?;
-    let restored = files::describe_state(&opened.views.load().state);
-    opened.storage.close();
-    drop(opened);
-    publish(data)?;
-    let others: Vec<String> = config
-        .initial_ids()
-        .filter(|(id, _)| *id != config.node)
-        .map(|(id, member)| member_label(id, member))
-        .collect();
-    let next = if others.is_empty() {
-        "start this node".to_owned()
-    } else {
-        format!("start this node, then {} with empty data directories", others.join(" and "))
-    };
-    Ok(format!(
-        "backup:   {backup}\nrestored: {restored}\nnext: {next}{}",
-        retention.unwrap_or_default()
-    ))
-}
-
 /// This node's ID in the new cluster. Fails unless this node is the one that forms the cluster. On
 /// any other node, the restored state would be stranded alongside a new, empty cluster.
 fn bootstrap_node_id(config: &Config) -> Result<u64, BoxError> {
@@ -115,9 +105,11 @@ fn bootstrap_node_id(config: &Config) -> Result<u64, BoxError> {
     if config.own_member().is_some_and(|(id, _)| id == lowest) {
         return Ok(lowest);
     }
-    let own = config
-        .own_member()
-        .map_or_else(|| format!("node {}", config.node), |(id, member)| member_label(id, member));
+
+    let own = match config.own_member() {
+        Some((id, member)) => member_label(id, member),
+        None => format!("node {}", config.node),
+    };
     Err(format!(
         "run the restore on {}, which has the lowest ID in `initial_members` and bootstraps the \
          cluster; start {own} with an empty data directory",
@@ -135,13 +127,16 @@ fn prepare_directory(data: &Path) -> Result<(), BoxError> {
     let staging = data.join(STAGING_DIR);
     if staging.exists() {
         ensure_no_node_data(data)?;
-        // Any parts alongside the staging directory were moved out of it.
+
+        // Any parts alongside the staging directory were moved out of it. The directory is removed
+        // last, so that the restore still counts as incomplete if the process dies here.
         for part in PARTS.map(|part| data.join(part)).into_iter().chain([staging]) {
             remove_if_exists(&part).map_err(|error| path_error(&part, error))?;
         }
     }
-    match PARTS.iter().chain(&RUNTIME_PARTS).map(|part| data.join(part)).find(|part| part.exists())
-    {
+
+    let mut parts = PARTS.iter().chain(&RUNTIME_PARTS).map(|part| data.join(part));
+    match parts.find(|part| part.exists()) {
         Some(part) => Err(path_error(
             &part,
             "the data directory already contains a node's data, and a restore needs an empty one: \
@@ -151,7 +146,7 @@ fn prepare_directory(data: &Path) -> Result<(), BoxError> {
     }
 }
 
-fn remove_if_exists(path: &PathBuf) -> std::io::Result<()> {
+fn remove_if_exists(path: &Path) -> std::io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => fs::remove_dir_all(path),
         Ok(_) => fs::remove_file(path),
@@ -171,10 +166,14 @@ async fn install(
     let (state, ..) = input.read(|chunk| receiving.write_chunk(receiving.len(), chunk))?;
     ensure_cluster(&state, cluster).map_err(|reason| format!("{}: {reason}", input.name()))?;
     let installed = (files::describe_state(&state), state.revision);
+    // Free the state first, because the following steps decode it again.
     drop(state);
+
     let snapshot = receiving.finish()?;
     let meta = snapshot.meta().clone();
     RaftStateMachine::<TypeConfig>::install_snapshot(&mut opened.machine, &meta, snapshot).await?;
+
+    // Purging makes the empty log continue after the snapshot's last entry.
     if let Some(last) = meta.last_log_id {
         RaftLogStorage::<TypeConfig>::purge(&mut opened.log, last).await?;
     }
@@ -193,19 +192,62 @@ fn ensure_cluster(state: &State, expected: &str) -> Result<(), String> {
     }
 }
 
-/// Moves the parts out of the staging directory. The restore counts as incomplete until the last
-/// step removes that directory.
+fn initial_voters(config: &Config) -> BTreeMap<u64, PeerNode> {
+    config
+        .initial_ids()
+        .map(|(id, member)| {
+            (id, PeerNode { peer: member.peer.clone(), client: member.client.clone() })
+        })
+        .collect()
+}
+
+/// Flushes the storage and releases its files, so that they can be moved or deleted.
+fn close(opened: Opened) {
+    opened.storage.close();
+    drop(opened);
+}
+
+/// Moves the parts out of the staging directory, which completes the restore.
 fn publish(data: &Path) -> Result<(), BoxError> {
     let staging = data.join(STAGING_DIR);
-    for part in PARTS {
-        let (from, to) = (staging.join(part), data.join(part));
-        fs::rename(&from, &to).map_err(|error| path_error(&from, error))?;
-    }
     let sync = || fs::File::open(data).and_then(|dir| dir.sync_all());
-    sync()
-        .and_then(|()| fs::remove_dir_all(&staging))
-        .and_then(|()| sync())
-        .map_err(|error| path_error(data, error))
+    let fail = |error: std::io::Error| path_error(data, error);
+
+    // After a crash here, some parts may have moved. A repeated restore deletes them.
+    for part in PARTS {
+        let staged = staging.join(part);
+        fs::rename(&staged, data.join(part)).map_err(|error| path_error(&staged, error))?;
+    }
+    sync().map_err(fail)?;
+
+    // Removing the staging directory is the commit point, so the renames must be durable first.
+    fs::remove_dir_all(&staging).map_err(fail)?;
+    sync().map_err(fail)
+}
+
+/// A further line if the backup's state limits the audit retention, or else nothing.
+fn describe_cleared_retention(state: &State) -> String {
+    match state.retention().days {
+        Some(days) => format!(
+            "\nthe audit log is now kept forever: run `bailiwick audit retention {days}d` to prune \
+             it again"
+        ),
+        None => String::new(),
+    }
+}
+
+fn describe_next_step(config: &Config) -> String {
+    let others: Vec<String> = config
+        .initial_ids()
+        .filter(|(id, _)| *id != config.node)
+        .map(|(id, member)| member_label(id, member))
+        .collect();
+
+    if others.is_empty() {
+        "start this node".to_owned()
+    } else {
+        format!("start this node, then {} with empty data directories", others.join(" and "))
+    }
 }
 
 #[cfg(test)]

@@ -3,65 +3,48 @@
 
 use std::path::Path;
 
+use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::object::Secret;
-use bailiwick_storage::{Folders, PeerNode};
-use openraft::storage::RaftLogStorage;
+use bailiwick_storage::{Folders, Identity, IdentityExpectation, LogId, Opened, PeerNode, View};
 
 use super::open::open_stopped;
-use super::renew::{Renewal, catch_up, log, renew, replace_log};
+use super::renew::{Renewal, catch_up, last_log_id, renew, replace_log};
+use super::{operator_secret, refuse_diverged};
 use crate::config::Config;
 use crate::error::BoxError;
-use bailiwick_pdp::freshness::wall_clock;
 
-/// Forms the cluster. Unless `confirm` is the cluster's name, only describes what would happen.
+/// Makes this node the only member of a new incarnation of its cluster. Unless `confirm` is the
+/// cluster's name, fails with a description of what would be lost. A node that is already the only
+/// member needs no confirmation, unless an `operator` is to be added.
+///
+/// If the process dies at any point, repeating the command completes the work.
 pub async fn force_new_cluster(
     config: &Config,
     confirm: Option<&str>,
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
-    let operator =
-        operator.map(super::fingerprint_of).transpose()?.map(Secret::CertificateFingerprint);
-    super::refuse_diverged(&config.data)?;
-    let (identity, mut opened) = open_stopped(&config.data)?;
-    identity.check(
-        &config.data,
-        &bailiwick_storage::IdentityExpectation {
-            cluster: config.cluster.clone(),
-            node: if config.name.is_some() { identity.node } else { config.node },
-        },
-    )?;
-    catch_up(&mut opened, identity.node).await?;
+    let operator = operator.map(operator_secret).transpose()?;
+    let (identity, mut opened) = open_survivor(config)?;
+    let node = identity.node;
+
+    // Apply the committed entries, as any start of the node would.
+    catch_up(&mut opened, node).await?;
     let view = opened.views.load();
     let Some(cluster) = &view.state.cluster else {
-        return Err(format!("node {} has no cluster state to recover from", identity.node).into());
+        return Err(format!("node {node} has no cluster state to recover from").into());
     };
-    let members = view.membership.membership();
-    let others: Vec<u64> =
-        members.nodes().map(|(id, _)| *id).filter(|id| *id != identity.node).collect();
-    let log_end = log(&mut opened)
-        .get_log_state()
-        .await?
-        .last_log_id
-        .map_or_else(String::new, |last| format!("{}.{}", last.leader_id.term, last.index));
-    let warning = format_warning(
-        &identity.cluster,
-        identity.node,
-        &others,
-        (view.revision.0, &log_end),
-        wall_clock().0.saturating_sub(view.state.tick.0) / 60_000,
-    );
-    // If an operator is given, even a single-node cluster is renewed, to add that credential.
-    if others.is_empty() && operator.is_none() {
-        // A previous attempt may have been interrupted before it wrote its snapshot.
+    let other_nodes = other_members(&view, node);
+
+    // An earlier attempt may have died after it committed the new membership, so redo the steps
+    // that follow the commit. Only a new incarnation can add an operator.
+    if other_nodes.is_empty() && operator.is_none() {
         replace_log(&mut opened).await?;
-        Folders::forget(&config.data)?;
-        opened.storage.close();
-        return Ok(format!(
-            "node {} is already the only member of the cluster: start it",
-            identity.node
-        ));
+        forget_peers_and_close(&opened, &config.data)?;
+        return Ok(format!("node {node} is already the only member of the cluster: start it"));
     }
+
+    let log_end = last_log_id(&mut opened).await?;
+    let warning = format_warning(&identity, &view, &other_nodes, log_end);
     if confirm != Some(identity.cluster.as_str()) {
         opened.storage.close();
         return Err(format!(
@@ -70,49 +53,77 @@ pub async fn force_new_cluster(
         )
         .into());
     }
-    let own = members.get_node(&identity.node).cloned();
-    let own = own.or_else(|| {
-        config
-            .own_member()
-            .map(|(_, m)| PeerNode { peer: m.peer.clone(), client: m.client.clone() })
-    });
-    let own = own.unwrap_or_else(|| PeerNode {
-        peer: config.peer_listen.clone(),
-        client: config.client_listen.clone(),
-    });
-    let retired = cluster.retired_nodes.iter().copied().chain(others).collect();
-    let reason = format!(
-        "made a cluster again from node {} alone, at revision {}",
-        identity.node, view.revision
-    );
-    renew(
-        &mut opened,
-        Renewal {
-            node: identity.node,
-            voters: [(identity.node, own)].into(),
-            retired,
-            operator,
-            reason,
-        },
-    )
-    .await?;
-    // It no longer matters whether the lost nodes rejected this directory, or whether it is a copy.
-    Folders::forget(&config.data)?;
-    opened.storage.close();
+
+    let renewal = Renewal {
+        node,
+        voters: [(node, own_addresses(config, &view, node))].into(),
+        retired: cluster.retired_nodes.iter().copied().chain(other_nodes).collect(),
+        operator,
+        reason: format!(
+            "made a cluster again from node {node} alone, at revision {}",
+            view.revision
+        ),
+    };
+    renew(&mut opened, renewal).await?;
+
+    // This comes after the renewal, so that a crash cannot leave a copied or refused directory free
+    // to start as a member of the old cluster.
+    forget_peers_and_close(&opened, &config.data)?;
     Ok(format!(
-        "{warning}\n\nDone. Next: start node {}, then add new nodes (`bailiwick cluster add`)",
-        identity.node
+        "{warning}\n\nDone. Next: start node {node}, then add new nodes (`bailiwick cluster add`)"
     ))
 }
 
+/// Opens the data directory, unless its state has diverged or it belongs to another node.
+fn open_survivor(config: &Config) -> Result<(Identity, Opened), BoxError> {
+    refuse_diverged(&config.data)?;
+    let (identity, opened) = open_stopped(&config.data)?;
+
+    // A node that is configured with a name takes its ID from the data directory.
+    let node = if config.name.is_some() { identity.node } else { config.node };
+    identity.check(&config.data, &IdentityExpectation { cluster: config.cluster.clone(), node })?;
+    Ok((identity, opened))
+}
+
+/// The other voters and learners in the last applied membership.
+fn other_members(view: &View, node: u64) -> Vec<u64> {
+    view.membership.membership().nodes().map(|(id, _)| *id).filter(|id| *id != node).collect()
+}
+
+/// This node's addresses: those in the membership, or else in `initial_members`, or else those that
+/// it listens on.
+fn own_addresses(config: &Config, view: &View, node: u64) -> PeerNode {
+    if let Some(logged) = view.membership.membership().get_node(&node) {
+        return logged.clone();
+    }
+    match config.own_member() {
+        Some((_, member)) => PeerNode { peer: member.peer.clone(), client: member.client.clone() },
+        None => PeerNode { peer: config.peer_listen.clone(), client: config.client_listen.clone() },
+    }
+}
+
+/// Deletes the record of the cluster's data directories, and closes the storage. It no longer
+/// matters whether the lost nodes refused this directory, or whether it is a copy.
+fn forget_peers_and_close(opened: &Opened, data: &Path) -> Result<(), BoxError> {
+    Folders::forget(data)?;
+    opened.storage.close();
+    Ok(())
+}
+
+/// Describes what may be lost, and how to choose among several survivors.
 fn format_warning(
-    cluster: &str,
-    node: u64,
-    others: &[u64],
-    (revision, log_end): (u64, &str),
-    minutes: u64,
+    identity: &Identity,
+    view: &View,
+    other_nodes: &[u64],
+    log_end: Option<LogId>,
 ) -> String {
-    let ids: Vec<String> = others.iter().map(u64::to_string).collect();
+    let Identity { cluster, node, .. } = identity;
+    let revision = view.revision.0;
+    let age = counted(wall_clock().0.saturating_sub(view.state.tick.0) / 60_000, "minute");
+    let log_end =
+        log_end.map_or_else(String::new, |last| format!("{}.{}", last.leader_id.term, last.index));
+
+    let ids: Vec<String> = other_nodes.iter().map(u64::to_string).collect();
     let retired_note = match ids.as_slice() {
         [] => String::new(),
         ids => format!(
@@ -121,14 +132,14 @@ fn format_warning(
             ids.join(", ")
         ),
     };
+
     format!(
         "This creates a new cluster `{cluster}` with node {node} as its only member. Use it only \
          if a majority of the nodes is permanently lost.\n\
-         - Node {node} is at revision {revision}, last changed {} ago. Changes that it did not \
+         - Node {node} is at revision {revision}, last changed {age} ago. Changes that it did not \
          receive are LOST, even if they were acknowledged.\n\
          - Its Raft log ends at {log_end} (term and index). If several nodes survive, use the one \
          with the most recent log: the highest term, then the highest index.\n\
-         {retired_note}- Existing receipts become invalid.",
-        counted(minutes, "minute")
+         {retired_note}- Existing receipts become invalid."
     )
 }

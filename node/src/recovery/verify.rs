@@ -13,29 +13,33 @@ use crate::error::BoxError;
 
 /// Verifies the chain and returns a summary. An error says where the chain is broken.
 pub fn verify(data: &Path) -> Result<String, BoxError> {
-    let path = data.display();
     let (identity, opened) = open_stopped(data)?;
     let Opened { views, audit, storage, log: _log, machine: _machine } = opened;
+
     let verdict = audit.verify();
     let last = views.load().revision;
     storage.close();
-    let verdict = verdict
-        .map_err(|fault| format!("the audit log in `{path}` failed verification: {fault}"))?;
-    let owner = format!("node {} of cluster `{}`", identity.node, identity.cluster);
+    let verdict = verdict.map_err(|fault| {
+        format!("the audit log in `{}` failed verification: {fault}", data.display())
+    })?;
+
+    let chain = describe_chain(&verdict, last);
+    Ok(format!("node {} of cluster `{}`: {chain}", identity.node, identity.cluster))
+}
+
+/// Describes an intact chain that ends at revision `last`.
+fn describe_chain(verdict: &ChainVerdict, last: Revision) -> String {
     let rows = counted(verdict.rows, "row");
-    Ok(if verdict.rows == 0 {
-        format!(
-            "{owner}: {rows}: the audit log is empty at revision {last}, head {}",
-            hex::encode(verdict.head)
-        )
-    } else {
-        format!(
-            "{owner}: {rows}, revisions {} to {last}, head {}: the hash chain is intact{}",
-            verdict.from.max(Revision(1)),
-            hex::encode(verdict.head),
-            describe_redactions(&verdict)
-        )
-    })
+    let head = hex::encode(verdict.head);
+    if verdict.rows == 0 {
+        return format!("{rows}: the audit log is empty at revision {last}, head {head}");
+    }
+
+    let first = verdict.from.max(Revision(1));
+    let redactions = describe_redactions(verdict);
+    format!(
+        "{rows}, revisions {first} to {last}, head {head}: the hash chain is intact{redactions}"
+    )
 }
 
 /// A further line about the redacted rows, or nothing if there are none.
