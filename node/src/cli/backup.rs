@@ -88,10 +88,8 @@ pub struct Target {
 
 impl Target {
     fn config(&self) -> Result<Config, BoxError> {
-        Ok(Config::of_process(
-            self.config.as_deref(),
-            &Overrides { data: self.data.clone(), ..Overrides::default() },
-        )?)
+        let overrides = Overrides { data: self.data.clone(), ..Overrides::default() };
+        Ok(Config::of_process(self.config.as_deref(), &overrides)?)
     }
 }
 
@@ -102,6 +100,7 @@ pub fn run(verb: &BackupVerb) -> Result<(), BoxError> {
             let recipients = Recipients::load(encrypt_to, recipients_file)?;
             let summary = block_on(files::create(file, data, &recipients))?;
             if file.as_os_str() == "-" {
+                // Standard output carries the backup itself.
                 eprintln!("{summary}");
                 return Ok(());
             }
@@ -113,6 +112,7 @@ pub fn run(verb: &BackupVerb) -> Result<(), BoxError> {
             block_on(restore::restore(source.open()?, &config, target.operator.as_deref()))?
         }
     };
+
     println!("{summary}");
     Ok(())
 }

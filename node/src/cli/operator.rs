@@ -3,17 +3,17 @@
 //! uses that node's certificate and key, whose holder can already act on behalf of anyone. The
 //! audit log records how the credential was created.
 
-use std::fs::OpenOptions;
+use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::moment::length_ms;
 use bailiwick_rpc::api::{ApiError, SubmitReply};
 use bailiwick_rpc::codec::context_within;
-use bailiwick_rpc::connect::connect_to_peer;
+use bailiwick_rpc::connect::{Connected, connect_to_peer};
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient};
 use bailiwick_rpc::preface::ClientHello;
@@ -52,27 +52,24 @@ pub struct Options {
 /// file.
 pub fn run(options: &Options) -> Result<String, BoxError> {
     let config = Config::of_process(options.config.as_deref(), &options.overrides)?;
+
     // The file is created first, because a token that cannot be saved is useless.
-    let token_file = options.token_out.as_ref().map(|path| {
-        let opened = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-        opened
-            .map(|file| (path, file))
-            .map_err(|error| format!("cannot create `{}`: {error}", path.display()))
-    });
-    let token_file = token_file.transpose()?;
+    let token_file = match &options.token_out {
+        Some(path) => Some((path, create_token_file(path)?)),
+        None => None,
+    };
+
     let result = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?
         .block_on(request_token(&config, options));
+
+    // The cluster stores only the token's hash. If the process dies before the token is saved, the
+    // credential may exist but cannot be used, and the command needs another ID and file.
     match (token_file, result) {
         (None, token) => token,
-        (Some((path, mut file)), Ok(token)) => {
-            writeln!(file, "{token}").and_then(|()| file.sync_all()).map_err(|error| {
-                format!(
-                    "cannot write the token to `{}`: {error}; retry with a different ID",
-                    path.display()
-                )
-            })?;
+        (Some((path, file)), Ok(token)) => {
+            save_token(file, path, &token)?;
             Ok(format!("wrote the token of credential `{}` to `{}`", options.id, path.display()))
         }
         (Some((path, _)), Err(error)) => {
@@ -86,22 +83,28 @@ fn parse_lifetime_ms(text: &str) -> Result<u64, &'static str> {
     length_ms(text).filter(|ms| *ms > 0).ok_or("expected a duration such as 30m, 8h or 7d")
 }
 
+fn create_token_file(path: &Path) -> Result<File, BoxError> {
+    let created = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
+    created.map_err(|error| format!("cannot create `{}`: {error}", path.display()).into())
+}
+
+fn save_token(mut file: File, path: &Path, token: &str) -> Result<(), BoxError> {
+    writeln!(file, "{token}").and_then(|()| file.sync_all()).map_err(|error| {
+        let path = path.display();
+        format!("cannot write the token to `{path}`: {error}; retry with a different ID").into()
+    })
+}
+
 async fn request_token(config: &Config, options: &Options) -> Result<String, BoxError> {
-    let node = node_id(config)?;
-    let tls = NodeTls::load(config.tls.settings(), &config.cluster, node)?;
-    // A node that listens on all addresses is reachable on loopback.
-    let addr = config.peer_listen.replace("0.0.0.0:", "127.0.0.1:").replace("[::]:", "[::1]:");
-    let hello = ClientHello::new(
-        PEER_SERVICE,
-        concat!("bailiwick-node operator ", env!("CARGO_PKG_VERSION")),
-    );
-    let connected = connect_to_peer(&Tcp, &addr, tls.peers(), Some(node), &hello).await?;
+    let connected = connect_to_local_node(config).await?;
+
     // An older node would ignore the lifetime, and create a credential that never expires.
     if options.lasts.is_some() && connected.hello.versions.is_none() {
         return Err(
             "--ttl requires cluster version 2, but the running node is older: omit it".into()
         );
     }
+
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
     let request = OperatorRequest {
@@ -113,6 +116,7 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
     let reply = client
         .ask(context_within(REQUEST_TIMEOUT), OPERATOR_TOPIC.to_owned(), wire::encode(&request)?)
         .await??;
+
     match wire::decode::<Result<SubmitReply, ApiError>>(&reply)?? {
         SubmitReply::Committed { .. } => Ok(token.reveal().to_owned()),
         SubmitReply::Rejected(rejection) => {
@@ -124,6 +128,21 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
         )
         .into()),
     }
+}
+
+/// Connects to the peer listener of the running node, with that node's own certificate.
+async fn connect_to_local_node(config: &Config) -> Result<Connected, BoxError> {
+    let node = node_id(config)?;
+    let tls = NodeTls::load(config.tls.settings(), &config.cluster, node)?;
+
+    // A node that listens on all addresses is reachable on loopback.
+    let address = config.peer_listen.replace("0.0.0.0:", "127.0.0.1:").replace("[::]:", "[::1]:");
+    let hello = ClientHello::new(
+        PEER_SERVICE,
+        concat!("bailiwick-node operator ", env!("CARGO_PKG_VERSION")),
+    );
+    let connected = connect_to_peer(&Tcp, &address, tls.peers(), Some(node), &hello).await?;
+    Ok(connected)
 }
 
 /// The ID of the running node. If it has a name, only its data directory has the ID.
