@@ -120,7 +120,7 @@ impl AuditTransfer {
     }
 
     /// Answers another node.
-    pub async fn chunk(&self, request: ChunkRequest) -> Result<Chunk, BoxError> {
+    pub async fn read_chunk(&self, request: ChunkRequest) -> Result<Chunk, BoxError> {
         let ChunkRequest { end, as_of, offset } = request;
         let all = Bytes::from(self.read(move |audit| audit.encode_older(end, as_of)).await?);
         let to = offset.saturating_add(SNAPSHOT_CHUNK_BYTES_MAX).min(all.len());

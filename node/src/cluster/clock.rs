@@ -106,7 +106,7 @@ impl MajorityClock {
 
     /// An alarm while the replicated clock is ahead of the majority's time. That happens after most
     /// clocks were fast and have been corrected, because the replicated clock never goes backwards.
-    fn limits_alarm(&self, clock: Tick) -> Option<String> {
+    fn replicated_clock_alarm(&self, clock: Tick) -> Option<String> {
         let ahead = clock.0.saturating_sub(self.now()?.0);
         let minutes = ahead.div_ceil(60_000);
         (ahead > AHEAD_ALARM_MS).then(|| {
@@ -179,7 +179,7 @@ impl Clock {
             return Vec::new();
         }
         let replicated = self.views.load().state.clock;
-        self.majority.alarms().chain(self.majority.limits_alarm(replicated)).collect()
+        self.majority.alarms().chain(self.majority.replicated_clock_alarm(replicated)).collect()
     }
 
     /// Reads the voters' clocks, and as the leader proposes a tick when something is due. Followers
@@ -366,10 +366,13 @@ mod tests {
     #[test]
     fn a_replicated_clock_ahead_of_the_majority_raises_an_alarm() {
         let clock = MajorityClock::default();
-        assert_eq!(clock.limits_alarm(Tick(90_000)), None, "no reading yet");
+        assert_eq!(clock.replicated_clock_alarm(Tick(90_000)), None, "no reading yet");
         clock.record(Reading { at: Timestamp::now(), reached: Tick(50_000), clocks: Vec::new() });
-        assert_eq!([0, 52_000, 110_000].map(|at| clock.limits_alarm(Tick(at))), [None, None, None]);
-        let alarm = clock.limits_alarm(Tick(50_000 + 7_200_000)).expect("an alarm");
+        assert_eq!(
+            [0, 52_000, 110_000].map(|at| clock.replicated_clock_alarm(Tick(at))),
+            [None, None, None]
+        );
+        let alarm = clock.replicated_clock_alarm(Tick(50_000 + 7_200_000)).expect("an alarm");
         assert!(alarm.contains("120 min ahead") && alarm.contains("extend it"), "{alarm}");
     }
 }

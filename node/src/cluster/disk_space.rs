@@ -46,11 +46,11 @@ impl DiskSpaceMonitor {
 
     /// The voter whose lack of space prevents a change that needs some room. Only the leader knows
     /// about other nodes.
-    pub fn obstacle(&self, needed: Room) -> Option<(u64, LowSpace)> {
+    pub fn blocking_voter(&self, needed: Room) -> Option<(u64, LowSpace)> {
         let mut known = Vec::clone(&self.others.load());
         known.push((self.consensus.id, self.local()));
         let voters = || self.consensus.metrics().membership_config.voter_ids().count();
-        find_obstacle(known, needed, voters)
+        find_blocking_voter(known, needed, voters)
     }
 
     /// Polls the voters while this node is the leader. Never returns.
@@ -72,7 +72,7 @@ impl DiskSpaceMonitor {
     }
 }
 
-fn find_obstacle(
+fn find_blocking_voter(
     known: Vec<(u64, Option<LowSpace>)>,
     needed: Room,
     voters: impl FnOnce() -> usize,
@@ -93,7 +93,8 @@ mod tests {
     fn an_urgent_change_needs_a_quorum_with_space_and_any_other_needs_every_voter() {
         let full = || Some((Room::Nothing, "1 MiB".to_owned()));
         let obstacle = |spaces: &[Option<LowSpace>], needed| {
-            find_obstacle((1..).zip(spaces.to_vec()).collect(), needed, || 3).map(|(node, _)| node)
+            find_blocking_voter((1..).zip(spaces.to_vec()).collect(), needed, || 3)
+                .map(|(node, _)| node)
         };
         assert_eq!(obstacle(&[None, full(), None], Room::Urgent), None);
         assert_eq!(obstacle(&[None, full(), None], Room::Small), Some(2));

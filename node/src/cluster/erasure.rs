@@ -21,7 +21,7 @@ pub(super) fn redactor_for(state: &State, actor: &Actor, mutation: &Mutation) ->
 
 /// Adds the user's earlier values to a redactor. Planning cannot do this: the names of a removed
 /// user are only in the audit log.
-pub(super) fn inform(
+pub(super) fn learn_earlier_values(
     audit: &AuditReader,
     state: &State,
     mut redactor: Redactor,

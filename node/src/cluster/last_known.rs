@@ -100,7 +100,7 @@ impl LastKnown {
 
     /// A lower bound for the cluster's time, which setting the clock back does not affect.
     pub fn time(&self) -> Tick {
-        self.at_start.map_or(Tick(0), |estimate| later(estimate.time, self.started.elapsed()))
+        self.at_start.map_or(Tick(0), |estimate| advance(estimate.time, self.started.elapsed()))
     }
 
     /// Whether the node had learned before the restart that it is not a member.
@@ -211,7 +211,7 @@ fn from_record(
     let elapsed = by_boot.max(by_wall).ok_or(UnknownAge::ClockBehind)?;
     Ok(Estimate {
         age: age.saturating_add(elapsed),
-        time: later(Tick(record.cluster_time_ms), by_boot.unwrap_or(elapsed)),
+        time: advance(Tick(record.cluster_time_ms), by_boot.unwrap_or(elapsed)),
     })
 }
 
@@ -220,11 +220,11 @@ fn from_last_change(changed: Tick, now: Timestamp) -> Result<Estimate, UnknownAg
     let earliest = Tick(changed.0.saturating_sub(SKEW_MAX_MS));
     let age = now.wall.checked_sub(Duration::from_millis(earliest.0));
     let age = age.ok_or(UnknownAge::ClockBehind)?;
-    Ok(Estimate { age, time: later(earliest, age) })
+    Ok(Estimate { age, time: advance(earliest, age) })
 }
 
-fn later(time: Tick, by: Duration) -> Tick {
-    Tick(time.0.saturating_add(millis_rounded_up(by)))
+fn advance(time: Tick, elapsed: Duration) -> Tick {
+    Tick(time.0.saturating_add(millis_rounded_up(elapsed)))
 }
 
 #[cfg(test)]

@@ -361,7 +361,8 @@ impl Peer for PeerConnection {
             super::audit_transfer::CHUNK_TOPIC => {
                 self.ensure_member()?;
                 let request = wire::decode(&request).map_err(malformed)?;
-                let chunk = self.cluster.audit_transfer.chunk(request).await.map_err(failed)?;
+                let chunk =
+                    self.cluster.audit_transfer.read_chunk(request).await.map_err(failed)?;
                 wire::encode(&chunk).map_err(malformed)
             }
             failover::TOPIC => {

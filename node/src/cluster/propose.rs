@@ -51,20 +51,20 @@ impl Consensus {
     /// with the entry, which can be later.
     pub async fn plan(&self, request: Request, wait: Duration, permit: Permit) -> Proposed {
         let answer = self.planner.submit(request, wait, permit).await;
-        answer.unwrap_or_else(|unanswered| self.unknown(unanswered, wait))
+        answer.unwrap_or_else(|unanswered| self.unknown_outcome(unanswered, wait))
     }
 
     /// Like [`Self::plan`], for an encoded command at cluster version 1.
     pub async fn log_command(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
         match timeout(wait, self.commands.propose(payload, permit)).await {
             Ok(Some(proposed)) => proposed,
-            Ok(None) => self.unknown(Unanswered::Stopped, wait),
-            Err(_) => self.unknown(Unanswered::NotApplied, wait),
+            Ok(None) => self.unknown_outcome(Unanswered::Stopped, wait),
+            Err(_) => self.unknown_outcome(Unanswered::NotApplied, wait),
         }
     }
 
     /// Explains why the outcome of a proposal is unknown.
-    fn unknown(&self, unanswered: Unanswered, wait: Duration) -> Proposed {
+    fn unknown_outcome(&self, unanswered: Unanswered, wait: Duration) -> Proposed {
         let is_deposed = self.leader().is_some_and(|(leader, _)| leader != self.id);
         let cause = match unanswered {
             Unanswered::Stopped => return Proposed::Unknown("Raft has stopped".to_owned()),

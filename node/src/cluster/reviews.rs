@@ -25,7 +25,7 @@ const BATCH_WAIT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// A review, with the time at which it was opened, because its ID can be used again.
-type Opened = (OrgCode, ReviewId, Tick);
+type OpenReview = (OrgCode, ReviewId, Tick);
 
 /// Never returns. A new leader checks every open review once.
 pub async fn run(cluster: &Cluster) {
@@ -47,7 +47,7 @@ pub async fn run(cluster: &Cluster) {
     }
 }
 
-fn large_open_reviews(state: &State) -> BTreeSet<Opened> {
+fn large_open_reviews(state: &State) -> BTreeSet<OpenReview> {
     let large = state.orgs.values().filter(|org| org.users.len() > REVIEW_USERS_MAX);
     let reviews = large.flat_map(|org| org.records.reviews());
     let open = reviews.filter(|(_, review)| review.status == ReviewStatus::Open);
@@ -55,7 +55,7 @@ fn large_open_reviews(state: &State) -> BTreeSet<Opened> {
 }
 
 /// Proposes batches until none is left. Returns `None` if it must be tried again.
-async fn record(cluster: &Cluster, (org, id, _): &Opened) -> Option<()> {
+async fn record(cluster: &Cluster, (org, id, _): &OpenReview) -> Option<()> {
     let command = Mutation::RecordReview { org: org.clone(), id: id.clone() }.into_command();
     loop {
         let now = cluster.clock.timestamp().await?;

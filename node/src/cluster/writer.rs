@@ -220,8 +220,10 @@ impl Writer {
         // Each node learns the user's earlier names from the entries that it has.
         self.audit_transfer.ensure_complete().await?;
         let audit = self.audit.clone();
-        let informed =
-            self.pool.run_blocking(move || erasure::inform(&audit, &view.state, redactor)).await?;
+        let informed = self
+            .pool
+            .run_blocking(move || erasure::learn_earlier_values(&audit, &view.state, redactor))
+            .await?;
         let redactor = informed.map_err(|fault| retry_later(&fault.to_string()))?;
 
         envelope.reason.iter_mut().for_each(|reason| redactor.text(reason));
@@ -261,7 +263,7 @@ impl Writer {
             Urgency::Ordinary if size <= SMALL_COMMAND_BYTES => Room::Small,
             Urgency::Ordinary | Urgency::Growth => Room::Growth,
         };
-        match self.disk_space.obstacle(needed) {
+        match self.disk_space.blocking_voter(needed) {
             Some((node, (_, free))) => Err(ApiError::new(
                 ApiError::DISK_FULL,
                 format!(
