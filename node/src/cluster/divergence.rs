@@ -68,34 +68,6 @@ enum Verdict {
     Outvoted,
 }
 
-fn evaluate(
-    (own_id, own): (u64, HistoryDigest),
-    voters: &BTreeSet<u64>,
-    replies: &BTreeMap<u64, HistoryDigest>,
-) -> Verdict {
-    let mut others: BTreeMap<HistoryDigest, usize> = BTreeMap::new();
-    for (_, theirs) in replies.iter().filter(|(id, theirs)| voters.contains(id) && **theirs != own)
-    {
-        *others.entry(*theirs).or_default() += 1;
-    }
-    if others.values().any(|agree| *agree > voters.len() / 2) {
-        return Verdict::Outvoted;
-    }
-    let differ: Vec<u64> =
-        replies.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
-    let agree = voters.iter().filter(|id| **id == own_id || replies.contains_key(id)).count();
-    match differ.is_empty() {
-        false => Verdict::Differ(differ),
-        true if agree > voters.len() / 2 => Verdict::Same,
-        true => Verdict::Inconclusive,
-    }
-}
-
-/// The alarm for a divergence, given the reason that the data directory records.
-fn alarm(reason: &str) -> Arc<String> {
-    Arc::new(format!("state diverged: {reason}"))
-}
-
 /// Detects whether this node's state has diverged from the other nodes'.
 pub struct Divergence {
     consensus: Consensus,
@@ -249,6 +221,34 @@ impl Divergence {
             warn!(error = %fault, "cannot record whether the state has diverged");
         }
     }
+}
+
+fn evaluate(
+    (own_id, own): (u64, HistoryDigest),
+    voters: &BTreeSet<u64>,
+    replies: &BTreeMap<u64, HistoryDigest>,
+) -> Verdict {
+    let mut others: BTreeMap<HistoryDigest, usize> = BTreeMap::new();
+    for (_, theirs) in replies.iter().filter(|(id, theirs)| voters.contains(id) && **theirs != own)
+    {
+        *others.entry(*theirs).or_default() += 1;
+    }
+    if others.values().any(|agree| *agree > voters.len() / 2) {
+        return Verdict::Outvoted;
+    }
+    let differ: Vec<u64> =
+        replies.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
+    let agree = voters.iter().filter(|id| **id == own_id || replies.contains_key(id)).count();
+    match differ.is_empty() {
+        false => Verdict::Differ(differ),
+        true if agree > voters.len() / 2 => Verdict::Same,
+        true => Verdict::Inconclusive,
+    }
+}
+
+/// The alarm for a divergence, given the reason that the data directory records.
+fn alarm(reason: &str) -> Arc<String> {
+    Arc::new(format!("state diverged: {reason}"))
 }
 
 #[cfg(test)]

@@ -113,10 +113,6 @@ impl IncomingSnapshots {
     }
 }
 
-fn stopped(reason: impl std::fmt::Display) -> Fault {
-    Fault::new(FaultKind::Stopped, "snapshot", reason)
-}
-
 fn handle_chunk<F>(
     current: &mut Option<Transfer>,
     chunk: &SnapshotChunk,
@@ -196,6 +192,10 @@ async fn expire_idle(slot: Weak<Mutex<Option<Transfer>>>, idle_timeout: Duration
             spawn_blocking(move || drop(idle));
         }
     }
+}
+
+fn stopped(reason: impl std::fmt::Display) -> Fault {
+    Fault::new(FaultKind::Stopped, "snapshot", reason)
 }
 
 #[cfg(test)]

@@ -76,19 +76,6 @@ pub struct Link {
 
 type Rpc<T> = Result<T, RPCError<TypeConfig>>;
 
-fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
-    match error {
-        PeerError::Timeout | PeerError::Fault(_) => RPCError::Network(NetworkError::new(error)),
-        PeerError::Connect(_) | PeerError::Broken(_) => {
-            RPCError::Unreachable(Unreachable::new(error))
-        }
-    }
-}
-
-fn wire_error(error: &WireError) -> RPCError<TypeConfig> {
-    RPCError::Network(NetworkError::new(error))
-}
-
 impl Link {
     async fn exchange<F>(
         &self,
@@ -290,4 +277,17 @@ impl RaftNetworkV2<TypeConfig> for Link {
         })
         .await
     }
+}
+
+fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
+    match error {
+        PeerError::Timeout | PeerError::Fault(_) => RPCError::Network(NetworkError::new(error)),
+        PeerError::Connect(_) | PeerError::Broken(_) => {
+            RPCError::Unreachable(Unreachable::new(error))
+        }
+    }
+}
+
+fn wire_error(error: &WireError) -> RPCError<TypeConfig> {
+    RPCError::Network(NetworkError::new(error))
 }

@@ -40,32 +40,6 @@ pub struct PastViews {
     views: Cache<Arc<PolicyView>>,
 }
 
-fn lookup<T: Clone>(cache: &Cache<T>, key: Key) -> Option<T> {
-    let mut cache = cache.lock();
-    let position = cache.iter().position(|(at, _)| *at == key)?;
-    let found = cache.remove(position)?;
-    let value = found.1.clone();
-    cache.push_front(found);
-    Some(value)
-}
-
-fn insert<T: Send + 'static>(cache: &Cache<T>, key: Key, value: T) {
-    let weak = Arc::downgrade(cache);
-    let mut cache = cache.lock();
-    cache.retain(|(at, _)| *at != key);
-    cache.push_front((key, value));
-    cache.truncate(CACHE_CAPACITY);
-    tokio::spawn(async move {
-        tokio::time::sleep(CACHE_TTL).await;
-        let Some(cache) = weak.upgrade() else { return };
-        let mut cache = cache.lock();
-        let old =
-            cache.iter().position(|(at, _)| *at == key).and_then(|position| cache.remove(position));
-        // Freeing a large state is slow, and would block the other tasks on this thread.
-        tokio::task::spawn_blocking(move || drop(old));
-    });
-}
-
 impl PastViews {
     pub fn new(published: Views, audit: AuditReader, pool: BackgroundPool) -> Self {
         let rebuilds = Arc::new(Semaphore::new(REBUILDS_MAX));
@@ -123,6 +97,32 @@ impl PastViews {
             Err(fault) => Err(Error::Unavailable(fault.to_string()).into()),
         }
     }
+}
+
+fn lookup<T: Clone>(cache: &Cache<T>, key: Key) -> Option<T> {
+    let mut cache = cache.lock();
+    let position = cache.iter().position(|(at, _)| *at == key)?;
+    let found = cache.remove(position)?;
+    let value = found.1.clone();
+    cache.push_front(found);
+    Some(value)
+}
+
+fn insert<T: Send + 'static>(cache: &Cache<T>, key: Key, value: T) {
+    let weak = Arc::downgrade(cache);
+    let mut cache = cache.lock();
+    cache.retain(|(at, _)| *at != key);
+    cache.push_front((key, value));
+    cache.truncate(CACHE_CAPACITY);
+    tokio::spawn(async move {
+        tokio::time::sleep(CACHE_TTL).await;
+        let Some(cache) = weak.upgrade() else { return };
+        let mut cache = cache.lock();
+        let old =
+            cache.iter().position(|(at, _)| *at == key).and_then(|position| cache.remove(position));
+        // Freeing a large state is slow, and would block the other tasks on this thread.
+        tokio::task::spawn_blocking(move || drop(old));
+    });
 }
 
 #[cfg(test)]

@@ -160,14 +160,6 @@ struct PeerConnection {
     incoming_snapshots: IncomingSnapshots,
 }
 
-fn malformed(error: impl ToString) -> PeerFault {
-    PeerFault::new(PeerFaultCode::MALFORMED, error.to_string())
-}
-
-fn stopped(error: impl ToString) -> PeerFault {
-    PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
-}
-
 impl PeerConnection {
     /// Returns whether the peer is the known node rather than a clone. A clone looks like a
     /// restart, after which the real node would be rejected as an outdated copy. The two can be
@@ -385,6 +377,14 @@ impl Peer for PeerConnection {
             }
         }
     }
+}
+
+fn malformed(error: impl ToString) -> PeerFault {
+    PeerFault::new(PeerFaultCode::MALFORMED, error.to_string())
+}
+
+fn stopped(error: impl ToString) -> PeerFault {
+    PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
 }
 
 fn failed(error: crate::error::BoxError) -> PeerFault {
