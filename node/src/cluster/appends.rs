@@ -21,10 +21,16 @@ pub async fn receive(
     mut request: AppendEntriesRequest<TypeConfig>,
 ) -> Result<AppendResult<TypeConfig>, RaftError<TypeConfig>> {
     drop_later_commit(&mut request);
+
+    // Raft acknowledges entries only once they are synced. If this node crashes earlier, the leader
+    // has not counted it towards a quorum, and sends the entries again.
     if !request.entries.is_empty() {
         return raft.append_entries(request).await;
     }
-    let (vote, prev) = (request.vote, request.prev_log_id);
+
+    // A heartbeat's response also acknowledges the log up to `prev`, which must be on disk.
+    let vote = request.vote;
+    let prev = request.prev_log_id;
     let confirmed = async {
         tokio::time::sleep(HEARTBEAT_WAIT).await;
         is_following(raft, vote, prev).await

@@ -13,9 +13,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
-
 use openraft::metrics::RaftMetrics;
-
 use tokio::time::timeout;
 
 use super::command_log::{self, CommandQueue};
@@ -57,10 +55,15 @@ impl Consensus {
         machine: StateMachine,
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
-        let (network, views) = (Network::new(peers.clone()), machine.views());
+        let network = Network::new(peers.clone());
+        let views = machine.views();
+        // Raft recovers here: it replays the entries that the log marks as committed, and that the
+        // state on disk lacks. Later entries are applied once a leader has committed them.
         let raft = Raft::new(config.node, raft_config(config)?, network, log, machine).await?;
-        let (planner, planning) =
-            Planner::start(RaftLog { raft: raft.clone(), views: views.clone() }, pool)?;
+
+        // Both write paths run, because the cluster version can be raised while the node runs.
+        let raft_log = RaftLog { raft: raft.clone(), views: views.clone() };
+        let (planner, planning) = Planner::start(raft_log, pool)?;
         let (commands, batching) = command_log::start(raft.clone());
         let proposing = async {
             tokio::select! {
@@ -68,8 +71,11 @@ impl Consensus {
                 () = batching => {}
             }
         };
-        let (id, leader_changes) = (config.node, Arc::default());
-        Ok((Self { id, raft, peers, views, planner, commands, leader_changes }, proposing.boxed()))
+
+        let leader_changes = Arc::default();
+        let consensus =
+            Self { id: config.node, raft, peers, views, planner, commands, leader_changes };
+        Ok((consensus, proposing.boxed()))
     }
 
     /// A copy of Raft's current metrics.
@@ -98,6 +104,7 @@ impl Consensus {
         if let Some(leader) = self.leader() {
             return Some(leader);
         }
+
         let elected =
             self.raft.wait(Some(wait)).metrics(|m| m.current_leader.is_some(), "a leader").await;
         elected.ok().and_then(|_| self.leader())
@@ -106,13 +113,9 @@ impl Consensus {
     /// Waits briefly until this node no longer considers itself the leader.
     pub async fn wait_for_step_down(&self) {
         let id = self.id;
+        let wait = self.raft.wait(Some(STEP_DOWN_WAIT));
         // After a timeout, the caller's next attempt finds out who leads.
-        drop(
-            self.raft
-                .wait(Some(STEP_DOWN_WAIT))
-                .metrics(|m| m.current_leader != Some(id), "step down")
-                .await,
-        );
+        drop(wait.metrics(|m| m.current_leader != Some(id), "step down").await);
     }
 
     /// How often the leader has changed or been lost, as seen by [`Self::stopped`].
@@ -131,6 +134,7 @@ impl Consensus {
             if std::mem::replace(&mut leader, current) != current {
                 self.leader_changes.fetch_add(1, Ordering::Relaxed);
             }
+
             if metrics.changed().await.is_err() {
                 let fatal = self.metrics().running_state.err();
                 return fatal
@@ -144,6 +148,7 @@ impl Consensus {
         if self.is_leader() {
             return self.read_index_as_leader().await;
         }
+
         let (leader, node) = self.leader().ok_or_else(|| no_leader("no leader is known"))?;
         let call = self.peers.call(
             (leader, &node.peer),
@@ -159,6 +164,7 @@ impl Consensus {
         if Planted::SkipReadQuorum.is_active() && self.is_leader() {
             return Ok(self.views.load().applied_index().unwrap_or(0));
         }
+
         match timeout(READ_INDEX_WAIT, self.raft.get_read_log_id(ReadPolicy::ReadIndex)).await {
             Ok(Ok((read, _applied))) => Ok(read.log_id().index),
             Ok(Err(error)) => Err(no_leader(&error.to_string())),
@@ -174,6 +180,7 @@ impl Consensus {
             .voter_ids()
             .filter(|id| *id != self.id)
             .filter_map(|id| Some((id, membership.get_node(&id)?)));
+
         let replies = others.map(async |(id, node)| {
             Some((id, self.ask(id, node, topic, Bytes::new(), wait).await.ok()?))
         });
@@ -193,16 +200,12 @@ impl Consensus {
             .filter(|(id, _)| **id != self.id)
             .map(|(id, node)| (*id, node.clone()))
             .collect();
+
         let request = &request;
         let replies = others.into_iter().map(|(id, node)| async move {
-            let attempts = async {
-                // The first request to a restarted node finds the connection to its old process.
-                match self.ask(id, &node, topic, request.clone(), wait).await {
-                    Ok(reply) => Some(reply),
-                    Err(_) => self.ask(id, &node, topic, request.clone(), wait).await.ok(),
-                }
-            };
-            (id, timeout(wait, attempts).await.ok().flatten())
+            let attempts = self.ask_with_retry(id, &node, topic, request, wait);
+            let reply = timeout(wait, attempts).await.ok().flatten();
+            (id, reply)
         });
         join_all(replies).await
     }
@@ -228,9 +231,24 @@ impl Consensus {
         request: Bytes,
         wait: Duration,
     ) -> Result<Bytes, BoxError> {
-        let node = self.metrics().membership_config.membership().get_node(&id).cloned();
-        let node = node.ok_or_else(|| format!("node {id} is not a member"))?;
+        let node = self.member(id).ok_or_else(|| format!("node {id} is not a member"))?;
         self.ask(id, &node, topic, request, wait).await
+    }
+
+    /// Retries once, because the first request to a restarted node uses the connection to its old
+    /// process.
+    async fn ask_with_retry(
+        &self,
+        id: u64,
+        node: &PeerNode,
+        topic: &str,
+        request: &Bytes,
+        wait: Duration,
+    ) -> Option<Bytes> {
+        match self.ask(id, node, topic, request.clone(), wait).await {
+            Ok(reply) => Some(reply),
+            Err(_) => self.ask(id, node, topic, request.clone(), wait).await.ok(),
+        }
     }
 
     async fn ask(
@@ -259,8 +277,7 @@ fn raft_config(config: &Config) -> Result<Arc<openraft::Config>, openraft::Confi
         // Without this, an old leader's heartbeats can keep a connected majority from electing.
         quorum_loss_probe_interval: Some(2 * timing.election_ms_max),
         enable_leader_restore: Some(false),
-        // openraft counts entries, not bytes, so the `snapshots` module triggers and purges
-        // instead.
+        // openraft counts entries, not bytes, so `snapshots` decides when to snapshot and purge.
         snapshot_policy: openraft::SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         install_snapshot_timeout: 120_000,

@@ -77,6 +77,7 @@ impl Consensus {
                 "the leader has a quorum, but the nodes did not store and apply the change"
             }
         };
+
         let seconds = wait.as_secs_f64();
         Proposed::Unknown(format!(
             "{cause} within {seconds:.0} s: query the outcome by the request ID"
@@ -90,6 +91,7 @@ impl Consensus {
         if metrics.membership_config.membership().voter_ids().eq([self.id]) {
             return true;
         }
+
         let silence = metrics.last_quorum_acked.map(|acked| openraft::Instant::elapsed(&*acked));
         silence.is_some_and(|silence| silence <= QUORUM_SILENCE_MAX)
     }
@@ -112,9 +114,11 @@ impl Consensus {
             job: None,
             command,
         };
+
         if self.cluster_version() == ClusterVersion::V1 {
             return self.log_command(encode_envelope(&envelope), wait, Permit::default()).await;
         }
+
         let request = Request::Command {
             envelope: Arc::new(envelope),
             expect: None,
@@ -144,10 +148,11 @@ impl Consensus {
     ) -> Proposed {
         let current = self.views.load();
         if to <= current.state.cluster_version {
-            let (revision, warnings) = (current.revision, Vec::new());
-            let outcome = Outcome::Committed { revision, changed: false, warnings };
+            let revision = current.revision;
+            let outcome = Outcome::Committed { revision, changed: false, warnings: Vec::new() };
             return Proposed::Applied { outcome, cost_bytes: 0 };
         }
+
         self.plan(Request::RaiseVersion { to, event }, wait, Permit::default()).await
     }
 }
@@ -175,29 +180,40 @@ impl Log for RaftLog {
                 Ok(mut results) => results.next().await.unwrap_or(Err(Fatal::Stopped)),
                 Err(fatal) => Err(fatal),
             };
-            match reply_of(written) {
-                Ok(Some(Reply::Effects { revision, costs })) => {
+
+            match EntryResult::new(written) {
+                EntryResult::Applied(Reply::Effects { revision, costs }) => {
                     Appended::Applied { revision, costs }
                 }
-                Ok(Some(Reply::Void { .. })) => Appended::Void,
-                Ok(Some(other)) => Appended::Unknown(format!("unexpected reply {other:?}")),
-                Ok(None) => Appended::Refused,
-                Err(reason) => Appended::Unknown(reason),
+                EntryResult::Applied(Reply::Void { .. }) => Appended::Void,
+                EntryResult::Applied(other) => {
+                    Appended::Unknown(format!("unexpected reply {other:?}"))
+                }
+                EntryResult::NotAppended => Appended::Refused,
+                EntryResult::Unknown(reason) => Appended::Unknown(reason),
             }
         }
         .boxed()
     }
 }
 
-/// The state machine's reply to an entry, `None` if Raft did not append the entry, or why its
-/// outcome is unknown.
-pub(super) fn reply_of(
-    written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>,
-) -> Result<Option<Reply>, String> {
-    match written {
-        Ok(Ok(written)) => Ok(Some(written.response)),
-        Ok(Err(ClientWriteError::ForwardToLeader(_))) => Ok(None),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(fatal) => Err(fatal.to_string()),
+/// What Raft reports about a proposed entry.
+pub(super) enum EntryResult {
+    /// The entry is committed, and this node's state machine has given this reply.
+    Applied(Reply),
+    /// Raft refused the entry before appending it, so it is in no node's log.
+    NotAppended,
+    /// The entry may be in another node's log, from which a later leader can commit it.
+    Unknown(String),
+}
+
+impl EntryResult {
+    pub(super) fn new(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Self {
+        match written {
+            Ok(Ok(written)) => Self::Applied(written.response),
+            Ok(Err(ClientWriteError::ForwardToLeader(_))) => Self::NotAppended,
+            Ok(Err(error)) => Self::Unknown(error.to_string()),
+            Err(fatal) => Self::Unknown(fatal.to_string()),
+        }
     }
 }

@@ -1,4 +1,13 @@
 //! Turns an admitted change into a log entry on the leader, or forwards it to the leader.
+//!
+//! What a crash of the leader means for a change depends on how far the change has come:
+//!
+//! 1. Until Raft appends its entry, the change exists only in memory, and is lost.
+//! 2. Until a quorum has synced the entry, the next leader may either commit or discard it.
+//! 3. Once the entry is committed, every later leader has it. Only then is it applied and answered.
+//!
+//! A client that gets no answer cannot tell these cases apart, and retries with the same request
+//! ID. Applying the entry records its outcome under that ID, so the change is not applied twice.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -40,7 +49,7 @@ const ORG_COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) const SMALL_COMMAND_BYTES: usize = 64 * 1024;
 /// A command up to this size is decoded and encoded in place, in less than a millisecond.
 const INLINE_COMMAND_BYTES: usize = 4 * 1024;
-/// How often a node that has forwarded a change looks whether the leader is still the same.
+/// How often a node that has forwarded a change checks whether the leader is still the same.
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The write path of this node.
@@ -56,7 +65,11 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Proposes a change as the leader. Also returns the bytes that it cost.
+    /// Proposes a change as the leader, and waits until this node has applied it. Also returns the
+    /// bytes that it cost. After an error, nothing was changed.
+    ///
+    /// A committed outcome means that a quorum and this node have synced the entry. The new state
+    /// may not be on disk yet: after a crash, it is rebuilt from the log.
     pub async fn propose(&self, write: Write<'_>) -> Result<(WriteResult, usize), ApiError> {
         if let Some(time) = self.disk_watch.stall_duration() {
             return Err(retry_later(&format!(
@@ -81,7 +94,7 @@ impl Writer {
         let replicating = self.replicate(write, envelope, redactor, bytes_max, is_revocation);
         let proposed = tokio::select! {
             proposed = replicating => proposed?,
-            // The other nodes may still apply the entry.
+            // The followers may have synced the entry, and can commit it without this disk.
             () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
                 "the leader's disk is not responding: query the outcome by the request ID"
                     .to_owned(),
@@ -91,7 +104,7 @@ impl Writer {
         self.write_result(proposed, command, size).await
     }
 
-    /// The result of a proposed change of `size` bytes, and the bytes to charge for it.
+    /// Returns the result of a proposed change of `size` bytes, and the bytes to charge for it.
     async fn write_result(
         &self,
         proposed: Proposed,
@@ -133,6 +146,8 @@ impl Writer {
             wait,
             |client, ctx| async move { client.forward(ctx, forward).await },
         );
+
+        // Once the request is sent, the leader may commit it even if either node then crashes.
         let unknown = |message| Ok(SubmitReply::Unknown { message });
         let called = tokio::select! {
             called = call => called,
@@ -160,7 +175,7 @@ impl Writer {
     }
 
     /// Waits until a node is no longer the leader. A forwarded confirmation would otherwise wait a
-    /// minute for one that hangs.
+    /// minute for a leader that hangs.
     async fn wait_for_other_leader(&self, leader: u64) {
         loop {
             tokio::time::sleep(LEADER_CHECK_INTERVAL).await;
@@ -220,13 +235,13 @@ impl Writer {
         // Each node learns the user's earlier names from the entries that it has.
         self.audit_transfer.ensure_complete().await?;
         let audit = self.audit.clone();
-        let informed = self
-            .pool
-            .run_blocking(move || erasure::learn_earlier_values(&audit, &view.state, redactor))
-            .await?;
-        let redactor = informed.map_err(|fault| retry_later(&fault.to_string()))?;
+        let learn = move || erasure::learn_earlier_values(&audit, &view.state, redactor);
+        let learned = self.pool.run_blocking(learn).await?;
+        let redactor = learned.map_err(|fault| retry_later(&fault.to_string()))?;
 
-        envelope.reason.iter_mut().for_each(|reason| redactor.text(reason));
+        if let Some(reason) = &mut envelope.reason {
+            redactor.text(reason);
+        }
         Ok(Some(Box::new(redactor)))
     }
 
@@ -285,8 +300,8 @@ impl Writer {
     }
 }
 
-/// What the writer needs to know of a command. Finding it reads the whole command, which for a large
-/// one must not happen on a thread that serves checks.
+/// What the writer needs to know about a command. Computing it reads the whole command, which for a
+/// large one must not happen on a thread that serves checks.
 struct Summary {
     name: &'static str,
     urgency: Urgency,

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::Write;
 use super::consensus::Raft;
 use super::planner::{Verdict, compare_with_applied};
-use super::propose::{Proposed, reply_of};
+use super::propose::{EntryResult, Proposed};
 use super::writer::{SMALL_COMMAND_BYTES, Writer, ensure_size};
 
 /// The queue of encoded commands.
@@ -32,16 +32,21 @@ pub(super) fn start(raft: Raft) -> (CommandQueue, impl Future<Output = ()> + Sen
         let raft = raft.clone();
         async move { raft.client_write_many(payloads, WriteOption::default()).await }
             .try_flatten_stream()
-            .map(|written| match reply_of(written) {
-                Ok(Some(Reply::Applied { outcome, cost_bytes, .. })) => {
-                    Proposed::Applied { outcome, cost_bytes }
-                }
-                Ok(Some(Reply::Void { .. }) | None) => Proposed::NotLeader,
-                Ok(Some(other)) => Proposed::Unknown(format!("unexpected reply {other:?}")),
-                Err(reason) => Proposed::Unknown(reason),
-            })
+            .map(|written| to_proposed(EntryResult::new(written)))
             .boxed()
     })
+}
+
+fn to_proposed(result: EntryResult) -> Proposed {
+    match result {
+        EntryResult::Applied(Reply::Applied { outcome, cost_bytes, .. }) => {
+            Proposed::Applied { outcome, cost_bytes }
+        }
+        // A command that follows the upgrade to version 2 is void, and can be proposed again.
+        EntryResult::Applied(Reply::Void { .. }) | EntryResult::NotAppended => Proposed::NotLeader,
+        EntryResult::Applied(other) => Proposed::Unknown(format!("unexpected reply {other:?}")),
+        EntryResult::Unknown(reason) => Proposed::Unknown(reason),
+    }
 }
 
 impl Writer {
@@ -61,15 +66,19 @@ impl Writer {
             // The comparison has a time limit of its own.
             write.deadline += started.elapsed();
         }
+
         let encoding = envelope.clone();
         let payload = self.run_sized(write.size, move || encode(&encoding, bytes_max)).await??;
+
+        // This rejection is not logged, so no outcome is recorded and a retry is evaluated again.
         if write.is_from_org
             && payload.len() > SMALL_COMMAND_BYTES
             && let Some(rejection) = self.dry_run(envelope).await?
         {
-            let (outcome, cost_bytes) = (Outcome::Rejected(rejection), payload.len());
-            return Ok(Proposed::Applied { outcome, cost_bytes });
+            let outcome = Outcome::Rejected(rejection);
+            return Ok(Proposed::Applied { outcome, cost_bytes: payload.len() });
         }
+
         Ok(self.consensus.log_command(payload, write.time_left()?, write.permit).await)
     }
 
@@ -83,6 +92,7 @@ impl Writer {
         let applied = || self.reader.latest().state.clone();
         let compare =
             compare_with_applied(&self.pool, applied, &envelope, &expected, is_revocation);
+
         match timeout(DEADLINE_MAX, compare).await {
             Ok(verdict) => Ok(verdict? == Verdict::Differs),
             Err(_) => Err(ApiError::new(
@@ -117,6 +127,7 @@ impl Writer {
 fn encode(envelope: &Envelope, bytes_max: usize) -> Result<Payload, ApiError> {
     let payload = encode_envelope(envelope);
     ensure_size(payload.len(), bytes_max)?;
+
     match decode_envelope(&payload) {
         Ok(_) => Ok(payload),
         Err(fault) => Err(ApiError::new(

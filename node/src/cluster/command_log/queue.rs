@@ -39,31 +39,8 @@ impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
         write: impl Fn(Vec<P>) -> BoxStream<'static, R> + Send + 'static,
     ) -> (Self, impl Future<Output = ()> + Send) {
         // Admission control bounds what organisations can enqueue. Operators have no quota.
-        let (queue, mut queued) = mpsc::unbounded_channel::<(P, Waiter<R>)>();
-        let batching = async move {
-            let permits = Arc::new(Semaphore::new(BATCHES_MAX));
-            while let Ok(batch_permit) = permits.clone().acquire_owned().await {
-                let mut batch = Vec::new();
-                if queued.recv_many(&mut batch, BATCH_MAX).await == 0 {
-                    return;
-                }
-                // Skip cancelled proposals: their callers may have made other changes since.
-                batch.retain(|(_, (sender, _))| !sender.is_closed());
-                if batch.is_empty() {
-                    continue;
-                }
-                let (proposals, waiters): (_, Vec<_>) = batch.into_iter().unzip();
-                let mut sending = send_results(write(proposals), waiters).boxed();
-                tokio::spawn(async move {
-                    let is_late = tokio::time::timeout(WAIT_MAX, &mut sending).await.is_err();
-                    drop(batch_permit);
-                    if is_late {
-                        sending.await;
-                    }
-                });
-            }
-        };
-        (Self(queue), batching)
+        let (queue, queued) = mpsc::unbounded_channel::<(P, Waiter<R>)>();
+        (Self(queue), submit_batches(queued, write))
     }
 
     /// Submits a proposal and returns its result, or `None` if its batch ended without one.
@@ -73,6 +50,37 @@ impl<P: Send + 'static, R: Send + 'static> Proposals<P, R> {
         let (sender, result) = oneshot::channel();
         self.0.send((proposal, (sender, permit))).ok()?;
         result.await.ok()
+    }
+}
+
+/// Submits the queued proposals in batches, until all senders are gone.
+async fn submit_batches<P, R: Send + 'static>(
+    mut queued: mpsc::UnboundedReceiver<(P, Waiter<R>)>,
+    write: impl Fn(Vec<P>) -> BoxStream<'static, R>,
+) {
+    let permits = Arc::new(Semaphore::new(BATCHES_MAX));
+    while let Ok(batch_permit) = permits.clone().acquire_owned().await {
+        let mut batch = Vec::new();
+        if queued.recv_many(&mut batch, BATCH_MAX).await == 0 {
+            return;
+        }
+
+        // Skip cancelled proposals: their callers may have made other changes since.
+        batch.retain(|(_, (sender, _))| !sender.is_closed());
+        if batch.is_empty() {
+            continue;
+        }
+
+        // A late batch gives up its permit, but its callers still get their results.
+        let (proposals, waiters): (_, Vec<_>) = batch.into_iter().unzip();
+        let mut sending = send_results(write(proposals), waiters).boxed();
+        tokio::spawn(async move {
+            let is_late = tokio::time::timeout(WAIT_MAX, &mut sending).await.is_err();
+            drop(batch_permit);
+            if is_late {
+                sending.await;
+            }
+        });
     }
 }
 

@@ -51,7 +51,7 @@ impl Answer {
     }
 }
 
-/// A log entry in the making.
+/// A log entry under construction.
 pub(super) struct Batch {
     /// The state before the entry.
     base: State,
@@ -82,7 +82,7 @@ impl Batch {
         &self.tip
     }
 
-    /// Gives back the state of a batch that has no requests.
+    /// Returns the state of a batch that has no requests.
     pub(super) fn into_tip(self) -> State {
         self.tip
     }
@@ -122,6 +122,8 @@ impl Batch {
         })
     }
 
+    /// Plans a command with `plan`. If that panics, or yields a step that cannot be logged, only
+    /// this request fails, and the batch keeps its earlier steps.
     pub(super) fn add_command_with(
         &mut self,
         envelope: &Envelope,
@@ -129,24 +131,23 @@ impl Batch {
         plan: impl FnOnce(&State, Submission<'_>, Tick) -> Result<Plan, Rejection>,
     ) -> (Answer, Vec<Delta>) {
         self.requests += 1;
+
         // A retry gets the recorded outcome, whatever has happened since.
         if verdict == Verdict::Differs && !is_retry(&self.tip, envelope) {
             return (Answer::Ready(Proposed::PreviewOutdated), Vec::new());
         }
+
         let checked_plan = |state: &State, submission: Submission<'_>, now| {
             let planned = plan(state, submission, now)?;
             // The impact was never compared, so the change must not take effect.
             if verdict == Verdict::Rejected { Err(preview_outdated()) } else { Ok(planned) }
         };
-        let failure = match catch_unwind(AssertUnwindSafe(|| self.execute(envelope, checked_plan)))
-        {
+        let attempt = catch_unwind(AssertUnwindSafe(|| self.execute(envelope, checked_plan)));
+
+        let failure = match attempt {
             Ok(Ok(planned)) => return planned,
             Ok(Err(error @ StepError::TooLarge { .. })) => {
-                self.roll_back();
-                let message =
-                    format!("the change is too large ({error}): split it into smaller changes");
-                let rejection = Rejection::new(RejectionCode::TooMany, message);
-                match self.execute(envelope, |_, _, _| Err(rejection)) {
+                match self.reject_too_large(envelope, &error) {
                     Ok(rejected) => return rejected,
                     Err(error) => error.to_string(),
                 }
@@ -154,8 +155,10 @@ impl Batch {
             Ok(Err(error @ StepError::Undecodable(_))) => error.to_string(),
             Err(_panic) => "the planner panicked".to_owned(),
         };
+
         self.roll_back();
-        let (command, request_id) = (envelope.command.name(), envelope.request_id);
+        let command = envelope.command.name();
+        let request_id = envelope.request_id;
         error!(command, %request_id, failure, "cannot plan a change: this is a bug");
         (failed(&failure), Vec::new())
     }
@@ -182,20 +185,26 @@ impl Batch {
         if to <= self.tip.cluster_version {
             return self.unchanged();
         }
+
         if let Some(event) = event
             && let Err(error) = self.add_step(event.step(&self.tip))
         {
             return failed(&error.to_string());
         }
+
         self.tip.cluster_version = to;
         Answer::Raised
     }
 
+    /// Encodes the entry. It names the last entry of its base state, and every node treats it as
+    /// void unless that one was applied last. Steps are thus never applied to another state.
     pub(super) fn finish(mut self) -> PlannedEntry {
-        let (id, is_upgrade) = (EntryId(rand::random()), self.is_upgrade());
+        let id = EntryId(rand::random());
+        let is_upgrade = self.is_upgrade();
         let position =
             Position { id, follows: self.base.last_entry, version: self.tip.cluster_version };
         self.tip.enter(position);
+
         PlannedEntry {
             id,
             payload: encode_effects(position, self.steps),
@@ -217,6 +226,19 @@ impl Batch {
         let executed = execute_with(&mut self.tip, envelope, plan);
         let index = self.push(executed.step(&self.tip))?;
         Ok((Answer::Step(index, executed.outcome), executed.changes))
+    }
+
+    /// Undoes a command whose step is too large for the log, and logs its rejection instead.
+    fn reject_too_large(
+        &mut self,
+        envelope: &Envelope,
+        error: &StepError,
+    ) -> Result<(Answer, Vec<Delta>), StepError> {
+        self.roll_back();
+
+        let message = format!("the change is too large ({error}): split it into smaller changes");
+        let rejection = Rejection::new(RejectionCode::TooMany, message);
+        self.execute(envelope, |_, _, _| Err(rejection))
     }
 
     fn add_step(&mut self, step: Step) -> Result<usize, StepError> {
@@ -258,10 +280,12 @@ fn failed(cause: &str) -> Answer {
     Answer::Ready(Proposed::Failed(ApiError::new(ApiError::BAD_REQUEST, message)))
 }
 
+/// Plans a submission, with the planted bugs that fault tests can activate.
 fn plan_or_plant(state: &State, submission: Submission<'_>, now: Tick) -> Result<Plan, Rejection> {
     if Planted::StricterRule.is_active() && submission.reason.is_some_and(|it| &**it == "planted") {
         return Err(Rejection::new(RejectionCode::Forbidden, "rejected by a planted rule"));
     }
+
     let mut plan = plan_submission(state, submission, now)?;
     if Planted::ScheduleStaysPending.is_active() {
         // A run changes the schedule's record, and keeps its other effects.

@@ -188,7 +188,7 @@ pub(super) struct Restarts {
 }
 
 impl Restarts {
-    /// Notes that the comparison must start again. Fails if that has gone on for too long.
+    /// Records that the comparison must start again. Fails if that has gone on for too long.
     pub(super) fn record(&mut self) -> Result<(), ApiError> {
         if self.first.get_or_insert_with(Instant::now).elapsed() < RESTARTING_MAX {
             return Ok(());
@@ -201,7 +201,8 @@ impl Restarts {
     }
 }
 
-/// The actor's organisation comes first, so that nobody can hold back another one by naming it.
+/// The scope of a command. The actor's organisation takes precedence, so that nobody can hold back
+/// another organisation by naming it.
 fn scope_of(state: &State, envelope: &Envelope) -> Scope {
     let own = match &envelope.actor {
         Actor::Credential(id) => state.credentials.get(id).and_then(|known| known.kind.org()),

@@ -6,8 +6,9 @@
 //! follows, and is void on every node if another one was applied last. So the planner need not
 //! know who leads, and an outdated tip only costs another attempt.
 //!
-//! No answer leaves before its entry is applied, not even a rejection or the outcome of a retry,
-//! because it may rest on an earlier entry that is never committed. Readers never see the tip.
+//! No request is answered before its entry is applied, not even with a rejection or the outcome of
+//! a retry, because the answer may depend on an earlier entry that is never committed. The tip is
+//! only in memory and readers never see it, so a crash loses nothing that a client has observed.
 
 mod batch;
 mod expect;
@@ -56,9 +57,9 @@ pub enum Appended {
     /// The entry was applied. `costs` has the cost in bytes of each step, and `revision` is the
     /// revision after the last one.
     Applied { revision: Revision, costs: Vec<usize> },
-    /// The entry was committed, but is void.
+    /// The entry was committed, but changed nothing, because it was planned on another state.
     Void,
-    /// Raft did not accept the entry.
+    /// Raft did not append the entry, so it can never be applied.
     Refused,
     /// The entry may still be applied.
     Unknown(String),
@@ -115,6 +116,7 @@ impl Planner {
         let (planner, inbox) = Self::channel();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
         let (mut alive, ended) = oneshot::channel::<()>();
+
         std::thread::Builder::new().name("planner".to_owned()).spawn(move || {
             runtime.block_on(async {
                 tokio::select! {
@@ -123,6 +125,7 @@ impl Planner {
                 }
             });
         })?;
+
         Ok((planner, async move { ended.await.unwrap_or_default() }))
     }
 

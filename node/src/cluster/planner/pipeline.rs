@@ -134,6 +134,8 @@ impl<L: Log> Pipeline<L> {
         self.tip_entries.push_back((entry.id, Instant::now()));
         self.unshared_bytes += entry.bytes + answers.len() * REQUEST_BYTES;
 
+        // From here on, the entry may be committed even if this process dies. Its requests are
+        // answered only in `settle`.
         let appending = self.log.append(entry.payload).await;
         let completion = appending.map(move |appended| (entry.id, answers, appended));
         self.in_flight.push(completion.boxed_local());
@@ -191,7 +193,8 @@ impl<L: Log> Pipeline<L> {
         while !batch.is_full()
             && let Some(pending) = self.waiting.pop_front()
         {
-            // Followers apply a whole entry at its new version, on which an erasure's result depends.
+            // An upgrade starts a new entry. Followers apply a whole entry at its new version, and
+            // the result of an erasure depends on the version.
             if matches!(pending.request, Request::RaiseVersion { .. }) && !batch.is_empty() {
                 self.waiting.push_front(pending);
                 break;
@@ -270,6 +273,7 @@ impl<L: Log> Pipeline<L> {
 
         let answers = answers.into_iter();
         match appended {
+            // A quorum has synced the entry, so its outcomes survive a crash of this node.
             Appended::Applied { revision, costs } => {
                 for (pending, answer) in answers {
                     pending.answer(answer.complete(revision, &costs));
@@ -283,6 +287,7 @@ impl<L: Log> Pipeline<L> {
             Appended::Refused => {
                 answers.for_each(|(pending, _)| pending.answer(Proposed::NotLeader));
             }
+            // A later leader may still commit the entry, so no request is reported as failed.
             Appended::Unknown(reason) => {
                 answers.for_each(|(pending, _)| pending.answer(Proposed::Unknown(reason.clone())));
             }

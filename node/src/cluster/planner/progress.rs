@@ -48,7 +48,7 @@ impl Progress {
         *self.0.lock() = stage;
     }
 
-    /// Notes that a comparison starts. A repeated one keeps its cause.
+    /// Records the start of a comparison. A restarted one stays `Overtaken`, for the error message.
     pub(super) fn start_comparison(&self) {
         let mut stage = self.0.lock();
         if !matches!(*stage, Stage::Overtaken) {
@@ -88,7 +88,7 @@ impl Progress {
             until = deadline.min(now + wait);
         }
 
-        // The planner sets `Planned` before it looks whether the channel is closed. So a request
+        // The planner sets `Planned` before it checks whether the channel is closed. So a request
         // that has an earlier stage after this point is never planned.
         answer.close();
         answer.try_recv().or_else(|_| self.explain_timeout(started.elapsed()))
