@@ -1,4 +1,7 @@
 //! Fetches the audit log entries that a snapshot did not carry, from a member that has them.
+//!
+//! A node's *floor* is the oldest revision in its audit log. The node lowers it one slice of
+//! entries at a time, the newest slice first.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -53,17 +56,19 @@ pub struct AuditTransfer {
     pub views: Views,
     pub audit: AuditReader,
     pub pool: BackgroundPool,
-    /// What the members last reported.
+    /// The floor that each member last reported.
     pub known_floors: Mutex<BTreeMap<u64, Revision>>,
 }
 
 impl AuditTransfer {
     /// Fetches entries whenever some are missing. Never returns.
     pub async fn run(&self) {
-        let (mut ticks, mut has_failed) = (ticker(POLL_INTERVAL), false);
+        let mut ticks = ticker(POLL_INTERVAL);
+        let mut has_failed = false;
         loop {
             ticks.tick().await;
             let Some((node, floor)) = self.source().await else { continue };
+
             let result = self.fetch_down_to(node, floor).await;
             match &result {
                 Ok(()) => info!(node, from = floor.0, "older audit log entries fetched"),
@@ -74,16 +79,17 @@ impl AuditTransfer {
         }
     }
 
-    /// A member that has retained entries which this node lacks, and the oldest of those. It may be
-    /// down at the moment.
+    /// Finds a member with retained entries that this node lacks, and returns it with its floor.
+    /// The member may be down at the moment.
     pub async fn source(&self) -> Option<(u64, Revision)> {
         let own = self.floor().await.ok()?;
         if own <= self.views.load().state.oldest_retained() {
             return None;
         }
-        let sources =
-            Vec::from_iter(self.ask_floors().await.known.into_iter().filter(|it| it.1 < own));
-        // At random, so that one member with a damaged log does not block the transfer.
+
+        let floors = self.ask_floors().await;
+        let sources = Vec::from_iter(floors.known.into_iter().filter(|(_, floor)| *floor < own));
+        // The choice is random, so that one member with a damaged log does not block the transfer.
         sources.choose(&mut rand::rng()).copied()
     }
 
@@ -98,20 +104,18 @@ impl AuditTransfer {
     }
 
     async fn ask_floors(&self) -> Floors {
-        let mut replies = Vec::from_iter(
-            (self.consensus.ask_members(FLOOR_TOPIC, Bytes::new(), FLOOR_WAIT).await.into_iter())
-                .map(|(node, reply)| (node, reply.and_then(|reply| wire::decode(&reply).ok()))),
-        );
+        let encoded = self.consensus.ask_members(FLOOR_TOPIC, Bytes::new(), FLOOR_WAIT).await;
+        let mut replies: Vec<(u64, Option<Revision>)> = encoded
+            .into_iter()
+            .map(|(node, reply)| (node, reply.and_then(|reply| wire::decode(&reply).ok())))
+            .collect();
         replies.push((self.consensus.id, self.floor().await.ok()));
-        let (mut known, wanted) =
-            (self.known_floors.lock(), self.views.load().state.oldest_retained());
-        let latest = |&(node, floor): &(u64, Option<Revision>)| {
-            Some((node, wanted.max(floor.or(known.get(&node).copied())?)))
-        };
-        let floors: BTreeMap<u64, Revision> = replies.iter().filter_map(latest).collect();
-        known.clone_from(&floors);
-        let silent = replies.iter().filter(|it| it.1.is_none()).map(|it| it.0).collect();
-        Floors { known: floors, silent }
+
+        let mut last_reported = self.known_floors.lock();
+        let oldest_retained = self.views.load().state.oldest_retained();
+        let floors = Floors::new(&replies, &last_reported, oldest_retained);
+        last_reported.clone_from(&floors.known);
+        floors
     }
 
     /// The oldest revision whose entry this node has.
@@ -119,7 +123,7 @@ impl AuditTransfer {
         self.read(AuditReader::floor).await
     }
 
-    /// Answers another node.
+    /// Reads the part of a slice that another node has requested.
     pub async fn read_chunk(&self, request: ChunkRequest) -> Result<Chunk, BoxError> {
         let ChunkRequest { end, as_of, offset } = request;
         let all = Bytes::from(self.read(move |audit| audit.encode_older(end, as_of)).await?);
@@ -127,28 +131,45 @@ impl AuditTransfer {
         Ok(Chunk { data: all.slice(offset.min(to)..to), is_last: to == all.len() })
     }
 
+    /// Fetches slices from `node` until this node has its entries from `floor` on.
     async fn fetch_down_to(&self, node: u64, floor: Revision) -> Result<(), BoxError> {
         loop {
-            let (end, view) = (self.floor().await?, self.views.load());
+            let end = self.floor().await?;
+            let view = self.views.load();
             if end <= floor.max(view.state.oldest_retained()) {
                 return Ok(());
             }
             if !self.storage.disk_free()?.has_spare_room() {
                 return Err("the disk is nearly full".into());
             }
-            let (as_of, mut encoded) = (view.revision, Vec::new());
-            loop {
-                let request = wire::encode(&ChunkRequest { end, as_of, offset: encoded.len() })?;
-                let reply =
-                    self.consensus.ask_member(node, CHUNK_TOPIC, request, CHUNK_WAIT).await?;
-                let Chunk { data, is_last } = wire::decode(&reply)?;
-                encoded.extend_from_slice(&data);
-                if is_last {
-                    break;
-                }
-            }
+
+            let as_of = view.revision;
+            let encoded = self.fetch_slice(node, end, as_of).await?;
+
+            // Storage verifies the hash chain, and writes the entries and the new floor in one
+            // unsynced batch. After a crash, the transfer resumes at the floor that is on disk.
             if !self.storage.prepend_audit(encoded, as_of).await? {
                 return Err("the audit log changed during the transfer".into());
+            }
+        }
+    }
+
+    /// Fetches the encoded entries just before `end`, with the erasures up to `as_of` applied.
+    async fn fetch_slice(
+        &self,
+        node: u64,
+        end: Revision,
+        as_of: Revision,
+    ) -> Result<Vec<u8>, BoxError> {
+        let mut encoded = Vec::new();
+        loop {
+            let request = wire::encode(&ChunkRequest { end, as_of, offset: encoded.len() })?;
+            let reply = self.consensus.ask_member(node, CHUNK_TOPIC, request, CHUNK_WAIT).await?;
+
+            let Chunk { data, is_last } = wire::decode(&reply)?;
+            encoded.extend_from_slice(&data);
+            if is_last {
+                return Ok(encoded);
             }
         }
     }
@@ -171,11 +192,32 @@ struct Floors {
 }
 
 impl Floors {
+    /// A silent member keeps the floor that it last reported. Entries before `oldest_retained` do
+    /// not count, because they have been pruned.
+    fn new(
+        replies: &[(u64, Option<Revision>)],
+        last_reported: &BTreeMap<u64, Revision>,
+        oldest_retained: Revision,
+    ) -> Self {
+        let mut known = BTreeMap::new();
+        let mut silent = Vec::new();
+        for &(node, reply) in replies {
+            if reply.is_none() {
+                silent.push(node);
+            }
+            if let Some(floor) = reply.or(last_reported.get(&node).copied()) {
+                known.insert(node, oldest_retained.max(floor));
+            }
+        }
+        Self { known, silent }
+    }
+
     fn ensure_complete(&self) -> Result<(), ApiError> {
         let lowest = self.known.values().min();
         let Some((node, _)) = self.known.iter().find(|(_, floor)| Some(*floor) > lowest) else {
             return Ok(());
         };
+
         let message = if self.silent.contains(node) {
             format!(
                 "node {node} stopped while fetching older audit log entries: start or remove it"

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 pub(super) fn redactor_for(state: &State, actor: &Actor, mutation: &Mutation) -> Option<Redactor> {
     let (org, user) = state.erasure_target(mutation)?;
     let Actor::Credential(credential) = actor else { return None };
-    // Planning refuses everybody else, who must not cause reads of the audit log.
+    // Planning rejects any other caller, who must not be able to cause reads of the audit log.
     let is_allowed = Viewer::of_credential(state, credential)?.sees_all(state, org.as_str());
     is_allowed.then(|| Redactor::new(state, &org, &user, user.clone()))
 }

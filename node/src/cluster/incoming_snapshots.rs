@@ -4,6 +4,9 @@
 //! Installing takes as long as loading the state, so the last chunk is acknowledged like the others
 //! and the sender polls until the installation finishes. Any chunk may arrive twice: each reply
 //! carries the offset to resume from.
+//!
+//! Chunks are not synced. If the receiver crashes, its next start deletes the partial file, and the
+//! transfer begins again at offset 0.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,7 +36,7 @@ pub struct IncomingSnapshots {
     idle_timeout: Duration,
 }
 
-/// The lock can be held during disk I/O.
+/// One sender's transfer. The lock can be held during disk I/O.
 type Slot = Arc<Mutex<Option<Transfer>>>;
 
 /// One snapshot from one leader.
@@ -52,6 +55,7 @@ enum Stage {
 /// The result of handling a chunk.
 enum Progress {
     ResumeAt(u64),
+    /// The file is complete, and has this length.
     Installing(u64, InstallResult),
 }
 
@@ -74,10 +78,12 @@ impl IncomingSnapshots {
     where
         F: Future<Output = Result<Bytes, Fault>> + Send + 'static,
     {
-        let (slot, directory) = (self.slot(from), directory.to_owned());
+        let slot = self.slot(from);
+        let directory = directory.to_owned();
+
+        // The chunk is recorded even if the caller is cancelled. An error discards the transfer.
         let current = slot.clone();
-        // The chunk is recorded even if the caller is cancelled.
-        let progress = spawn_blocking(move || {
+        let handling = spawn_blocking(move || {
             let mut current = current.blocking_lock();
             let progress = handle_chunk(&mut current, &chunk, &directory, install);
             if progress.is_err() {
@@ -85,34 +91,53 @@ impl IncomingSnapshots {
             }
             progress
         });
-        let (next_offset, mut result) = match progress.await.map_err(stopped)?? {
+        let progress = handling.await.map_err(stopped)??;
+
+        match progress {
             Progress::ResumeAt(next_offset) => {
-                return Ok(ChunkAnswer { next_offset, response: Bytes::new() });
+                Ok(ChunkAnswer { next_offset, response: Bytes::new() })
             }
-            Progress::Installing(len, result) => (len, result),
-        };
+            Progress::Installing(len, result) => {
+                let response = self.wait_for_install(&slot, result).await?;
+                Ok(ChunkAnswer { next_offset: len, response })
+            }
+        }
+    }
+
+    /// Returns Raft's response, or an empty one if the installation is still running. A failure
+    /// discards the transfer, so that the sender can start again.
+    async fn wait_for_install(
+        &self,
+        slot: &Slot,
+        mut result: InstallResult,
+    ) -> Result<Bytes, Fault> {
         let outcome = match timeout(self.install_wait, result.wait_for(Option::is_some)).await {
             Ok(outcome) => outcome.map_err(stopped)?.clone(),
             Err(_not_yet) => None,
         };
-        if let Some(Err(fault)) = outcome {
-            *slot.lock().await = None;
-            return Err(fault);
+
+        match outcome {
+            None => Ok(Bytes::new()),
+            Some(Ok(response)) => Ok(response),
+            Some(Err(fault)) => {
+                *slot.lock().await = None;
+                Err(fault)
+            }
         }
-        Ok(ChunkAnswer { next_offset, response: outcome.and_then(Result::ok).unwrap_or_default() })
     }
 
     fn slot(&self, from: u64) -> Slot {
         let mut slots = self.slots.lock();
-        let new = || {
+        let slot = slots.entry(from).or_insert_with(|| {
             let slot = Slot::default();
             tokio::spawn(expire_idle(Arc::downgrade(&slot), self.idle_timeout));
             slot
-        };
-        slots.entry(from).or_insert_with(new).clone()
+        });
+        slot.clone()
     }
 }
 
+/// Adds a chunk to the sender's transfer, and starts the installation after the last one.
 fn handle_chunk<F>(
     current: &mut Option<Transfer>,
     chunk: &SnapshotChunk,
@@ -132,24 +157,24 @@ where
             Stage::Partial(receiving)
         }
     };
-    let (stage, progress) = match stage {
-        Stage::Partial(receiving) if receiving.len() != chunk.offset => {
-            let next = receiving.len();
-            (Stage::Partial(receiving), Progress::ResumeAt(next))
-        }
-        Stage::Partial(mut receiving) => {
+
+    let stage = match stage {
+        Stage::Partial(mut receiving) if receiving.len() == chunk.offset => {
             receiving.write_chunk(chunk.offset, &chunk.data)?;
-            let len = receiving.len();
             if chunk.last {
-                let result = spawn_install(receiving, install);
-                (Stage::Complete { len, result: result.clone() }, Progress::Installing(len, result))
+                let len = receiving.len();
+                Stage::Complete { len, result: spawn_install(receiving, install) }
             } else {
-                (Stage::Partial(receiving), Progress::ResumeAt(len))
+                Stage::Partial(receiving)
             }
         }
-        Stage::Complete { len, result } => {
-            (Stage::Complete { len, result: result.clone() }, Progress::Installing(len, result))
-        }
+        // The chunk is a duplicate, follows a gap, or polls for the result of the installation.
+        unchanged => unchanged,
+    };
+
+    let progress = match &stage {
+        Stage::Partial(receiving) => Progress::ResumeAt(receiving.len()),
+        Stage::Complete { len, result } => Progress::Installing(*len, result.clone()),
     };
     *current = Some(Transfer {
         id: chunk.id.clone(),
@@ -160,6 +185,8 @@ where
     Ok(progress)
 }
 
+/// Syncs and validates the file, and then installs it. Storage switches to the new state in one
+/// rename, so a crash leaves either the old state or the new one.
 fn spawn_install<F>(
     receiving: Receiving,
     install: impl FnOnce(SnapshotFile) -> F + Send + 'static,

@@ -18,7 +18,6 @@ use openraft::raft::{
 use super::commits::piggyback;
 use super::peers::{PeerError, Peers, Purpose};
 use super::raft_wire::{self, Message, SnapshotHeader};
-use super::wire::WireError;
 
 /// The base timeout of an append with entries, used instead of the heartbeat interval.
 const APPEND_WAIT: Duration = Duration::from_secs(2);
@@ -71,6 +70,7 @@ pub struct Link {
     peers: Peers,
     target: u64,
     addr: String,
+    /// Which connection carries this client's appends.
     appends: Purpose,
 }
 
@@ -111,12 +111,13 @@ impl Link {
             let timeout = deadline.saturating_duration_since(Instant::now());
             self.exchange(Purpose::Vote, timeout, |client, ctx| call(client, ctx, bytes.clone()))
         };
+
         let reply = match attempt().await {
             // The connection is idle between elections, and may lead to a process that has ended.
             Err(RPCError::Unreachable(_)) => attempt().await?,
             reply => reply?,
         };
-        R::decode(&reply).map_err(|e| wire_error(&e))
+        R::decode(&reply).map_err(network_error)
     }
 
     /// Sends a snapshot file in chunks, each from the offset that the receiver reports. A broken
@@ -125,37 +126,25 @@ impl Link {
         &self,
         vote: Vote,
         snapshot: Snapshot,
-    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let fail = |error: PeerError| -> StreamingError<TypeConfig> {
-            match error {
-                PeerError::Timeout | PeerError::Fault(_) => {
-                    StreamingError::Network(NetworkError::new(&error))
-                }
-                PeerError::Connect(_) | PeerError::Broken(_) => {
-                    StreamingError::Unreachable(Unreachable::new(&error))
-                }
-            }
-        };
-        let read_error = |error: std::io::Error| StreamingError::Network(NetworkError::new(&error));
-        let meta = SnapshotHeader { vote, meta: snapshot.meta.clone() }
-            .encode()
-            .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
+    ) -> Rpc<SnapshotResponse<TypeConfig>> {
+        let header = SnapshotHeader { vote, meta: snapshot.meta.clone() };
+        let meta = header.encode().map_err(network_error)?;
         let file: SnapshotFile = snapshot.snapshot;
         let len = file.len();
         let id = hex::encode(file.digest());
-        let _log_retention =
-            self.peers.track_snapshot(snapshot.meta.last_log_id.map_or(0, |last| last.index));
-        let (mut offset, mut last_progress) = (0u64, Instant::now());
+
+        // The receiver will need the entries after the snapshot, so their purge is deferred.
+        let last_index = snapshot.meta.last_log_id.map_or(0, |last| last.index);
+        let _log_retention = self.peers.track_snapshot(last_index);
+
+        let mut offset = 0u64;
+        let mut last_progress = Instant::now();
         loop {
-            let reading = file.clone();
-            let read =
-                tokio::task::spawn_blocking(move || reading.read_at(offset, CHUNK_BYTES)).await;
-            let data = read
-                .map_err(|e| read_error(std::io::Error::other(e)))?
-                .map_err(|e| read_error(std::io::Error::other(e)))?;
+            let data = read_chunk(file.clone(), offset).await.map_err(network_error)?;
             let last = offset + data.len() as u64 >= len;
             let chunk =
                 SnapshotChunk { id: id.clone(), offset, data, last, meta: meta.clone(), len };
+
             let sent = self.peers.call(
                 (self.target, &self.addr),
                 Purpose::Snapshot,
@@ -163,11 +152,11 @@ impl Link {
                 |client, ctx| async move { client.snapshot_chunk(ctx, chunk).await },
             );
             let reply = match sent.await {
-                Ok(reply) => reply.map_err(|fault| fail(PeerError::Fault(fault)))?,
+                Ok(reply) => reply.map_err(|fault| rpc_error(&PeerError::Fault(fault)))?,
                 // Before the first chunk there is nothing to resume, and waiting for a node that is
                 // down would keep the log from being purged.
                 Err(error) if offset == 0 || last_progress.elapsed() > SNAPSHOT_RETRY_TIMEOUT => {
-                    return Err(fail(error));
+                    return Err(rpc_error(&error));
                 }
                 Err(_broken) => {
                     tokio::time::sleep(SNAPSHOT_RETRY_PAUSE).await;
@@ -175,10 +164,13 @@ impl Link {
                 }
             };
             last_progress = Instant::now();
+
+            // Only Raft's response ends the transfer. The receiver does not sync single chunks:
+            // after a crash, it asks for offset 0 again.
             if !reply.response.is_empty() {
-                return Message::decode(&reply.response)
-                    .map_err(|e| StreamingError::Network(NetworkError::new(&e)));
+                return Message::decode(&reply.response).map_err(network_error);
             }
+
             // At the end of the file, the next iteration sends an empty chunk to poll for the
             // result of the installation.
             offset = reply.next_offset.min(len);
@@ -196,8 +188,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
     ) -> Rpc<AppendResult<TypeConfig>> {
         // Messages are limited by size, not by entry count. Entries that do not fit are sent in the
         // next message.
-        let (bytes, truncated_at) =
-            raft_wire::encode_append(&request).map_err(|e| wire_error(&e))?;
+        let (bytes, truncated_at) = raft_wire::encode_append(&request).map_err(network_error)?;
+
         let timeout = if request.entries.is_empty() {
             option.soft_ttl().max(Duration::from_millis(50))
         } else {
@@ -208,9 +200,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
                 client.append(ctx, bytes).await
             })
             .await?;
+
         let last_sent = truncated_at.or(request.last_log_id());
         raft_wire::decode_append_result(&reply, request.prev_log_id, last_sent)
-            .map_err(|e| wire_error(&e))
+            .map_err(network_error)
     }
 
     fn stream_append<'s, S>(
@@ -234,7 +227,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = raft_wire::encode_vote(&request).map_err(|e| wire_error(&e))?;
+        let bytes = raft_wire::encode_vote(&request).map_err(network_error)?;
         self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.vote(ctx, bytes).await
         })
@@ -246,7 +239,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        let bytes = raft_wire::encode_vote(&request).map_err(|e| wire_error(&e))?;
+        let bytes = raft_wire::encode_vote(&request).map_err(network_error)?;
         self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.pre_vote(ctx, bytes).await
         })
@@ -262,7 +255,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = self.send_snapshot(vote, snapshot) => sent,
+            sent = self.send_snapshot(vote, snapshot) => sent.map_err(StreamingError::from),
         }
     }
 
@@ -271,12 +264,17 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
-        let bytes = request.encode().map_err(|e| wire_error(&e))?;
+        let bytes = request.encode().map_err(network_error)?;
         self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.transfer_leader(ctx, bytes).await
         })
         .await
     }
+}
+
+async fn read_chunk(file: SnapshotFile, offset: u64) -> std::io::Result<Bytes> {
+    let read = tokio::task::spawn_blocking(move || file.read_at(offset, CHUNK_BYTES)).await;
+    read.map_err(std::io::Error::other)?.map_err(std::io::Error::other)
 }
 
 fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
@@ -288,6 +286,6 @@ fn rpc_error(error: &PeerError) -> RPCError<TypeConfig> {
     }
 }
 
-fn wire_error(error: &WireError) -> RPCError<TypeConfig> {
-    RPCError::Network(NetworkError::new(error))
+fn network_error(error: impl std::error::Error + 'static) -> RPCError<TypeConfig> {
+    RPCError::Network(NetworkError::new(&error))
 }
