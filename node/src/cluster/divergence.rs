@@ -121,10 +121,11 @@ impl Divergence {
                 // A leader with a wrong state would report wrong outcomes.
                 self.membership.step_down("the state has diverged").await;
             }
+
             if Instant::now() >= next && self.views.load().state.cluster.is_some() {
                 let is_conclusive = self.compare_histories().await;
-                next =
-                    Instant::now() + if is_conclusive { COMPARE_INTERVAL } else { RETRY_INTERVAL };
+                let interval = if is_conclusive { COMPARE_INTERVAL } else { RETRY_INTERVAL };
+                next = Instant::now() + interval;
             }
         }
     }
@@ -145,13 +146,16 @@ impl Divergence {
         let reached = progress
             .wait_for(|(applied, _)| applied.is_some_and(|applied| applied >= checkpoint.index));
         timeout(CATCH_UP_WAIT, reached).await.ok()?.ok()?;
+
         let own = self.current_checkpoint();
-        // At the same entry, everything must match. If this node has applied later entries, the
-        // requested revision is looked up in the audit log.
+        // At the same entry, everything must match.
         if own.index == checkpoint.index || own.revision <= checkpoint.revision {
             return Some(HistoryDigest { revision: own.revision, head: own.head });
         }
-        let (audit, revision) = (self.audit.clone(), checkpoint.revision);
+
+        // This node has applied later changes, so the hash is looked up in the audit log.
+        let audit = self.audit.clone();
+        let revision = checkpoint.revision;
         let head =
             tokio::task::spawn_blocking(move || audit.head_at(revision)).await.ok()?.ok()??;
         Some(HistoryDigest { revision, head })
@@ -163,23 +167,44 @@ impl Divergence {
         let own = HistoryDigest { revision: checkpoint.revision, head: checkpoint.head };
         let metrics = self.consensus.metrics();
         let membership = metrics.membership_config.membership();
-        let others = membership.nodes().filter(|(id, _)| **id != self.consensus.id).map(
-            |(id, node)| async move {
-                let request = wire::encode(&checkpoint).ok()?;
-                let call = self.consensus.peers.call(
-                    (*id, &node.peer),
-                    Purpose::History,
-                    REPLY_WAIT,
-                    |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), request).await },
-                );
-                let digest: Option<HistoryDigest> = wire::decode(&call.await.ok()?.ok()?).ok()?;
-                Some((*id, digest?))
-            },
-        );
+
+        let mut requests = Vec::new();
+        for (&id, node) in membership.nodes().filter(|(id, _)| **id != self.consensus.id) {
+            requests.push(async move {
+                let digest = self.ask_digest(id, &node.peer, checkpoint).await?;
+                Some((id, digest))
+            });
+        }
         let replies: BTreeMap<u64, HistoryDigest> =
-            join_all(others).await.into_iter().flatten().collect();
+            join_all(requests).await.into_iter().flatten().collect();
+
         let voters: BTreeSet<u64> = membership.voter_ids().collect();
-        match evaluate((self.consensus.id, own), &voters, &replies) {
+        let verdict = evaluate((self.consensus.id, own), &voters, &replies);
+        self.record_verdict(verdict, own).await;
+        replies.len() > voters.len() / 2
+    }
+
+    /// Asks a peer for its history at a checkpoint. Returns `None` if the peer does not provide it.
+    async fn ask_digest(
+        &self,
+        id: u64,
+        address: &str,
+        checkpoint: Checkpoint,
+    ) -> Option<HistoryDigest> {
+        let request = wire::encode(&checkpoint).ok()?;
+        let call = self.consensus.peers.call(
+            (id, address),
+            Purpose::History,
+            REPLY_WAIT,
+            |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), request).await },
+        );
+        let reply = call.await.ok()?.ok()?;
+        wire::decode::<Option<HistoryDigest>>(&reply).ok()?
+    }
+
+    /// Raises or clears the alarms. `own` is the history that was compared.
+    async fn record_verdict(&self, verdict: Verdict, own: HistoryDigest) {
+        match verdict {
             Verdict::Same => {
                 self.set_corruption(None).await;
                 self.disagreement.store(None);
@@ -208,12 +233,15 @@ impl Divergence {
                 self.set_corruption(Some(message)).await;
             }
         }
-        replies.len() > voters.len() / 2
     }
 
-    /// Records why this node's state is corrupt, or that it is not, in memory and on disk.
+    /// Records why this node's state is corrupt, or that it is not.
+    ///
+    /// The verdict takes effect at once, and is then synced, so that a restart does not clear it. A
+    /// node that crashes in between starts with the previous verdict, until its next comparison.
     async fn set_corruption(&self, reason: Option<String>) {
         self.corruption.store(reason.as_deref().map(alarm));
+
         let peers = self.consensus.peers.clone();
         let writing =
             tokio::task::spawn_blocking(move || peers.folders().set_wrong(reason.as_deref()));
@@ -223,27 +251,33 @@ impl Divergence {
     }
 }
 
+/// Compares this node's history with the replies. Learners can differ, but only voters count
+/// towards a quorum.
 fn evaluate(
     (own_id, own): (u64, HistoryDigest),
     voters: &BTreeSet<u64>,
     replies: &BTreeMap<u64, HistoryDigest>,
 ) -> Verdict {
-    let mut others: BTreeMap<HistoryDigest, usize> = BTreeMap::new();
-    for (_, theirs) in replies.iter().filter(|(id, theirs)| voters.contains(id) && **theirs != own)
-    {
-        *others.entry(*theirs).or_default() += 1;
+    let quorum = voters.len() / 2 + 1;
+
+    let mut differing = Vec::new();
+    let mut votes: BTreeMap<HistoryDigest, usize> = BTreeMap::new();
+    for (id, digest) in replies.iter().filter(|(_, digest)| **digest != own) {
+        differing.push(*id);
+        if voters.contains(id) {
+            *votes.entry(*digest).or_default() += 1;
+        }
     }
-    if others.values().any(|agree| *agree > voters.len() / 2) {
+
+    if votes.values().any(|count| *count >= quorum) {
         return Verdict::Outvoted;
     }
-    let differ: Vec<u64> =
-        replies.iter().filter(|(_, theirs)| **theirs != own).map(|(id, _)| *id).collect();
-    let agree = voters.iter().filter(|id| **id == own_id || replies.contains_key(id)).count();
-    match differ.is_empty() {
-        false => Verdict::Differ(differ),
-        true if agree > voters.len() / 2 => Verdict::Same,
-        true => Verdict::Inconclusive,
+    if !differing.is_empty() {
+        return Verdict::Differ(differing);
     }
+
+    let agreeing = voters.iter().filter(|id| **id == own_id || replies.contains_key(id)).count();
+    if agreeing >= quorum { Verdict::Same } else { Verdict::Inconclusive }
 }
 
 /// The alarm for a divergence, given the reason that the data directory records.

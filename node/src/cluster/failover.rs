@@ -60,7 +60,7 @@ impl Failover {
 
     /// Watches the leader's heartbeats, and tries to replace it when they stop. Never returns.
     pub async fn run(&self) {
-        // This is longer than `lost_leader` requires, so that the others agree at the first request.
+        // This exceeds what `lost_leader` requires, so that the others agree at the first request.
         let silence_min = 2 * self.heartbeat;
         loop {
             let pause = match self.silence() {

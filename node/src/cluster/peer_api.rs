@@ -58,6 +58,17 @@ impl PeerApi {
             clones: Clones::default(),
         }
     }
+
+    fn ensure_not_known_clone(&self, node: u64, hello: &ClientHello) -> Result<(), Refusal> {
+        if self.clones.lock().get(&node) != Some(&hello.folder) {
+            return Ok(());
+        }
+        let message = format!(
+            "node {node} is already running, and this process runs on a copy of its disk: stop it \
+             and delete the copy. A new node needs an empty data directory and an unused node ID"
+        );
+        Err(Refusal::new(RefusalCode::FORGOT, message))
+    }
 }
 
 impl Handler<PeerIdentity> for PeerApi {
@@ -80,27 +91,23 @@ impl Handler<PeerIdentity> for PeerApi {
             // The caller has no data that could conflict, and only reads.
             return Ok(VersionRange::SUPPORTED);
         }
-        let (own, peers) = (incarnation(&self.cluster.views.load()), &self.cluster.consensus.peers);
+
+        let own = incarnation(&self.cluster.views.load());
+        let peers = &self.cluster.consensus.peers;
         ensure_same_incarnation(own, who.node, hello.incarnation)?;
         let supports =
             peers.admission().check(peers.versions(), who.node, hello.rules, hello.versions)?;
-        if self.clones.lock().get(&who.node) == Some(&hello.folder) {
-            let message = format!(
-                "node {} is already running, and this process runs on a copy of its disk: stop it \
-                 and delete the copy. A new node needs an empty data directory and an unused node \
-                 ID",
-                who.node
-            );
-            return Err(Refusal::new(RefusalCode::FORGOT, message));
-        }
-        let folders = peers.folders();
+        self.ensure_not_known_clone(who.node, hello)?;
+
         // `serve` verifies that a restarted node is not a clone. Without a leader that is skipped,
         // because the node's vote may be needed immediately.
+        let folders = peers.folders();
         if folders.has_started_again(who.node, &hello.folder, own)
             && self.cluster.consensus.leader().is_some()
         {
             return Ok(supports);
         }
+
         folders
             .meet(who.node, &hello.folder, (own, hello.incarnation))
             .map_err(|reason| Refusal::new(RefusalCode::FORGOT, reason))?;
@@ -116,22 +123,29 @@ impl Handler<PeerIdentity> for PeerApi {
             let node = RunningNode(self.cluster.clone());
             return Box::pin(async move { connection.run(Discovery::serve(node)).await });
         }
+
         let peer = PeerConnection {
             cluster: self.cluster.clone(),
             service: self.service.clone(),
             from: connection.who.node,
             incoming_snapshots: self.incoming_snapshots.clone(),
         };
-        let (hello, from, clones) =
-            (connection.hello.clone(), connection.from.clone(), self.clones.clone());
+        let hello = connection.hello.clone();
+        let from = connection.from.clone();
+        let clones = self.clones.clone();
+
         Box::pin(async move {
-            if peer.verify_not_clone(&hello, &from, &clones).await {
-                peer.cluster.consensus.peers.flush_directories().await;
-                let views = peer.cluster.views.clone();
-                tokio::select! {
-                    () = connection.run(Peer::serve(peer)) => {}
-                    () = versions::raised_beyond(&views, supports) => {}
-                }
+            if !peer.verify_not_clone(&hello, &from, &clones).await {
+                return;
+            }
+
+            // The peer's data directory is recorded before any of its Raft messages is handled.
+            peer.cluster.consensus.peers.flush_directories().await;
+
+            let views = peer.cluster.views.clone();
+            tokio::select! {
+                () = connection.run(Peer::serve(peer)) => {}
+                () = versions::raised_beyond(&views, supports) => {}
             }
         })
     }
@@ -152,6 +166,7 @@ fn ensure_same_incarnation(ours: u64, node: u64, theirs: u64) -> Result<(), Refu
     Err(Refusal::new(RefusalCode::CLUSTER, message))
 }
 
+/// Serves the requests of one admitted peer.
 #[derive(Clone)]
 struct PeerConnection {
     cluster: Arc<Cluster>,
@@ -162,32 +177,41 @@ struct PeerConnection {
 
 impl PeerConnection {
     /// Returns whether the peer is the known node rather than a clone. A clone looks like a
-    /// restart, after which the real node would be rejected as an outdated copy. The two can be
-    /// told apart because the real node still responds at its address.
+    /// restart, after which the real node would be rejected as an outdated copy.
     async fn verify_not_clone(&self, hello: &ClientHello, from: &str, clones: &Clones) -> bool {
-        let (consensus, own) = (&self.cluster.consensus, incarnation(&self.cluster.views.load()));
-        let folders = consensus.peers.folders();
-        let has_restarted = || folders.has_started_again(self.from, &hello.folder, own);
-        if has_restarted() {
-            let metrics = consensus.metrics();
-            if let Some(known) = metrics.membership_config.membership().get_node(&self.from)
-                && let Some(directory) =
-                    consensus.peers.probe_directory((self.from, &known.peer), PROBE_WAIT).await
-                && *directory != *hello.folder
-                // Otherwise the node has restarted again in the meantime.
-                && has_restarted()
-            {
-                error!(
-                    node = self.from,
-                    at = known.peer,
-                    copy = from,
-                    "refused a duplicate node running on a copied disk: stop the copy"
-                );
-                clones.lock().insert(self.from, hello.folder.clone());
-                return false;
-            }
+        let own = incarnation(&self.cluster.views.load());
+        if let Some(original) = self.find_original(hello, own).await {
+            error!(
+                node = self.from,
+                at = original,
+                copy = from,
+                "refused a duplicate node running on a copied disk: stop the copy"
+            );
+            clones.lock().insert(self.from, hello.folder.clone());
+            return false;
         }
+
+        let folders = self.cluster.consensus.peers.folders();
         folders.meet(self.from, &hello.folder, (own, hello.incarnation)).is_ok()
+    }
+
+    /// If the peer claims to have restarted, but another process of that node still responds at its
+    /// address, returns that address. `own` is this node's incarnation.
+    async fn find_original(&self, hello: &ClientHello, own: u64) -> Option<String> {
+        let consensus = &self.cluster.consensus;
+        let folders = consensus.peers.folders();
+        if !folders.has_started_again(self.from, &hello.folder, own) {
+            return None;
+        }
+
+        let address = consensus.member(self.from)?.peer;
+        let probe = consensus.peers.probe_directory((self.from, address.as_str()), PROBE_WAIT);
+        let directory = probe.await?;
+
+        // The claim is checked again, because the node may have restarted once more meanwhile.
+        let is_clone =
+            *directory != *hello.folder && folders.has_started_again(self.from, &hello.folder, own);
+        is_clone.then_some(address)
     }
 
     /// Rejects a non-member, which may no longer make requests on behalf of clients.
@@ -215,6 +239,7 @@ impl PeerConnection {
         let deadline = Instant::now() + Duration::from_millis(change.within_ms).min(DEADLINE_MAX);
         let id = change.id.unwrap_or_else(|| new_request_id(self.cluster.clock.now()));
         let operation = Operation { id, credential, request: change.request };
+
         // A separate task lets the change continue if the forwarding node disconnects.
         let cluster = self.cluster.clone();
         let task = tokio::spawn(async move {
@@ -227,9 +252,8 @@ impl PeerConnection {
                 }
             }
         });
-        let reply =
-            task.await.map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))?;
-        wire::encode(&reply).map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))
+        let reply = task.await.map_err(outcome_unknown)?;
+        wire::encode(&reply).map_err(outcome_unknown)
     }
 }
 
@@ -237,6 +261,7 @@ impl Peer for PeerConnection {
     async fn append(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
         let request = raft_wire::decode_append(&request).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
+
         let reply =
             appends::receive(&self.cluster.consensus.raft, request).await.map_err(stopped)?;
         if !matches!(reply, Err(AppendError::HigherVote(_))) {
@@ -250,6 +275,8 @@ impl Peer for PeerConnection {
         let own_vote = raft.with_raft_state(|state| *state.vote_ref()).await.map_err(stopped)?;
         let request = raft_wire::decode_vote(&request, Some(own_vote)).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
+
+        // Raft syncs a vote before granting it, so a restarted node still honours the vote.
         let reply = raft.vote(request).await.map_err(stopped)?;
         reply.encode().map_err(malformed)
     }
@@ -268,12 +295,14 @@ impl Peer for PeerConnection {
     ) -> Result<ChunkAnswer, PeerFault> {
         let SnapshotHeader { vote, meta } = Message::decode(&chunk.meta).map_err(malformed)?;
         self.validate_sender(&vote)?;
+
         let raft = self.cluster.consensus.raft.clone();
         let install = move |snapshot| async move {
             let installed = raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
             let reply = installed.map_err(|fatal| Fault::new(FaultKind::Stopped, "raft", fatal))?;
             reply.encode().map_err(|error| Fault::new(FaultKind::Misuse, "raft", error))
         };
+
         self.incoming_snapshots
             .receive(self.from, self.cluster.storage.snapshot_folder(), chunk, install)
             .await
@@ -299,12 +328,12 @@ impl Peer for PeerConnection {
         self.ensure_member()?;
         let credential: CredentialId = request.credential.parse().map_err(malformed)?;
         let submit = wire::decode(&request.request).map_err(malformed)?;
+
         // A separate task lets the write continue if the forwarding node disconnects.
         let service = self.service.clone();
         let task = tokio::spawn(async move { service.submit_forwarded(credential, submit).await });
-        let reply =
-            task.await.map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))?;
-        wire::encode(&reply).map_err(|e| PeerFault::new(PeerFaultCode::UNKNOWN, e.to_string()))
+        let reply = task.await.map_err(outcome_unknown)?;
+        wire::encode(&reply).map_err(outcome_unknown)
     }
 
     async fn read_index(self, _: Context) -> Result<ReadIndex, PeerFault> {
@@ -347,14 +376,14 @@ impl Peer for PeerConnection {
                 Ok(Bytes::new())
             }
             super::audit_transfer::FLOOR_TOPIC => {
-                let floor = self.cluster.audit_transfer.floor().await.map_err(failed)?;
+                let floor = self.cluster.audit_transfer.floor().await.map_err(stopped)?;
                 wire::encode(&floor).map_err(malformed)
             }
             super::audit_transfer::CHUNK_TOPIC => {
                 self.ensure_member()?;
                 let request = wire::decode(&request).map_err(malformed)?;
                 let chunk =
-                    self.cluster.audit_transfer.read_chunk(request).await.map_err(failed)?;
+                    self.cluster.audit_transfer.read_chunk(request).await.map_err(stopped)?;
                 wire::encode(&chunk).map_err(malformed)
             }
             failover::TOPIC => {
@@ -387,6 +416,7 @@ fn stopped(error: impl ToString) -> PeerFault {
     PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
 }
 
-fn failed(error: crate::error::BoxError) -> PeerFault {
-    PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
+/// The fault for a change that may have been proposed.
+fn outcome_unknown(error: impl ToString) -> PeerFault {
+    PeerFault::new(PeerFaultCode::UNKNOWN, error.to_string())
 }

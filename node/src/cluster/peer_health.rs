@@ -26,16 +26,18 @@ pub struct PeerHealth {
 
 /// Probes all other members concurrently.
 pub(super) async fn probe_all(cluster: &Cluster) -> Vec<PeerHealth> {
-    let (consensus, metrics) = (&cluster.consensus, cluster.consensus.metrics());
+    let consensus = &cluster.consensus;
+    let metrics = consensus.metrics();
     let membership = metrics.membership_config.membership();
     let lags = cluster.membership.state().map(|(state, _)| state.lag).unwrap_or_default();
+
     let mut probes = Vec::new();
     for (&id, node) in membership.nodes().filter(|(id, _)| **id != consensus.id) {
-        let (is_voter, lag) =
-            (membership.voter_ids().any(|voter| voter == id), lags.get(&id).copied());
+        let is_voter = membership.voter_ids().any(|voter| voter == id);
+        let lag = lags.get(&id).copied();
         probes.push(async move {
             let probe = || responds(&consensus.peers, id, &node.peer);
-            // The first request to a restarted node finds the connection to its old process.
+            // The first request to a restarted node uses the connection to its old process.
             let attempts = async { probe().await || probe().await };
             let is_reachable = timeout(PROBE_WAIT, attempts).await.unwrap_or(false);
             PeerHealth { id, is_voter, is_reachable, lag }

@@ -13,7 +13,7 @@ use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::VersionRange;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::compatibility::PeerVersions;
-use bailiwick_rpc::connect::{ConnectError, connect_to_peer};
+use bailiwick_rpc::connect::{ConnectError, Connected, connect_to_peer};
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient, PeerFault};
 use bailiwick_rpc::pool::{Dialled, Link, Slot};
@@ -121,6 +121,27 @@ impl Link for PeerLink {
 }
 
 impl PeerLink {
+    /// Starts the task that drives a new connection. The task must not hold the client, because the
+    /// connection closes when the last clone of the client is dropped.
+    fn start(connected: Connected, node: u64, addr: &str, supports: VersionRange) -> Self {
+        let directory: Arc<str> = Arc::from(connected.hello.folder.as_str());
+        let rpc = PeerClient::new(connected.client_config(), connected.transport());
+        let link = Self { client: rpc.client, timeouts: Arc::default(), directory, supports };
+
+        let addr = addr.to_owned();
+        let timeouts = link.timeouts.clone();
+        tokio::spawn(async move {
+            let result = rpc.dispatch.await;
+            // Makes the next call reconnect. A request on this connection would certainly be lost,
+            // but its sender could not know that.
+            timeouts.store(TIMEOUTS_MAX, Ordering::Relaxed);
+            if let Err(error) = result {
+                debug!(node, addr, %error, "connection lost");
+            }
+        });
+        link
+    }
+
     fn record_reply(&self) {
         // A discarded connection stays discarded.
         if self.is_alive() {
@@ -238,10 +259,14 @@ impl Peers {
 
     /// Persists the record of the peers' data directories on a blocking thread. A slow or failed
     /// disk does not prevent connections: the record stays in memory.
+    ///
+    /// Once the record is synced, this node recognises a peer that has lost data even after its own
+    /// restart. After a crash before that, it knows only what it had recorded earlier.
     pub async fn flush_directories(&self) {
         if !self.folders().needs_flush() {
             return;
         }
+
         let peers = self.clone();
         let flushing = tokio::task::spawn_blocking(move || peers.folders().flush());
         if let Ok(Ok(Err(fault))) = tokio::time::timeout(FLUSH_WAIT, flushing).await {
@@ -268,7 +293,8 @@ impl Peers {
     async fn link(&self, node: u64, addr: &str, purpose: Purpose) -> Dialled<PeerLink> {
         let slot = self.slot(node, addr, purpose);
         let connecting = slot.get(|| {
-            let (peers, addr) = (self.clone(), addr.to_owned());
+            let peers = self.clone();
+            let addr = addr.to_owned();
             let dialling = self
                 .0
                 .runtime
@@ -319,19 +345,11 @@ impl Peers {
                 return Err(PeerError::Connect(Arc::new(unreachable(addr.to_owned(), source))));
             }
         };
-        let versions = self.versions();
-        if versions.current > Some(link.supports.max) {
-            // The version was raised after the connection was opened.
-            link.discard();
-            let theirs = PeerVersions { supports: link.supports, current: None };
-            self.admission().check(versions, node, RULES, Some(theirs)).map_err(|refusal| {
-                PeerError::Connect(ConnectError::Refused { addr: addr.to_owned(), refusal }.into())
-            })?;
-        }
+        self.ensure_compatible(&link, node, addr)?;
+
         let remaining = deadline.saturating_duration_since(tokio::time::Instant::now());
-        match tokio::time::timeout(remaining, call(link.client.clone(), context_within(remaining)))
-            .await
-        {
+        let calling = call(link.client.clone(), context_within(remaining));
+        match tokio::time::timeout(remaining, calling).await {
             Ok(Ok(reply)) => {
                 link.record_reply();
                 Ok(reply)
@@ -349,6 +367,20 @@ impl Peers {
         }
     }
 
+    /// Discards a connection, and fails, if the cluster version has been raised beyond what the
+    /// peer supported when the connection was opened.
+    fn ensure_compatible(&self, link: &PeerLink, node: u64, addr: &str) -> Result<(), PeerError> {
+        let versions = self.versions();
+        if versions.current > Some(link.supports.max) {
+            link.discard();
+            let theirs = PeerVersions { supports: link.supports, current: None };
+            self.admission().check(versions, node, RULES, Some(theirs)).map_err(|refusal| {
+                PeerError::Connect(ConnectError::Refused { addr: addr.to_owned(), refusal }.into())
+            })?;
+        }
+        Ok(())
+    }
+
     /// The data directory identity of the process that now responds at a node's address, or `None`
     /// if none responds in time. Opens a dedicated connection.
     pub async fn probe_directory(
@@ -363,18 +395,18 @@ impl Peers {
     /// Connects to `addr` and, if it differs, to the configured address concurrently. Only
     /// the requested node is accepted at either.
     async fn dial(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
-        match self.0.configured.get(&node).filter(|other| *other != addr) {
-            None => self.dial_at(node, addr).await,
-            Some(other) => {
-                Ok(select_ok([self.dial_at(node, addr).boxed(), self.dial_at(node, other).boxed()])
-                    .await?
-                    .0)
-            }
-        }
+        let Some(configured) = self.0.configured.get(&node).filter(|other| *other != addr) else {
+            return self.dial_at(node, addr).await;
+        };
+
+        let attempts = [self.dial_at(node, addr).boxed(), self.dial_at(node, configured).boxed()];
+        let (link, _slower) = select_ok(attempts).await?;
+        Ok(link)
     }
 
+    /// Connects to one address, and verifies the peer's versions and data directory.
     async fn dial_at(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
-        let Inner { net, tls, folders, views, admission, outdated, .. } = &*self.0;
+        let Inner { net, tls, folders, views, admission, .. } = &*self.0;
         let versions = self.versions();
         let hello =
             ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION")))
@@ -382,23 +414,17 @@ impl Peers {
                 .of_incarnation(incarnation(&views.load()))
                 .with_versions(versions);
         let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
+
         let connected = match connect_to_peer(&**net, addr, tls.peers(), Some(node), &hello).await {
-            Err(ConnectError::Refused { mut refusal, .. }) => {
-                if refusal.code == RefusalCode::FORGOT {
-                    outdated.send_replace(Some(refusal.message.clone()));
-                } else if refusal.code == RefusalCode::RULES && hello.rules != RULES {
-                    // Release 4a0de200 advises stopping all nodes, which does not help.
-                    refusal = admission.check(versions, node, RULES, None).err().unwrap_or(refusal);
-                } else if refusal.code.is_incompatibility() {
-                    admission.record_refusal(node, &refusal);
-                }
-                return Err(refused(refusal));
+            Err(ConnectError::Refused { refusal, .. }) => {
+                return Err(refused(self.handle_refusal(node, &hello, versions, refusal)));
             }
             connected => connected?,
         };
         let theirs = &connected.hello;
         let supports =
             admission.check(versions, node, theirs.rules, theirs.versions).map_err(refused)?;
+
         // The peer has compared the incarnations, unless this node has no state yet. In that case
         // nothing is recorded, since the state that it later gets may be another cluster's.
         let own = incarnation(&views.load());
@@ -408,25 +434,32 @@ impl Peers {
                 .map_err(|reason| refused(Refusal::new(RefusalCode::FORGOT, reason)))?;
             self.flush_directories().await;
         }
-        let directory: Arc<str> = Arc::from(connected.hello.folder.as_str());
-        let rpc = PeerClient::new(connected.client_config(), connected.transport());
-        let link = PeerLink { client: rpc.client, timeouts: Arc::default(), directory, supports };
-        // The task must not hold the client: the connection closes when the last one is dropped.
-        let (addr, timeouts) = (addr.to_owned(), link.timeouts.clone());
-        tokio::spawn(async move {
-            let result = rpc.dispatch.await;
-            // Makes the next call reconnect. A request on this connection would certainly be lost,
-            // but its sender could not know that.
-            timeouts.store(TIMEOUTS_MAX, Ordering::Relaxed);
-            if let Err(error) = result {
-                debug!(node, addr, %error, "connection lost");
-            }
-        });
-        Ok(link)
+
+        Ok(PeerLink::start(connected, node, addr, supports))
+    }
+
+    /// Records that a peer has refused this node, and returns the refusal to report.
+    fn handle_refusal(
+        &self,
+        node: u64,
+        hello: &ClientHello,
+        versions: PeerVersions,
+        refusal: Refusal,
+    ) -> Refusal {
+        if refusal.code == RefusalCode::FORGOT {
+            // This makes the node exit: see `Cluster::failed`.
+            self.0.outdated.send_replace(Some(refusal.message.clone()));
+        } else if refusal.code == RefusalCode::RULES && hello.rules != RULES {
+            // Release 4a0de200 advises stopping all nodes, which does not help.
+            return self.admission().check(versions, node, RULES, None).err().unwrap_or(refusal);
+        } else if refusal.code.is_incompatibility() {
+            self.admission().record_refusal(node, &refusal);
+        }
+        refusal
     }
 }
 
-/// The incarnation of the cluster that a state is of; 0 before its first entry.
+/// The incarnation of the cluster that a state belongs to, or 0 before its first entry.
 pub fn incarnation(view: &View) -> u64 {
     view.state.cluster.as_ref().map_or(0, |cluster| cluster.incarnation)
 }

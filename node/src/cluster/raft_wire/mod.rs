@@ -47,8 +47,10 @@ pub struct SnapshotHeader {
 pub fn encode_append(
     request: &AppendEntriesRequest<TypeConfig>,
 ) -> Result<(Bytes, Option<LogId>), WireError> {
-    let (mut entries, mut size, mut last, mut truncated_at) =
-        (Vec::with_capacity(request.entries.len()), 0usize, None, None);
+    let mut entries = Vec::with_capacity(request.entries.len());
+    let mut size = 0usize;
+    let mut last = None;
+    let mut truncated_at = None;
     for entry in &request.entries {
         let bytes = encode_entry(entry);
         if !entries.is_empty() && size + bytes.len() > APPEND_BYTES_MAX {
@@ -59,6 +61,7 @@ pub fn encode_append(
         last = Some(entry.log_id);
         entries.push(bytes);
     }
+
     let append = format::Append {
         vote: request.vote.into(),
         prev: request.prev_log_id.map(Into::into),
@@ -215,6 +218,7 @@ impl Message for SnapshotHeader {
                 nodes: nodes.collect(),
             },
         };
+
         let meta = format::SnapshotMeta {
             last_log_id: last_log_id.map(Into::into),
             last_membership,
@@ -232,6 +236,7 @@ impl Message for SnapshotHeader {
             .map(|(id, format::Node { peer, client })| (id, PeerNode { peer, client }))
             .collect();
         let membership = Membership::new(membership.configs, nodes).map_err(WireError::new)?;
+
         let meta = SnapshotMeta {
             last_log_id: meta.last_log_id.map(Into::into),
             last_membership: StoredMembership::new(log_id.map(Into::into), membership),
