@@ -152,7 +152,6 @@ pub struct Write<'a> {
 pub enum WriteResult {
     /// The command with this name was committed or rejected.
     Done { command: &'static str, outcome: Outcome },
-
     /// This node is not the leader. Nothing was changed.
     NotLeader,
     /// The entry may have been appended, and may still be applied.
@@ -247,8 +246,10 @@ impl ClusterApi for Cluster {
 
     fn counters(&self) -> Counters {
         let (log_syncs, log_sync_us) = self.storage.log_syncs();
-        let (tls, now) = (self.consensus.peers.tls(), SystemTime::now());
+        let tls = self.consensus.peers.tls();
+        let now = SystemTime::now();
         let expiries = tls.authority_expiry().into_iter().chain([tls.expiry()]);
+
         Counters {
             has_leader: status::has_leader(self),
             leader_changes: self.consensus.leader_changes(),

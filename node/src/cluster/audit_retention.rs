@@ -28,13 +28,16 @@ pub struct AuditExtent {
     pub oldest: (Revision, Tick),
 }
 
-/// Never returns.
+/// Measures and prunes the audit log periodically. Never returns.
 pub async fn run(cluster: &Cluster) {
-    let (mut ticks, mut has_failed) = (ticker(POLL_INTERVAL), false);
+    let mut ticks = ticker(POLL_INTERVAL);
+    let mut has_failed = false;
     loop {
         ticks.tick().await;
         let result = poll(cluster).await;
-        if let (Err(error), false) = (&result, has_failed) {
+        if let Err(error) = &result
+            && !has_failed
+        {
             warn!(%error, "cannot measure or prune the audit log");
         }
         has_failed = result.is_err();
@@ -45,18 +48,31 @@ async fn poll(cluster: &Cluster) -> Result<(), BoxError> {
     let audit = cluster.audit_transfer.audit.clone();
     let extent = tokio::task::spawn_blocking(move || measure(&audit)).await??;
     *cluster.audit_extent.lock() = extent;
+
+    prune_if_due(cluster, extent).await
+}
+
+/// As the leader, proposes a new floor for the audit log if its oldest entries have expired.
+async fn prune_if_due(cluster: &Cluster, extent: AuditExtent) -> Result<(), BoxError> {
     let view = cluster.views.load();
     if !cluster.consensus.is_leader() || view.state.retention().days.is_none() {
         return Ok(());
     }
-    let Some(now) = cluster.clock.timestamp().await else { return Ok(()) };
+
     // Each pruning is an entry itself, so the expired entries of a day are deleted together.
-    let is_due = |cutoff: &Tick| extent.oldest.1.0.saturating_add(DAY_MS) < cutoff.0;
-    let Some(cutoff) = view.state.retention().cutoff(now).filter(is_due) else { return Ok(()) };
-    let (audit, revisions) =
-        (cluster.audit_transfer.audit.clone(), (extent.oldest.0, view.revision));
+    let Some(now) = cluster.clock.timestamp().await else { return Ok(()) };
+    let Some(cutoff) = view.state.retention().cutoff(now) else { return Ok(()) };
+    let (oldest_revision, oldest_time) = extent.oldest;
+    if oldest_time.0.saturating_add(DAY_MS) >= cutoff.0 {
+        return Ok(());
+    }
+
+    let audit = cluster.audit_transfer.audit.clone();
+    let revisions = (oldest_revision, view.revision);
     let find = tokio::task::spawn_blocking(move || last_before(&audit, revisions, cutoff));
     let Some((floor, newest)) = find.await?? else { return Ok(()) };
+
+    // A node deletes entries only once its state on disk includes this change.
     let command = Mutation::PruneAudit { floor, newest }.into_command();
     match cluster.consensus.propose_internal(command, Actor::System, None, now, PRUNE_WAIT).await {
         Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => {
@@ -78,23 +94,27 @@ fn measure(audit: &AuditReader) -> Result<AuditExtent, Fault> {
     Ok(AuditExtent { bytes: audit.size()?, oldest: oldest.unwrap_or_default() })
 }
 
-/// Finds the last of some entries that is older than `cutoff`, as the first one is. Returns the
-/// floor above it, and its time.
+/// Searches a range of revisions for the last entry that is older than `cutoff`. The first entry
+/// must be older. Returns the floor just above the entry found, and that entry's time.
 fn last_before(
     audit: &AuditReader,
     (Revision(mut low), Revision(mut high)): (Revision, Revision),
     cutoff: Tick,
 ) -> Result<Option<(Floor, Tick)>, Fault> {
-    let time_of = |revision| Ok(audit.rows(Revision(revision), 1)?.pop().map(|row| row.at));
     while low < high {
         let middle = low + (high - low).div_ceil(2);
-        if time_of(middle)?.is_some_and(|at| at < cutoff) {
+        if time_of(audit, Revision(middle))?.is_some_and(|at| at < cutoff) {
             low = middle;
         } else {
             high = middle - 1;
         }
     }
+
     let floor =
         audit.head_at(Revision(low))?.map(|head| Floor { revision: Revision(low + 1), head });
-    Ok(floor.zip(time_of(low)?))
+    Ok(floor.zip(time_of(audit, Revision(low))?))
+}
+
+fn time_of(audit: &AuditReader, revision: Revision) -> Result<Option<Tick>, Fault> {
+    Ok(audit.rows(revision, 1)?.pop().map(|row| row.at))
 }

@@ -27,22 +27,11 @@ pub async fn reload(tls: Arc<NodeTls>, mut hangup: BoxStream<'static, ()>) {
             _ = ticks.tick() => false,
             _ = hangup.next() => true,
         };
-        let (previous_error, reading) = (tls.fault(), tls.clone());
-        match tokio::task::spawn_blocking(move || reading.renew()).await {
-            Ok(Ok(true)) => {
-                info!(until = tls.expiry().day(), "certificate reloaded");
-                reminded = None;
-            }
-            Ok(Ok(false)) if is_signalled => {
-                info!(until = tls.expiry().day(), "certificate unchanged")
-            }
-            Ok(Ok(false)) => {}
-            Ok(Err(_)) if !is_signalled && previous_error == tls.fault() => {}
-            Ok(Err(reason)) => {
-                error!(error = %reason, "cannot load the new certificate, keeping the old one")
-            }
-            Err(error) => error!(%error, "certificate reload task failed"),
+
+        if reload_once(&tls, is_signalled).await {
+            reminded = None;
         }
+
         if reminded.is_none_or(|at| at.elapsed() >= REMINDER_INTERVAL) {
             for warning in expiry_warnings(&tls, SystemTime::now()) {
                 warn!("{warning}");
@@ -50,6 +39,29 @@ pub async fn reload(tls: Arc<NodeTls>, mut hangup: BoxStream<'static, ()>) {
             }
         }
     }
+}
+
+/// Returns whether a new certificate was loaded. Unless an operator has sent the signal, an
+/// unchanged certificate or a repeated error is not logged.
+async fn reload_once(tls: &Arc<NodeTls>, is_signalled: bool) -> bool {
+    let previous_error = tls.fault();
+    let reading = tls.clone();
+    match tokio::task::spawn_blocking(move || reading.renew()).await {
+        Ok(Ok(true)) => {
+            info!(until = tls.expiry().day(), "certificate reloaded");
+            return true;
+        }
+        Ok(Ok(false)) if is_signalled => {
+            info!(until = tls.expiry().day(), "certificate unchanged")
+        }
+        Ok(Ok(false)) => {}
+        Ok(Err(_)) if !is_signalled && previous_error == tls.fault() => {}
+        Ok(Err(reason)) => {
+            error!(error = %reason, "cannot load the new certificate, keeping the old one")
+        }
+        Err(error) => error!(%error, "certificate reload task failed"),
+    }
+    false
 }
 
 /// The alarms for the node's certificate and its CA.
@@ -69,6 +81,7 @@ fn expiry_warnings(tls: &NodeTls, now: SystemTime) -> impl Iterator<Item = Strin
     } else {
         format!("--node {}", tls.peers().node())
     };
+
     let own = soon(tls.expiry()).map(|notice| {
         format!(
             "the certificate {notice}: renew it with `bailiwick-node certs --dir DIR --renew \

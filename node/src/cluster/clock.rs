@@ -45,22 +45,26 @@ const AHEAD_ALARM_MS: u64 = 60_000;
 /// disagree, either may be wrong. Time does not go backwards, so the result is then the earliest
 /// candidate that is not before `last`, the last timestamp, which may have been slightly ahead.
 fn majority_time(voters: &[BTreeSet<u64>], clocks: &[(u64, Tick)], last: Tick) -> Option<Tick> {
-    let by_majority = |set: &BTreeSet<u64>| {
-        let mut reported: Vec<Tick> =
-            clocks.iter().filter(|(id, _)| set.contains(id)).map(|(_, clock)| *clock).collect();
-        reported.sort_unstable_by(|a, b| b.cmp(a));
-        let earliest = set.len() / 2;
-        // The position of the later median if all missing clocks were ahead of the others.
-        let latest = ((set.len() - 1) / 2).saturating_sub(set.len() - reported.len());
-        let candidates = reported.get(latest..=earliest)?;
-        candidates
-            .iter()
-            .rev()
-            .find(|clock| clock.0.saturating_add(2 * SKEW_MAX_MS) >= last.0)
-            .or(candidates.last())
-            .copied()
-    };
-    voters.iter().filter(|set| !set.is_empty()).map(by_majority).min().flatten()
+    let sets = voters.iter().filter(|set| !set.is_empty());
+    sets.map(|set| majority_time_of_set(set, clocks, last)).min().flatten()
+}
+
+fn majority_time_of_set(set: &BTreeSet<u64>, clocks: &[(u64, Tick)], last: Tick) -> Option<Tick> {
+    let mut reported: Vec<Tick> =
+        clocks.iter().filter(|(id, _)| set.contains(id)).map(|(_, clock)| *clock).collect();
+    reported.sort_unstable_by(|a, b| b.cmp(a));
+
+    let earliest = set.len() / 2;
+    // The position of the later median if all missing clocks were ahead of the others.
+    let latest = ((set.len() - 1) / 2).saturating_sub(set.len() - reported.len());
+    let candidates = reported.get(latest..=earliest)?;
+
+    candidates
+        .iter()
+        .rev()
+        .find(|clock| clock.0.saturating_add(2 * SKEW_MAX_MS) >= last.0)
+        .or(candidates.last())
+        .copied()
 }
 
 /// One reading of the voters' clocks. It is extrapolated with this machine's time since boot.
@@ -70,6 +74,23 @@ struct Reading {
     /// The time that a majority had reached.
     reached: Tick,
     clocks: Vec<(u64, Tick)>,
+}
+
+impl Reading {
+    /// An alarm if a node's clock is too far from the majority's time.
+    fn skew_alarm(&self, node: u64, clock: Tick) -> Option<String> {
+        let skew_ms = clock.0.abs_diff(self.reached.0);
+        if skew_ms <= SKEW_MAX_MS {
+            return None;
+        }
+
+        let direction = if clock > self.reached { "ahead of" } else { "behind" };
+        Some(format!(
+            "clock skew: the clock of node {node} is {} s {direction} the majority of nodes; \
+             synchronise it",
+            skew_ms / 1_000
+        ))
+    }
 }
 
 /// The last reading of the voters' clocks.
@@ -83,25 +104,13 @@ impl MajorityClock {
 
     /// An alarm for each clock that is too far from the majority's time.
     fn alarms(&self) -> impl Iterator<Item = String> {
-        let reading = self.0.load_full();
-        let alarms_of = |reading: &Reading| -> Vec<String> {
-            let skew_alarm = |(node, clock): &(u64, Tick)| {
-                let (skew_ms, direction) = if *clock > reading.reached {
-                    (clock.0 - reading.reached.0, "ahead of")
-                } else {
-                    (reading.reached.0 - clock.0, "behind")
-                };
-                (skew_ms > SKEW_MAX_MS).then(|| {
-                    format!(
-                        "clock skew: the clock of node {node} is {} s {direction} the majority of \
-                         nodes; synchronise it",
-                        skew_ms / 1_000
-                    )
-                })
-            };
-            reading.clocks.iter().filter_map(skew_alarm).collect()
-        };
-        reading.as_deref().map(alarms_of).unwrap_or_default().into_iter()
+        let mut alarms: Vec<String> = Vec::new();
+        if let Some(reading) = self.0.load_full() {
+            for &(node, clock) in &reading.clocks {
+                alarms.extend(reading.skew_alarm(node, clock));
+            }
+        }
+        alarms.into_iter()
     }
 
     /// An alarm while the replicated clock is ahead of the majority's time. That happens after most
@@ -125,19 +134,16 @@ impl MajorityClock {
     /// The majority's current time, or `None` if there has been no reading.
     fn now(&self) -> Option<Tick> {
         let reading = self.0.load_full()?;
-        Some(Tick(
-            reading.reached.0.saturating_add(
-                u64::try_from(reading.at.elapsed().as_millis()).unwrap_or(u64::MAX),
-            ),
-        ))
+        let elapsed_ms = u64::try_from(reading.at.elapsed().as_millis()).unwrap_or(u64::MAX);
+        Some(Tick(reading.reached.0.saturating_add(elapsed_ms)))
     }
 
     /// Clamps a local time to the allowed skew from the majority's time.
     fn clamp(&self, own: Tick) -> Option<Tick> {
         let majority = self.now()?.0;
-        Some(Tick(
-            own.0.clamp(majority.saturating_sub(SKEW_MAX_MS), majority.saturating_add(SKEW_MAX_MS)),
-        ))
+        let earliest = majority.saturating_sub(SKEW_MAX_MS);
+        let latest = majority.saturating_add(SKEW_MAX_MS);
+        Some(Tick(own.0.clamp(earliest, latest)))
     }
 }
 
@@ -197,6 +203,7 @@ impl Clock {
                 last_attempt = Some(Instant::now());
                 self.read_voters().await;
             }
+
             if !is_leader {
                 continue;
             }
@@ -215,25 +222,20 @@ impl Clock {
             replies.filter_map(|(id, bytes)| Some((id, wire::decode(&bytes).ok()?))).collect();
         let at = Timestamp::now();
         clocks.push((self.consensus.id, wall_clock()));
+
         // An earlier reading keeps advancing, while the state's tick is as old as the last change.
         let last = self.views.load().state.tick.max(self.majority.now().unwrap_or_default());
         let metrics = self.consensus.metrics();
-        match majority_time(
-            metrics.membership_config.membership().get_joint_config(),
-            &clocks,
-            last,
-        ) {
+        let voters = metrics.membership_config.membership().get_joint_config();
+        match majority_time(voters, &clocks, last) {
             Some(reached) => self.majority.record(Reading { at, reached, clocks }),
             None => debug!(?clocks, "too few voters reported their clocks"),
         }
     }
 
     async fn propose_tick(&self, to: Tick) {
-        match self
-            .consensus
-            .propose_internal(Command::Tick { to }, Actor::System, None, to, TICK_WAIT)
-            .await
-        {
+        let tick = Command::Tick { to };
+        match self.consensus.propose_internal(tick, Actor::System, None, to, TICK_WAIT).await {
             Proposed::Applied { outcome: Outcome::Committed { revision, .. }, .. } => {
                 info!(to = to.0, revision = revision.0, "tick")
             }

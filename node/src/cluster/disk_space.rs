@@ -64,6 +64,7 @@ impl DiskSpaceMonitor {
                     others.extend(wire::decode(&reply).ok().map(|space| (node, space)));
                 }
             }
+
             if others.iter().any(|(_, space): &(u64, Option<LowSpace>)| space.is_some()) {
                 ticks.reset_after(LOW_SPACE_POLL_INTERVAL);
             }
@@ -72,6 +73,7 @@ impl DiskSpaceMonitor {
     }
 }
 
+/// The fullest voter that lacks the room, unless the change is urgent and a quorum has the room.
 fn find_blocking_voter(
     known: Vec<(u64, Option<LowSpace>)>,
     needed: Room,
@@ -81,6 +83,7 @@ fn find_blocking_voter(
     let low = known.into_iter().filter_map(|(node, space)| Some((node, space?)));
     let lacking: Vec<_> = low.filter(|(_, (room, _))| *room < needed).collect();
     let with_room = replies - lacking.len();
+
     let fullest = lacking.into_iter().min_by_key(|(_, (room, _))| *room)?;
     (needed > Room::Urgent || with_room <= voters() / 2).then_some(fullest)
 }

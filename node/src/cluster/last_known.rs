@@ -64,25 +64,15 @@ impl LastKnown {
     /// be committed.
     pub fn load(directory: &Path, view: &View) -> Self {
         let boot_id = boot_id();
-        let record = Confirmation::read(directory).unwrap_or_else(|fault| {
-            warn!(file = %fault.place, error = %fault.cause, "ignoring the unreadable record of the state's age");
-            None
-        });
         let incarnation = view.state.cluster.as_ref().map(|cluster| cluster.incarnation);
-        let record = record.filter(|record| Some(record.incarnation) == incarnation);
+        // A record from before a restore describes another state.
+        let record =
+            read_record(directory).filter(|record| Some(record.incarnation) == incarnation);
+
         let started = Timestamp::now();
-        let at_start = incarnation.and_then(|_| {
-            let estimate = match &record {
-                Some(record) => {
-                    let applied = view.applied_index().unwrap_or(0);
-                    from_record(record, applied, started, boot_id.as_deref())
-                }
-                None => from_last_change(view.state.tick, started),
-            };
-            estimate
-                .inspect_err(|reason| warn!(%reason, "the age of the recovered state is unknown"))
-                .ok()
-        });
+        let at_start = incarnation
+            .and_then(|_| estimate_at_start(record.as_ref(), view, started, boot_id.as_deref()));
+
         Self {
             boot_id,
             started,
@@ -108,7 +98,7 @@ impl LastKnown {
         self.was_excluded
     }
 
-    /// Notes that a leader has replied.
+    /// Restarts the wait for a leader, because one has replied.
     pub fn leader_replied(&self) {
         *self.leader_seen.lock() = Instant::now();
     }
@@ -125,13 +115,15 @@ impl LastKnown {
 pub async fn run(cluster: &Arc<Cluster>) {
     let mut ticks = ticker(POLL_INTERVAL);
     let mut last_attempt: Option<(Timestamp, bool)> = None;
-    let (mut was_stale, mut has_failed) = (false, false);
+    let mut was_stale = false;
+    let mut has_failed = false;
     loop {
         ticks.tick().await;
         let is_stale = cluster.reader.is_serving_stale();
         if std::mem::replace(&mut was_stale, is_stale) != is_stale {
             log_transition(cluster);
         }
+
         let Some(record) = current_record(cluster) else { continue };
         let is_due = last_attempt.is_none_or(|(at, was_excluded)| {
             at.elapsed_max() >= RECORD_INTERVAL || was_excluded != record.is_excluded
@@ -139,9 +131,12 @@ pub async fn run(cluster: &Arc<Cluster>) {
         if !is_due {
             continue;
         }
+
         last_attempt = Some((Timestamp::now(), record.is_excluded));
         let result = write(cluster, record).await;
-        if let (Err(error), false) = (&result, has_failed) {
+        if let Err(error) = &result
+            && !has_failed
+        {
             warn!(%error, "cannot record the age of the state: a restart will overstate it");
         }
         has_failed = result.is_err();
@@ -153,6 +148,7 @@ fn log_transition(cluster: &Cluster) {
         cluster.reader.release_stale_view();
         return info!("the state is fresh again: stale answers have ended");
     }
+
     match cluster.reader.read_stale() {
         Ok(read) => warn!(
             revision = read.view.revision.0,
@@ -163,7 +159,7 @@ fn log_transition(cluster: &Cluster) {
     }
 }
 
-/// The record for this moment, or `None` if it would say less than the one on disk.
+/// The record for this moment, or `None` if it would hold less information than the one on disk.
 fn current_record(cluster: &Cluster) -> Option<Confirmation> {
     let replica = &cluster.replica;
     // In this order, so that the view is at least as fresh as the record claims.
@@ -174,6 +170,7 @@ fn current_record(cluster: &Cluster) -> Option<Confirmation> {
     if age.is_none() && !is_excluded {
         return None;
     }
+
     Some(Confirmation {
         incarnation: view.state.cluster.as_ref()?.incarnation,
         applied: view.applied_index()?,
@@ -187,10 +184,39 @@ fn current_record(cluster: &Cluster) -> Option<Confirmation> {
 }
 
 async fn write(cluster: &Cluster, record: Confirmation) -> Result<(), BoxError> {
-    // The record must not outlive the state that it describes if the power fails.
+    // The state is synced first, so that the record on disk never describes entries that a power
+    // loss has taken from the state.
     cluster.storage.flush_to(record.applied).await?;
+
+    // The file is replaced atomically. Until then, a crash leaves the old record, which can only
+    // overstate the age.
     let directory = cluster.config.data.clone();
     Ok(tokio::task::spawn_blocking(move || record.write(&directory)).await??)
+}
+
+fn read_record(directory: &Path) -> Option<Confirmation> {
+    Confirmation::read(directory).unwrap_or_else(|fault| {
+        warn!(
+            file = %fault.place,
+            error = %fault.cause,
+            "ignoring the unreadable record of the state's age"
+        );
+        None
+    })
+}
+
+/// Estimates the age of a recovered state, or logs why it is unknown.
+fn estimate_at_start(
+    record: Option<&Confirmation>,
+    view: &View,
+    now: Timestamp,
+    boot_id: Option<&str>,
+) -> Option<Estimate> {
+    let estimate = match record {
+        Some(record) => from_record(record, view.applied_index().unwrap_or(0), now, boot_id),
+        None => from_last_change(view.state.tick, now),
+    };
+    estimate.inspect_err(|reason| warn!(%reason, "the age of the recovered state is unknown")).ok()
 }
 
 /// Extrapolates a record to `now`. Within one boot of a machine, the result does not depend on the
@@ -205,6 +231,7 @@ fn from_record(
         return Err(UnknownAge::StateBehind);
     }
     let age = record.age.ok_or(UnknownAge::NeverKnown)?;
+
     let is_same_boot = boot_id.is_some() && boot_id == record.boot_id.as_deref();
     let by_boot = now.boot.checked_sub(record.since_boot).filter(|_| is_same_boot);
     let by_wall = now.wall.checked_sub(record.wall);

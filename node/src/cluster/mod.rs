@@ -135,6 +135,7 @@ impl Cluster {
     ) -> Result<(Arc<Self>, Task), BoxError> {
         let Opened { log, machine, views, audit, storage } = opened;
         let storage = Arc::new(storage);
+
         let addresses = config
             .initial_members
             .iter()
@@ -157,6 +158,7 @@ impl Cluster {
             audit.clone(),
             membership.clone(),
         ));
+
         let replica = Arc::new(Replica {
             consensus: consensus.clone(),
             views: views.clone(),
@@ -171,6 +173,7 @@ impl Cluster {
         });
         let reader = Reader::new(replica.clone(), config.staleness_bound());
         reader.set_stale_answers(config.serve_stale());
+
         let disk_watch = Arc::<DiskWatch>::default();
         let disk_space = Arc::new(DiskSpaceMonitor::new(consensus.clone(), storage.clone()));
         let audit_transfer = Arc::new(AuditTransfer {
@@ -191,6 +194,7 @@ impl Cluster {
             audit,
             pool,
         };
+
         let backups = Backups::new(
             consensus.clone(),
             storage.clone(),
@@ -199,6 +203,7 @@ impl Cluster {
             audit_transfer.clone(),
             &config.data,
         );
+
         let cluster = Self {
             config,
             views,
@@ -298,6 +303,7 @@ impl Cluster {
     pub async fn drain(&self) {
         // The next leader commits the writes in flight, which this node can then still answer.
         self.membership.hand_over().await;
+
         let mut progress = self.views.subscribe();
         let settled = async {
             loop {
@@ -320,6 +326,7 @@ impl Cluster {
     }
 
     /// Writes all committed entries to the state, so that the next start need not replay them.
+    /// A crash before this loses no data, because the entries are still in the log.
     pub async fn apply_committed(&self) {
         match timeout(APPLY_WAIT, self.storage.applied_all()).await {
             Ok(Ok(true)) => {}
@@ -345,10 +352,12 @@ impl Cluster {
     }
 
     fn has_unapplied_entries(&self) -> bool {
-        self.storage.log_ends().1 > self.views.load().applied
+        let (_purged, last) = self.storage.log_ends();
+        last > self.views.load().applied
     }
 
     /// Marks the data directory as an outdated copy, so that the node does not start on it again.
+    /// If the process dies before the mark is synced, the peers refuse it again at its next start.
     async fn record_refusal(&self, reason: String) -> BoxError {
         // An empty directory is not a copy. After a restore, the refusing node is the outdated one.
         if self.views.load().state.cluster.is_none() {
@@ -358,9 +367,10 @@ impl Cluster {
             )
             .into();
         }
+
         let peers = self.consensus.peers.clone();
-        if let Ok(Err(fault)) = tokio::task::spawn_blocking(move || peers.folders().refused()).await
-        {
+        let recording = tokio::task::spawn_blocking(move || peers.folders().refused());
+        if let Ok(Err(fault)) = recording.await {
             error!(
                 error = %fault,
                 "cannot record the refusal: the node will try to join at its next start"

@@ -53,6 +53,7 @@ impl PastViews {
         if let Some(view) = published.or_else(|| lookup(&self.views, key)) {
             return Ok(view);
         }
+
         self.rebuild(move |past| {
             // Another request may have rebuilt it while this one waited.
             if let Some(view) = lookup(&past.views, key) {
@@ -99,6 +100,7 @@ impl PastViews {
     }
 }
 
+/// Returns a cached value, and marks it as the most recently used.
 fn lookup<T: Clone>(cache: &Cache<T>, key: Key) -> Option<T> {
     let mut cache = cache.lock();
     let position = cache.iter().position(|(at, _)| *at == key)?;
@@ -108,12 +110,14 @@ fn lookup<T: Clone>(cache: &Cache<T>, key: Key) -> Option<T> {
     Some(value)
 }
 
+/// Caches a value for at most [`CACHE_TTL`], evicting the least recently used if necessary.
 fn insert<T: Send + 'static>(cache: &Cache<T>, key: Key, value: T) {
     let weak = Arc::downgrade(cache);
     let mut cache = cache.lock();
     cache.retain(|(at, _)| *at != key);
     cache.push_front((key, value));
     cache.truncate(CACHE_CAPACITY);
+
     tokio::spawn(async move {
         tokio::time::sleep(CACHE_TTL).await;
         let Some(cache) = weak.upgrade() else { return };

@@ -52,8 +52,9 @@ impl Replica {
             if let Ok(Some(_)) = timeout(BARRIER_TIMEOUT, self.read_barrier()).await {
                 continue;
             }
+
             let is_stale =
-                self.freshness.staleness().is_none_or(|by| by > config.staleness_bound());
+                self.freshness.staleness().is_none_or(|age| age > config.staleness_bound());
             if is_stale && polled.elapsed() > REMOVAL_POLL_INTERVAL {
                 self.membership.ask_whether_removed().await;
                 polled = Instant::now();
@@ -61,7 +62,7 @@ impl Replica {
         }
     }
 
-    /// Notes that this node leads, or has received an append from the leader.
+    /// Records that this node leads, or has received an append from the leader.
     pub fn note_joined(&self) {
         self.has_joined.store(true, Ordering::Relaxed);
     }
@@ -122,13 +123,18 @@ impl StateSource for Replica {
             let start = Timestamp::now();
             let index = self.consensus.read_index().await;
             self.membership.observe_read_index(&index);
-            let (index, round_trip) = (index.ok()?, start.elapsed());
+            let index = index.ok()?;
+            let round_trip = start.elapsed();
+
             if !self.is_confirmed() {
                 self.last_known.leader_replied();
             }
             if !self.has_joined.load(Ordering::Relaxed) && self.consensus.is_leader() {
                 self.note_joined();
             }
+
+            // Once the read index is applied, the view has every change acknowledged before
+            // `start`. Staleness therefore counts from `start`, however long this wait takes.
             let mut progress = self.views.subscribe();
             progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
             let start = if Planted::LateFreshness.is_active() { Timestamp::now() } else { start };

@@ -1,4 +1,4 @@
-//! Has the leader record the rights in a review that covers more users than one change can.
+//! On the leader, records in batches the rights of a review with too many users for one change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,9 +27,11 @@ const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// A review, with the time at which it was opened, because its ID can be used again.
 type OpenReview = (OrgCode, ReviewId, Tick);
 
-/// Never returns. A new leader checks every open review once.
+/// Records each large review once it opens. A new leader checks every open review once, which
+/// completes any recording that a crash interrupted. Never returns.
 pub async fn run(cluster: &Cluster) {
-    let (mut ticks, mut recorded) = (ticker(POLL_INTERVAL), BTreeSet::new());
+    let mut ticks = ticker(POLL_INTERVAL);
+    let mut recorded = BTreeSet::new();
     loop {
         ticks.tick().await;
         let view = cluster.views.load();
@@ -38,6 +40,7 @@ pub async fn run(cluster: &Cluster) {
         }
         let open = large_open_reviews(&view.state);
         drop(view);
+
         recorded.retain(|review| open.contains(review));
         for review in open {
             if !recorded.contains(&review) && record(cluster, &review).await.is_some() {
@@ -51,7 +54,8 @@ fn large_open_reviews(state: &State) -> BTreeSet<OpenReview> {
     let large = state.orgs.values().filter(|org| org.users.len() > REVIEW_USERS_MAX);
     let reviews = large.flat_map(|org| org.records.reviews());
     let open = reviews.filter(|(_, review)| review.status == ReviewStatus::Open);
-    open.map(|(it, review)| (it.org.clone(), review.id.clone(), it.meta.created_at)).collect()
+    open.map(|(record, review)| (record.org.clone(), review.id.clone(), record.meta.created_at))
+        .collect()
 }
 
 /// Proposes batches until none is left. Returns `None` if it must be tried again.
@@ -69,10 +73,13 @@ async fn record(cluster: &Cluster, (org, id, _): &OpenReview) -> Option<()> {
         let error = match proposing.await {
             Proposed::Applied { outcome: Outcome::Committed { changed: true, .. }, .. } => continue,
             Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => return Some(()),
-            Proposed::Applied { outcome: Outcome::Rejected(it), .. } => it.message.to_string(),
+            Proposed::Applied { outcome: Outcome::Rejected(rejection), .. } => {
+                rejection.message.to_string()
+            }
             Proposed::Failed(error) => error.to_string(),
             Proposed::NotLeader | Proposed::PreviewOutdated | Proposed::Unknown(_) => return None,
         };
+
         warn!(%org, %id, error, "cannot record the rights in a review");
         tokio::time::sleep(RETRY_DELAY).await;
         return None;

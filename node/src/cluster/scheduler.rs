@@ -39,13 +39,8 @@ pub(super) async fn run_due(consensus: &Consensus, views: &Views, now: Tick) {
 /// Runs a schedule, or records its failure. Returns `None` if it must be tried again.
 async fn run(consensus: &Consensus, org: &OrgCode, schedule: &Schedule, now: Tick) -> Option<()> {
     let id = schedule.id;
-    let submit = async |step: ScheduleCommand| {
-        let (command, reason) = (step.into_command(org), schedule.reason.as_deref());
-        let proposed =
-            consensus.propose_internal(command, Actor::System, reason, now, RUN_WAIT).await;
-        outcome_of(proposed, org, id)
-    };
-    let rejection = match submit(ScheduleCommand::Run { id }).await? {
+    let step = ScheduleCommand::Run { id };
+    let rejection = match submit(consensus, org, schedule, step, now).await? {
         Outcome::Committed { revision, .. } => {
             info!(%org, %id, revision = revision.0, "scheduled change applied");
             return Some(());
@@ -53,13 +48,30 @@ async fn run(consensus: &Consensus, org: &OrgCode, schedule: &Schedule, now: Tic
         Outcome::Rejected(rejection) if is_transient(&rejection) => return None,
         Outcome::Rejected(rejection) => rejection,
     };
+
     let code = rejection.code_name();
     let failure = Failure { code: code.into(), message: rejection.message.clone() };
-    // This is rejected too if the schedule has run or has been cancelled meanwhile.
-    if let Outcome::Committed { .. } = submit(ScheduleCommand::Fail { id, failure }).await? {
+    let fail = ScheduleCommand::Fail { id, failure };
+
+    // If the leader crashes here, the schedule is still due, and the next leader runs it again.
+    // Recording the failure is rejected if the schedule has run or has been cancelled meanwhile.
+    if let Outcome::Committed { .. } = submit(consensus, org, schedule, fail, now).await? {
         warn!(%org, %id, code, "scheduled change failed");
     }
     Some(())
+}
+
+async fn submit(
+    consensus: &Consensus,
+    org: &OrgCode,
+    schedule: &Schedule,
+    step: ScheduleCommand,
+    now: Tick,
+) -> Option<Outcome> {
+    let command = step.into_command(org);
+    let reason = schedule.reason.as_deref();
+    let proposed = consensus.propose_internal(command, Actor::System, reason, now, RUN_WAIT).await;
+    outcome_of(proposed, org, schedule.id)
 }
 
 /// Returns `None` if the attempt says nothing about the scheduled change.

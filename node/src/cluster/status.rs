@@ -21,15 +21,19 @@ const HASH_WAIT: Duration = Duration::from_secs(30);
 /// This node's status. The service layer adds the alarms and the counts of checks and writes.
 pub(super) async fn node(cluster: &Cluster, hashes: bool) -> NodeStatus {
     let Cluster { config, storage, .. } = cluster;
-    let (metrics, view) = (cluster.consensus.metrics(), cluster.views.load());
+    let metrics = cluster.consensus.metrics();
+    let view = cluster.views.load();
     let membership = metrics.membership_config.membership();
     let staleness_ms = cluster.reader.staleness().map(millis_rounded_up);
-    let (space, role) = (storage.disk_free().ok(), cluster.membership.role());
+    let space = storage.disk_free().ok();
+    let role = cluster.membership.role();
+
     let mut hash = None;
     if hashes {
         let view = view.clone();
         hash = tokio::task::spawn_blocking(move || content_hash(&view.state)).await.ok();
     }
+
     let index = |log_id: Option<LogId>| log_id.map_or(0, |id| id.index);
     NodeStatus {
         id: config.node,
@@ -82,11 +86,13 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
         });
     }
     let mut nodes = join_all(requests).await;
+
     // A removed node knows only who the voters used to be.
     let is_voter = |member: &&Member| {
         member.role == Role::Voter.as_str() && own.role != Role::Removed.as_str()
     };
     let voters: Vec<u64> = own.members.iter().filter(is_voter).map(|member| member.id).collect();
+
     nodes.push(own);
     nodes.sort_by_key(|node| node.id);
     let unreachable =
@@ -110,6 +116,8 @@ pub(super) fn has_leader(cluster: &Cluster) -> bool {
 /// The active alarms of the cluster layer.
 pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
     let mut alarms = Vec::new();
+
+    // Staleness.
     if cluster.reader.is_serving_stale() {
         alarms.push(AlarmKind::ServingStale.alarm(
             "the state is older than the staleness bound: checks get stale answers from the last \
@@ -119,6 +127,8 @@ pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
         let message = "the state is older than the staleness bound: checks return indeterminate";
         alarms.push(AlarmKind::StaleState.alarm(message));
     }
+
+    // Local resources.
     let space = cluster.storage.disk_free().ok();
     if space.is_none_or(|space| space.near_full()) {
         let free = space.map_or_else(|| "0 MiB".to_owned(), |space| space.free());
@@ -134,10 +144,14 @@ pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
     alarms.extend(AlarmKind::OpenFiles.each(process::open_file_alarm()));
     let fault = cluster.storage.health().fault().map(|fault| fault.to_string());
     alarms.extend(AlarmKind::StorageFault.each(fault));
+
+    // Agreement with the other nodes.
     alarms.extend(AlarmKind::Divergence.each(cluster.divergence.alarms()));
     alarms.extend(AlarmKind::Clock.each(cluster.clock.alarms()));
     alarms.extend(certificates::alarms(cluster.consensus.peers.tls()));
     alarms.extend(AlarmKind::IncompatibleBuild.each(cluster.consensus.peers.admission().alarms()));
+
+    // Membership and quorum.
     alarms.extend(AlarmKind::NotMember.each(cluster.membership.role_alarm()));
     let unlisted = unlisted_alarm(&cluster.config, &members(&cluster.consensus));
     alarms.extend(AlarmKind::UnlistedVoters.each(unlisted));
@@ -201,6 +215,7 @@ fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
     {
         return None;
     }
+
     let entries: Vec<String> = unlisted
         .iter()
         .map(|voter| {

@@ -37,12 +37,15 @@ impl SyncLatency {
     /// takes if the disk is slow.
     pub fn observe(&mut self, totals: (u64, u64)) -> Option<Duration> {
         self.polls += 1;
-        let (syncs, us) = (totals.0 - self.totals.0, totals.1 - self.totals.1);
+        let syncs = totals.0 - self.totals.0;
+        let us = totals.1 - self.totals.1;
         if let Some(mean) = us.checked_div(syncs) {
-            let [total, mean] = [us, mean].map(Duration::from_micros);
+            let total = Duration::from_micros(us);
+            let mean = Duration::from_micros(mean);
             self.samples.push_back(Sample { poll: self.polls, total, mean });
             self.totals = totals;
         }
+
         while self.samples.len() > SAMPLES
             || self.samples.front().is_some_and(|oldest| self.polls - oldest.poll >= SAMPLE_POLLS)
         {
@@ -58,6 +61,7 @@ impl SyncLatency {
         if slow.len() < 2 || 2 * slow.len() < self.samples.len() || total < SLOW_TIME_MIN {
             return None;
         }
+
         slow.sort_by_key(|seen| seen.mean);
         slow.get(slow.len() / 2).map(|median| median.mean)
     }

@@ -86,9 +86,10 @@ impl DiskWatch {
     }
 
     fn stall_alarm(&self, config: &Config) -> Option<String> {
-        let (time, limit) =
-            (self.stall_duration()?.as_secs(), (POLL_INTERVAL * ABORT_POLLS).as_secs());
-        let (node, directory) = (config.node, config.data.display());
+        let time = self.stall_duration()?.as_secs();
+        let limit = (POLL_INTERVAL * ABORT_POLLS).as_secs();
+        let node = config.node;
+        let directory = config.data.display();
         Some(format!(
             "the disk of node {node} has not responded for {time} s: check the disk of \
              `{directory}`; the node exits after {limit} s"
@@ -96,8 +97,12 @@ impl DiskWatch {
     }
 
     fn slow_alarm(&self, config: &Config) -> Option<String> {
-        let (node, directory, sync_ms) = (config.node, config.data.display(), self.slow_sync_ms()?);
-        let (timeout, needed) = (config.raft.election_ms_min, ELECTION_SYNCS * sync_ms);
+        let sync_ms = self.slow_sync_ms()?;
+        let node = config.node;
+        let directory = config.data.display();
+
+        let timeout = config.raft.election_ms_min;
+        let needed = ELECTION_SYNCS * sync_ms;
         Some(if needed > timeout {
             let needed = needed.next_multiple_of(100);
             format!(
@@ -150,6 +155,7 @@ impl Watchdog {
         let runtime = Handle::current();
         let exited = CancellationToken::new();
         let guard = exited.clone().drop_guard();
+
         let thread = std::thread::Builder::new().name("watchdog".to_owned()).spawn(move || {
             let _guard = guard;
             monitor_disk(&cluster, &stops, &runtime, &dropped);
@@ -171,18 +177,23 @@ impl Drop for Watchdog {
     }
 }
 
+/// Polls the disk until the [`Watchdog`] is dropped.
 fn monitor_disk(
     cluster: &Arc<Cluster>,
     stops: &[CancellationToken; 2],
     runtime: &Handle,
     dropped: &Receiver<()>,
 ) {
-    let (mut polls, mut stopping) = (StallCounter::default(), 0);
-    let (mut latency, mut polls_until_reminder) = (SyncLatency::default(), 0u32);
+    let mut stalls = StallCounter::default();
+    let mut latency = SyncLatency::default();
+    let mut polls_until_reminder = 0u32;
+    let mut shutdown_polls = 0u32;
+
     while dropped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        let stalled_polls = polls.observe(cluster.storage.log_write());
+        let stalled_polls = stalls.observe(cluster.storage.log_write());
         cluster.disk_watch.record_stall(stalled_polls);
         cluster.disk_watch.record_slow_sync(latency.observe(cluster.storage.log_syncs()));
+
         polls_until_reminder = polls_until_reminder.saturating_sub(1);
         if polls_until_reminder == 0
             && let Some(alarm) = cluster.disk_watch.slow_alarm(&cluster.config)
@@ -190,7 +201,8 @@ fn monitor_disk(
             polls_until_reminder = REMINDER_POLLS;
             warn!(node = cluster.config.node, "{alarm}");
         }
-        stopping += u32::from(stops[0].is_cancelled());
+
+        shutdown_polls += u32::from(stops[0].is_cancelled());
         if stalled_polls >= STALL_POLLS
             && stalled_polls % STALL_POLLS == 0
             && cluster.consensus.is_leader()
@@ -200,16 +212,27 @@ fn monitor_disk(
                 cluster.membership.step_down("the disk is not responding").await
             });
         }
-        let abort_polls = if stopping > 0 { SHUTDOWN_ABORT_POLLS } else { ABORT_POLLS };
-        let reason = match (stalled_polls >= abort_polls, stopping >= SHUTDOWN_POLLS_MAX) {
-            (true, _) => "the disk is not responding",
-            (false, true) => "shutdown timed out",
-            (false, false) => continue,
-        };
-        error!(node = cluster.config.node, reason, "aborting without a clean shutdown");
-        stops.iter().for_each(CancellationToken::cancel);
-        std::thread::sleep(CLOSE_WAIT);
-        std::process::abort();
+
+        // An abort is as safe as a crash: every entry that this node has acknowledged was synced
+        // first, and the next start replays those that the state on disk lacks.
+        if let Some(reason) = abort_reason(stalled_polls, shutdown_polls) {
+            error!(node = cluster.config.node, reason, "aborting without a clean shutdown");
+            stops.iter().for_each(CancellationToken::cancel);
+            std::thread::sleep(CLOSE_WAIT);
+            std::process::abort();
+        }
+    }
+}
+
+/// Why the process must abort, if it must. `shutdown_polls` is 0 until a shutdown begins.
+fn abort_reason(stalled_polls: u32, shutdown_polls: u32) -> Option<&'static str> {
+    let abort_polls = if shutdown_polls > 0 { SHUTDOWN_ABORT_POLLS } else { ABORT_POLLS };
+    if stalled_polls >= abort_polls {
+        Some("the disk is not responding")
+    } else if shutdown_polls >= SHUTDOWN_POLLS_MAX {
+        Some("shutdown timed out")
+    } else {
+        None
     }
 }
 
