@@ -36,7 +36,7 @@ const ANNOUNCE_WAIT: Duration = Duration::from_secs(2);
 const WRITE_WAIT: Duration = Duration::from_secs(10);
 /// How often idle backups are closed.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The size of a chunk.
+/// The most data in one reply.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
 
 /// A backup that is being read.
@@ -57,18 +57,24 @@ enum Started {
     },
 }
 
-/// A backup that is being written, or that no client has collected yet. A node writes one at a time.
+/// A backup that is being written, or that no client has opened yet. A node writes one at a time.
 #[derive(Clone)]
 struct Job {
     /// The backup covers the log up to here at least.
     index: u64,
     result: watch::Receiver<Option<Result<OpenBackup, ApiError>>>,
+    /// When a client last requested this backup.
     requested_at: Instant,
 }
 
 impl Job {
+    /// Whether the job has a result, or its task has ended without one.
     fn is_done(&self) -> bool {
         self.result.borrow().is_some() || self.result.has_changed().is_err()
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.is_done() && self.requested_at.elapsed() >= IDLE_TIMEOUT
     }
 }
 
@@ -114,9 +120,7 @@ impl Backups {
         loop {
             ticks.tick().await;
             self.downloads.lock().expire_idle();
-            self.job
-                .lock()
-                .take_if(|job| job.is_done() && job.requested_at.elapsed() >= IDLE_TIMEOUT);
+            self.job.lock().take_if(|job| job.is_abandoned());
         }
     }
 
@@ -127,13 +131,15 @@ impl Backups {
 
     /// Records that a backup has just succeeded.
     pub async fn record_success(&self) {
-        let (last_success, now) = (self.last_success.clone(), wall_clock().0 / 1_000);
+        let last_success = self.last_success.clone();
+        let now = wall_clock().0 / 1_000;
         if let Err(error) = tokio::task::spawn_blocking(move || last_success.set(now)).await {
             tracing::warn!(%error, "cannot save the last backup time");
         }
     }
 
-    /// Starts a backup, reads its next chunk, or confirms it.
+    /// Starts a backup, reads its next chunk, or confirms it. A request without an ID starts one,
+    /// and a request at the end of the file confirms it.
     pub async fn read(
         &self,
         credential: &CredentialId,
@@ -143,29 +149,27 @@ impl Backups {
             match self.start(credential, request).await? {
                 Started::Open(backup) => *backup,
                 Started::Pending { index } => {
-                    return Ok(BackupReply {
-                        node: self.consensus.id,
-                        index,
-                        ..BackupReply::default()
-                    });
+                    let node = self.consensus.id;
+                    return Ok(BackupReply { node, index, ..BackupReply::default() });
                 }
             }
         } else {
-            let backup = self.downloads.lock().get(credential, &request.id);
-            backup.ok_or_else(|| {
-                let node = self.consensus.id;
-                let message = format!("node {node} no longer has this backup: start a new backup");
-                ApiError::new(ApiError::BACKUP_GONE, message)
-            })?
+            self.find_download(credential, &request.id)?
         };
+
         let reply = self.read_chunk(backup, request.offset).await?;
         let length = reply.data.len() as u64;
         self.downloads.lock().record_sent(credential, &reply.id, request.offset, length);
+
         let is_confirmed = request.offset == reply.bytes
             && self.downloads.lock().confirm(credential, &reply.id, reply.bytes);
         if is_confirmed {
-            let (revision, bytes) = (reply.revision.0, reply.bytes);
-            tracing::info!(%credential, revision, bytes, "backup delivered");
+            tracing::info!(
+                %credential,
+                revision = reply.revision.0,
+                bytes = reply.bytes,
+                "backup delivered"
+            );
             // Every member reports the time, so that the metric outlives this node.
             let announce = self.consensus.ask_members(TOPIC, Bytes::new(), ANNOUNCE_WAIT);
             tokio::join!(self.record_success(), announce);
@@ -173,6 +177,18 @@ impl Backups {
         Ok(reply)
     }
 
+    /// Downloads exist only in memory, so a client must start again after this node restarts.
+    fn find_download(&self, credential: &CredentialId, id: &str) -> Result<OpenBackup, ApiError> {
+        let backup = self.downloads.lock().get(credential, id);
+        backup.ok_or_else(|| {
+            let node = self.consensus.id;
+            let message = format!("node {node} no longer has this backup: start a new backup");
+            ApiError::new(ApiError::BACKUP_GONE, message)
+        })
+    }
+
+    /// Opens a download as soon as its backup is written. If that takes too long, the client
+    /// repeats the request with the pending index, and so waits for the same job.
     async fn start(
         &self,
         credential: &CredentialId,
@@ -180,22 +196,14 @@ impl Backups {
     ) -> Result<Started, ApiError> {
         let index = match request.index {
             Some(index) => index,
-            None => {
-                self.reader.read(&At::Linearizable).await.map_err(Error::from)?;
-                if let Some((node, _)) = self.audit_transfer.source().await {
-                    return Err(unavailable(format_args!(
-                        "node {} is still fetching older audit log entries: take the backup from \
-                         node {node}, or remove that node if it is lost",
-                        self.consensus.id
-                    )));
-                }
-                self.views.load().applied_index().unwrap_or(0)
-            }
+            None => self.index_to_cover().await?,
         };
+
         let Ok(written) = tokio::time::timeout(WRITE_WAIT, self.write(index)).await else {
             return Ok(Started::Pending { index });
         };
         let backup = written?;
+
         self.downloads.lock().open(credential, &backup.id, backup.clone()).map_err(|Full| {
             let node = self.consensus.id;
             let message = format!("node {node} is serving too many backups: try again later");
@@ -204,11 +212,29 @@ impl Backups {
         Ok(Started::Open(Box::new(backup)))
     }
 
-    /// Returns a backup that covers the log up to `index`. It is written even if the caller gives up.
+    /// A log index that includes every change acknowledged so far. Fails if a backup from this node
+    /// would lack audit log entries that another node has.
+    async fn index_to_cover(&self) -> Result<u64, ApiError> {
+        self.reader.read(&At::Linearizable).await.map_err(Error::from)?;
+
+        if let Some((node, _)) = self.audit_transfer.source().await {
+            return Err(unavailable(format_args!(
+                "node {} is still fetching older audit log entries: take the backup from node \
+                 {node}, or remove that node if it is lost",
+                self.consensus.id
+            )));
+        }
+        Ok(self.applied_index())
+    }
+
+    /// Returns a backup that covers the log up to `index`. Writing continues if the caller is
+    /// cancelled.
     async fn write(&self, index: u64) -> Result<OpenBackup, ApiError> {
-        if self.views.load().applied_index().unwrap_or(0) < index {
+        if self.applied_index() < index {
             return Err(unavailable("this node is behind: start a new backup"));
         }
+
+        // A job that began before `index` was applied must finish before another can start.
         loop {
             let mut job = self.join_or_start(index)?;
             let result = job.result.wait_for(Option::is_some).await.ok().and_then(|it| it.clone());
@@ -219,7 +245,8 @@ impl Backups {
         }
     }
 
-    /// The current job, unless it has finished without covering `index`.
+    /// Returns the current job. Starts one if there is none, or if it has finished without covering
+    /// `index`.
     fn join_or_start(&self, index: u64) -> Result<Job, ApiError> {
         let mut current = self.job.lock();
         current.take_if(|job| job.index < index && job.is_done());
@@ -227,21 +254,26 @@ impl Backups {
             job.requested_at = Instant::now();
             return Ok(job.clone());
         }
-        let snapshot_bytes = self.storage.snapshot().map_or(0, |file| file.len());
-        let audit_bytes = self.audit_transfer.audit.size().map_err(unavailable)?;
-        self.ensure_disk_space(snapshot_bytes.max(audit_bytes))?;
-        let index = self.views.load().applied_index().unwrap_or(0);
-        let ((sender, result), storage) = (watch::channel(None), self.storage.clone());
+
+        self.ensure_disk_space()?;
+
+        // The file is unlinked once it is written. If the node dies before that, the storage
+        // deletes it at the next start.
+        let index = self.applied_index();
+        let (sender, result) = watch::channel(None);
+        let storage = self.storage.clone();
         tokio::spawn(async move { sender.send_replace(Some(create(&storage).await)) });
         Ok(current.insert(Job { index, result, requested_at: Instant::now() }).clone())
     }
 
-    fn ensure_disk_space(&self, last_bytes: u64) -> Result<(), ApiError> {
-        let Some(free) =
-            describe_shortage(&self.storage.disk_free().map_err(unavailable)?, last_bytes)
-        else {
+    fn ensure_disk_space(&self) -> Result<(), ApiError> {
+        let snapshot_bytes = self.storage.snapshot().map_or(0, |file| file.len());
+        let audit_bytes = self.audit_transfer.audit.size().map_err(unavailable)?;
+        let space = self.storage.disk_free().map_err(unavailable)?;
+        let Some(free) = describe_shortage(&space, snapshot_bytes.max(audit_bytes)) else {
             return Ok(());
         };
+
         let message = format!(
             "not enough disk space for a backup (only {free} free on node {}): free some space, \
              or take the backup from another node",
@@ -250,9 +282,15 @@ impl Backups {
         Err(ApiError::new(ApiError::DISK_FULL, message))
     }
 
+    fn applied_index(&self) -> u64 {
+        self.views.load().applied_index().unwrap_or(0)
+    }
+
     async fn read_chunk(&self, backup: OpenBackup, offset: u64) -> Result<BackupReply, ApiError> {
         let OpenBackup { id, file, revision } = backup;
-        let (bytes, index) = (file.len(), file.meta().last_log_id.map_or(0, |last| last.index));
+        let bytes = file.len();
+        let index = file.meta().last_log_id.map_or(0, |last| last.index);
+
         let read = tokio::task::spawn_blocking(move || file.read_at(offset, CHUNK_BYTES));
         let data = ByteBuf::from(read.await.map_err(unavailable)?.map_err(unavailable)?.to_vec());
         Ok(BackupReply { node: self.consensus.id, index, id, bytes, revision, data })
@@ -298,13 +336,13 @@ fn validate(file: SnapshotFile) -> Result<OpenBackup, ApiError> {
     Ok(OpenBackup { id, file, revision })
 }
 
-/// Describes the free space or inodes if they are insufficient for a snapshot. A node exits if its
-/// disk fills up while it writes one, so twice the size of the last snapshot must be free.
-fn describe_shortage(space: &DiskSpace, last_bytes: u64) -> Option<String> {
+/// Describes the free space or inodes if they are insufficient for a backup. The log and the state
+/// share the disk, so twice the backup's estimated size must be free.
+fn describe_shortage(space: &DiskSpace, estimated_bytes: u64) -> Option<String> {
     if space.refuses_growth() {
         Some(space.free())
     } else {
-        (space.free_bytes <= 2 * last_bytes).then(|| format!("{} MiB", space.free_bytes >> 20))
+        (space.free_bytes <= 2 * estimated_bytes).then(|| format!("{} MiB", space.free_bytes >> 20))
     }
 }
 

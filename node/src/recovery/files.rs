@@ -24,8 +24,8 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
     check_destination(file, is_stdout)?;
     refuse_diverged(data)?;
 
-    // The backup is first written to an unlinked file in the data directory. If the process dies
-    // before it has unlinked the file, the storage deletes it when it is next opened.
+    // The backup is first written to a temporary file in the data directory. If a crash leaves that
+    // file behind, the storage deletes it when it is next opened.
     let (identity, mut opened) = open_stopped(data)?;
     catch_up(&mut opened, identity.node).await?;
     let backup = opened.storage.backup().await?;

@@ -45,15 +45,8 @@ impl<T: Clone> Downloads<T> {
             download.is_confirmed = false;
             return Ok(());
         }
-        self.0.sort_by_key(|download| (!download.is_confirmed, download.read_at));
-        let own = self.0.iter().filter(|download| download.owner == *owner).count();
-        if own >= CREDENTIAL_DOWNLOADS_MAX || self.0.len() >= OPEN_BACKUPS_MAX {
-            let can_evict = |download: &Download<T>| {
-                download.owner == *owner || download.is_confirmed && own < CREDENTIAL_DOWNLOADS_MAX
-            };
-            let evicted = self.0.iter().position(can_evict).ok_or(Full)?;
-            self.0.remove(evicted);
-        }
+
+        self.make_room(owner)?;
         self.0.push(Download {
             owner: owner.clone(),
             id: id.to_owned(),
@@ -90,6 +83,25 @@ impl<T: Clone> Downloads<T> {
         self.0.retain(|download| download.read_at.elapsed() < IDLE_TIMEOUT);
     }
 
+    /// Evicts one download if a limit is reached: a confirmed one if possible, and the least
+    /// recently read among equals. Another credential's download is evicted only if it is
+    /// confirmed, and only if `owner` is below its own limit.
+    fn make_room(&mut self, owner: &CredentialId) -> Result<(), Full> {
+        self.0.sort_by_key(|download| (!download.is_confirmed, download.read_at));
+        let owned = self.0.iter().filter(|download| download.owner == *owner).count();
+        let is_below_own_limit = owned < CREDENTIAL_DOWNLOADS_MAX;
+        if is_below_own_limit && self.0.len() < OPEN_BACKUPS_MAX {
+            return Ok(());
+        }
+
+        let evicted = self.0.iter().position(|download| {
+            download.owner == *owner || (download.is_confirmed && is_below_own_limit)
+        });
+        self.0.remove(evicted.ok_or(Full)?);
+        Ok(())
+    }
+
+    /// Finds a download, and resets its idle time.
     fn find(&mut self, owner: &CredentialId, id: &str) -> Option<&mut Download<T>> {
         let download = self.0.iter_mut().find(|open| open.owner == *owner && open.id == id)?;
         download.read_at = Instant::now();

@@ -48,11 +48,13 @@ impl LastSuccess {
     }
 }
 
+/// Replaces the file atomically: after a crash it has the old time or the new one.
 fn save(path: &Path, seconds: u64) -> io::Result<()> {
     let temporary = path.with_extension("tmp");
     let mut file = File::create(&temporary)?;
     writeln!(file, "{seconds}")?;
     file.sync_all()?;
+
     fs::rename(temporary, path)?;
     path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())
 }
