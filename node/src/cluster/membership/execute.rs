@@ -76,16 +76,6 @@ pub enum ChangeResult {
     },
 }
 
-fn ensure_operator(principal: &Principal) -> Result<(), ApiError> {
-    match principal {
-        Principal::Operator => Ok(()),
-        _other => Err(ApiError::new(
-            ApiError::FORBIDDEN,
-            "only a platform operator can change the cluster membership",
-        )),
-    }
-}
-
 impl Membership {
     /// Changes the members, through the leader. The change continues if the caller is cancelled.
     pub async fn submit(
@@ -101,9 +91,11 @@ impl Membership {
         })
     }
 
+    /// Attempts the change on the current leader until it is done or refused, or time runs out.
     async fn run_with_retries(&self, operation: &Operation) -> Result<MemberChangeReply, ApiError> {
         let deadline = Instant::now() + CHANGE_WAIT;
         let mut may_have_begun = false;
+
         loop {
             let leader = self.consensus.leader_within(LEADER_WAIT).await;
             let result = match leader {
@@ -113,12 +105,16 @@ impl Membership {
                 }
                 Some(leader) => self.forward(leader, operation, deadline).await,
             };
-            let (begun, reason) = match result {
+
+            let reason = match result {
                 ChangeResult::Done(reply) => return Ok(*reply),
                 ChangeResult::Refused(error) => return Err(error),
-                ChangeResult::Again { begun, why: reason } => (begun, reason),
+                ChangeResult::Again { begun, why } => {
+                    may_have_begun |= begun;
+                    why
+                }
             };
-            may_have_begun |= begun;
+
             if Instant::now() + LEADER_WAIT >= deadline {
                 return Err(if may_have_begun {
                     outcome_unknown(&reason)
@@ -138,16 +134,17 @@ impl Membership {
         deadline: Instant,
     ) -> ChangeResult {
         let within = deadline.saturating_duration_since(Instant::now());
-        let within_ms = millis(within.saturating_sub(REPLY_MARGIN));
-        let encoded = match wire::encode(&ForwardedChange {
+        let change = ForwardedChange {
             credential: operation.credential.to_string(),
             request: operation.request.clone(),
-            within_ms,
+            within_ms: millis(within.saturating_sub(REPLY_MARGIN)),
             id: Some(operation.id),
-        }) {
+        };
+        let encoded = match wire::encode(&change) {
             Ok(encoded) => encoded,
             Err(error) => return reject(ApiError::BAD_REQUEST, error.to_string()),
         };
+
         let call = self.consensus.peers.call(
             (leader, &node.peer),
             Purpose::Ask,
@@ -161,21 +158,17 @@ impl Membership {
             Ok(Err(fault)) => PeerError::Fault(fault),
             Err(error) => error,
         };
-        retry(
-            !fault.nothing_proposed(),
-            format!("the leader (node {leader}) did not respond: {fault}"),
-        )
+
+        let begun = !fault.nothing_proposed();
+        retry(begun, format!("the leader (node {leader}) did not respond: {fault}"))
     }
 
     /// Authorizes, plans and executes a local or forwarded change as the leader.
     pub async fn lead_change(&self, operation: &Operation, deadline: Instant) -> ChangeResult {
-        let viewer = Viewer::of_credential(&self.views.load().state, &operation.credential);
-        let authorized = viewer
-            .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not valid"))
-            .and_then(|v| ensure_operator(&v.principal));
-        if let Err(error) = authorized {
+        if let Err(error) = self.authorize(&operation.credential) {
             return ChangeResult::Refused(error);
         }
+
         let Ok(_changing) = timeout_at(deadline, self.changing.lock()).await else {
             return retry(false, "another membership change is in progress");
         };
@@ -185,6 +178,17 @@ impl Membership {
         }
     }
 
+    fn authorize(&self, credential: &CredentialId) -> Result<(), ApiError> {
+        let Some(viewer) = Viewer::of_credential(&self.views.load().state, credential) else {
+            return Err(ApiError::new(ApiError::FORBIDDEN, "the credential is not valid"));
+        };
+        if viewer.principal != Principal::Operator {
+            let message = "only a platform operator can change the cluster membership";
+            return Err(ApiError::new(ApiError::FORBIDDEN, message));
+        }
+        Ok(())
+    }
+
     async fn plan_and_execute(
         &self,
         operation: &Operation,
@@ -192,97 +196,103 @@ impl Membership {
     ) -> Result<MemberChangeReply, ChangeResult> {
         let Operation { credential, request, .. } = operation;
         self.finish_joint(deadline).await?;
-        let (mut planned, at) = self.plan_change(request).await?;
+
+        let (mut planned, membership_id) = self.plan_change(request).await?;
         if let Step::Add(node) | Step::Correct(node) = &planned.step {
             planned.lines.extend(self.probe_joining_node(planned.node, node).await?);
         }
+
         let changed = planned.step != Step::Nothing;
         if !request.dry_run {
-            self.execute_plan(&planned, at, operation, deadline).await?;
+            self.execute_plan(&planned, membership_id, operation, deadline).await?;
             if changed {
-                info!(change = planned.lines.join("; "), node = planned.node, by = %credential, "membership changed");
+                info!(
+                    change = planned.lines.join("; "),
+                    node = planned.node,
+                    by = %credential,
+                    "membership changed"
+                );
             }
         }
+
         let Plan { node, before, after, lines, .. } = planned;
         Ok(MemberChangeReply { done: !request.dry_run, changed, node, before, after, lines })
     }
 
+    /// Executes a plan that is based on the membership entry `membership_id`.
+    ///
+    /// Except for a transfer, a change first commits its audit entry or the retirement of the
+    /// node's ID, and then the membership. If the leader dies between them, the members are
+    /// unchanged, and the next attempt plans the change again.
     async fn execute_plan(
         &self,
         planned: &Plan,
-        at: Option<LogId>,
+        membership_id: Option<LogId>,
         operation: &Operation,
         deadline: Instant,
     ) -> Result<(), ChangeResult> {
         let id = planned.node;
-        let only = BTreeSet::from([id]);
+        let ids = BTreeSet::from([id]);
+
         match &planned.step {
-            Step::Nothing => {
-                // An earlier attempt may have appended an entry that another leader can discard.
-                if *self.consensus.metrics().committed_membership_config.log_id() < at {
-                    return Err(retry(true, "the last membership change is not committed yet"));
-                }
-                Ok(())
-            }
+            Step::Nothing => self.ensure_membership_committed(membership_id),
             Step::Add(node) => {
-                self.write_audit_entry(
-                    &format!("cluster add {id} at {}", node.peer),
-                    operation,
-                    deadline,
-                )
-                .await?;
-                self.change_raft_membership(
-                    ChangeMembers::AddNodes([(id, node.clone())].into()),
-                    true,
-                    at,
-                    deadline,
-                )
-                .await
+                let description = format!("cluster add {id} at {}", node.peer);
+                self.write_audit_entry(&description, operation, deadline).await?;
+                let change = ChangeMembers::AddNodes([(id, node.clone())].into());
+                self.change_raft_membership(change, true, membership_id, deadline).await
             }
             Step::Correct(node) => {
-                self.write_audit_entry(
-                    &format!("cluster move {id} to {}", node.peer),
-                    operation,
-                    deadline,
-                )
-                .await?;
-                self.change_raft_membership(ChangeMembers::RemoveNodes(only), false, at, deadline)
-                    .await?;
+                let description = format!("cluster move {id} to {}", node.peer);
+                self.write_audit_entry(&description, operation, deadline).await?;
+                let change = ChangeMembers::RemoveNodes(ids);
+                self.change_raft_membership(change, false, membership_id, deadline).await?;
+                // The ID is not retired, so the next attempt plans `Step::Add`.
                 Err(retry(true, format!("node {id} has yet to be added at its new address {node}")))
             }
             Step::Promote => {
-                self.write_audit_entry(&format!("cluster promote {id}"), operation, deadline)
-                    .await?;
-                self.change_raft_membership(ChangeMembers::AddVoterIds(only), false, at, deadline)
-                    .await
+                let description = format!("cluster promote {id}");
+                self.write_audit_entry(&description, operation, deadline).await?;
+                let change = ChangeMembers::AddVoterIds(ids);
+                self.change_raft_membership(change, false, membership_id, deadline).await
             }
             Step::RemoveLearner => {
                 self.retire_node_id(id, operation, deadline).await?;
-                self.change_raft_membership(ChangeMembers::RemoveNodes(only), false, at, deadline)
-                    .await
+                let change = ChangeMembers::RemoveNodes(ids);
+                self.change_raft_membership(change, false, membership_id, deadline).await
             }
             Step::RemoveVoter => {
                 self.retire_node_id(id, operation, deadline).await?;
-                self.remove_voter(id, at, deadline).await
+                self.remove_voter(id, membership_id, deadline).await
             }
             Step::RemoveLeader { to } => {
                 let leader = self.transfer_leadership(*to).await?;
-                Err(retry(
-                    false,
-                    format!("leadership moved to node {leader}, which has yet to remove node {id}"),
-                ))
+                let reason =
+                    format!("leadership moved to node {leader}, which has yet to remove node {id}");
+                Err(retry(false, reason))
             }
             Step::Transfer => {
                 let leader = self.transfer_leadership(id).await?;
-                let is_as_requested =
-                    leader == id || operation.request.change == MemberChange::Transfer { to: None };
-                if is_as_requested {
+                let accepts_any = operation.request.change == MemberChange::Transfer { to: None };
+                if leader == id || accepts_any {
                     Ok(())
                 } else {
                     Err(retry(false, format!("node {leader} was elected instead of node {id}")))
                 }
             }
         }
+    }
+
+    /// A change is in effect only once its entry is committed. An earlier attempt may have appended
+    /// one that another leader can still discard.
+    fn ensure_membership_committed(
+        &self,
+        membership_id: Option<LogId>,
+    ) -> Result<(), ChangeResult> {
+        if *self.consensus.metrics().committed_membership_config.log_id() < membership_id {
+            return Err(retry(true, "the last membership change is not committed yet"));
+        }
+        Ok(())
     }
 
     /// Returns the plan and the log ID of the membership that it is based on. A new leader has not
@@ -293,20 +303,12 @@ impl Membership {
     ) -> Result<(Plan, Option<LogId>), ChangeResult> {
         let retry_until = Instant::now() + FIRST_CONTACT_WAIT;
         loop {
-            let (state, at) = self.state().ok_or_else(|| retry(false, "leadership moved"))?;
+            let (state, membership_id) =
+                self.state().ok_or_else(|| retry(false, "leadership moved"))?;
             match plan(&state, &request.change) {
-                Ok(planned) => return Ok((planned, at)),
-                Err(error) => {
-                    let is_transient = [
-                        ApiError::LEARNER_BEHIND,
-                        ApiError::VOTER_BEHIND,
-                        ApiError::QUORUM_AT_RISK,
-                    ]
-                    .contains(&error.code.as_str());
-                    if !is_transient || Instant::now() >= retry_until {
-                        return Err(ChangeResult::Refused(error));
-                    }
-                }
+                Ok(planned) => return Ok((planned, membership_id)),
+                Err(error) if is_transient(&error) && Instant::now() < retry_until => {}
+                Err(error) => return Err(ChangeResult::Refused(error)),
             }
             sleep(POLL_INTERVAL).await;
         }
@@ -316,9 +318,11 @@ impl Membership {
     /// unless this node is the leader.
     pub fn state(&self) -> Option<(MembershipState, Option<LogId>)> {
         let metrics = self.consensus.metrics();
-        let (heartbeats, replication) = (metrics.heartbeat?, metrics.replication?);
+        let heartbeats = metrics.heartbeat?;
+        let replication = metrics.replication?;
         let membership = metrics.membership_config.membership();
-        let last = metrics.last_log_index.map_or(0, |index| index + 1);
+        let log_length = metrics.last_log_index.map_or(0, |index| index + 1);
+
         let state = MembershipState {
             leader: self.config.node,
             // During joint consensus, the last set holds the new voters.
@@ -335,11 +339,19 @@ impl Membership {
                 .collect(),
             lag: replication
                 .iter()
-                .filter_map(|(id, matched)| Some((*id, last.saturating_sub((*matched)?.index + 1))))
+                .filter_map(|(id, matched)| {
+                    Some((*id, log_length.saturating_sub((*matched)?.index + 1)))
+                })
                 .collect(),
         };
         Some((state, *metrics.membership_config.log_id()))
     }
+}
+
+/// Whether a rejection can end when the leader hears from the other nodes.
+fn is_transient(error: &ApiError) -> bool {
+    [ApiError::LEARNER_BEHIND, ApiError::VOTER_BEHIND, ApiError::QUORUM_AT_RISK]
+        .contains(&error.code.as_str())
 }
 
 fn millis(time: Duration) -> u64 {

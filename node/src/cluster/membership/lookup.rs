@@ -25,14 +25,18 @@ pub async fn look_up(cluster: &Cluster, member: &MemberRef) -> Result<MemberDeta
         );
         return Err(ApiError::new(ApiError::UNAVAILABLE, message));
     }
+
     let mut details = find(config, &committed_state(cluster), member)?;
     let Some(id) = details.id.filter(|id| *id != config.node) else { return Ok(details) };
-    let status = || consensus.status_of((id, &details.peer), false, STATUS_WAIT);
+
     // The first request to a restarted node finds the connection to its old process.
+    let status = || consensus.status_of((id, &details.peer), false, STATUS_WAIT);
     let error = match status().await {
         Ok(_) => None,
         Err(_) => status().await.err(),
     };
+
+    // A named node that has lost its data refuses that request, but reports the loss in discovery.
     if let Some(error) = error {
         let description =
             discovery::request_description(consensus.peers.tls().peers(), &details.peer).await;
@@ -44,8 +48,10 @@ pub async fn look_up(cluster: &Cluster, member: &MemberRef) -> Result<MemberDeta
 
 /// The members, without what only the leader knows about them.
 fn committed_state(cluster: &Cluster) -> MembershipState {
-    let (view, listed) = (cluster.views.load(), &cluster.config.initial_members);
+    let view = cluster.views.load();
     let membership = view.membership.membership();
+    let listed = &cluster.config.initial_members;
+
     let nodes: BTreeMap<u64, PeerNode> =
         membership.nodes().map(|(id, node)| (*id, current_address(listed, *id, node))).collect();
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
@@ -57,7 +63,79 @@ fn find(
     state: &MembershipState,
     member: &MemberRef,
 ) -> Result<MemberDetails, ApiError> {
-    let describe = |id: Option<u64>, node: PeerNode, entry: Option<&InitialMember>| MemberDetails {
+    match member {
+        MemberRef::Name(name) => find_by_name(config, state, name),
+        MemberRef::Peer(peer) => Ok(find_by_address(config, state, peer)),
+        MemberRef::Id(id) => find_by_id(config, state, *id),
+    }
+}
+
+fn find_by_name(
+    config: &Config,
+    state: &MembershipState,
+    name: &str,
+) -> Result<MemberDetails, ApiError> {
+    let Some((_, entry)) = config.member_named(name) else {
+        let message = format!("on node {}, {}", config.node, config.unknown_name(name));
+        return Err(ApiError::new(ApiError::NODE_UNKNOWN, message));
+    };
+    Ok(describe_entry(config, state, entry))
+}
+
+/// An address that is neither listed nor a member's is described without a node ID.
+fn find_by_address(config: &Config, state: &MembershipState, peer: &str) -> MemberDetails {
+    if let Some(entry) = config.initial_members.iter().find(|entry| entry.peer == peer) {
+        return describe_entry(config, state, entry);
+    }
+    if let Some((id, node)) = state.nodes.iter().find(|(_, node)| node.peer == peer) {
+        return describe(config, state, Some(*id), node.clone(), None);
+    }
+
+    let node = PeerNode { peer: peer.to_owned(), client: String::new() };
+    describe(config, state, None, node, None)
+}
+
+fn find_by_id(
+    config: &Config,
+    state: &MembershipState,
+    id: u64,
+) -> Result<MemberDetails, ApiError> {
+    if let Some(node) = state.nodes.get(&id) {
+        let entry = config.listed_member(id, &node.peer);
+        return Ok(describe(config, state, Some(id), node.clone(), entry));
+    }
+    if !state.retired.contains(&id) {
+        return Err(state.not_a_member(id));
+    }
+
+    // An entry with a retired ID still has the addresses of an interrupted replacement. The
+    // replacement is complete once the member at those addresses is a voter.
+    let entry = config.initial_members.iter().find(|entry| entry.id == Some(id));
+    entry
+        .map(|entry| describe_entry(config, state, entry))
+        .filter(|found| found.id.is_none_or(|new_id| !state.voters.contains(&new_id)))
+        .ok_or_else(|| already_removed(id))
+}
+
+/// Describes an entry of `initial_members`, with the ID of the member at its peer address.
+fn describe_entry(
+    config: &Config,
+    state: &MembershipState,
+    entry: &InitialMember,
+) -> MemberDetails {
+    let id = state.nodes.iter().find(|(_, node)| node.peer == entry.peer).map(|(id, _)| *id);
+    let node = PeerNode { peer: entry.peer.clone(), client: entry.client.clone() };
+    describe(config, state, id, node, Some(entry))
+}
+
+fn describe(
+    config: &Config,
+    state: &MembershipState,
+    id: Option<u64>,
+    node: PeerNode,
+    entry: Option<&InitialMember>,
+) -> MemberDetails {
+    MemberDetails {
         name: entry.and_then(|entry| entry.name.clone()),
         id,
         peer: node.peer,
@@ -66,44 +144,6 @@ fn find(
         is_lost: id.is_some_and(|id| state.retired.contains(&id)),
         unused_id: unused_id(config, state, entry),
         members: state.sets(),
-    };
-    let of_entry = |entry: &InitialMember| {
-        let id = state.nodes.iter().find(|(_, node)| node.peer == entry.peer).map(|(id, _)| *id);
-        let node = PeerNode { peer: entry.peer.clone(), client: entry.client.clone() };
-        describe(id, node, Some(entry))
-    };
-    match member {
-        MemberRef::Name(name) => match config.member_named(name) {
-            Some((_, entry)) => Ok(of_entry(entry)),
-            None => {
-                let message = format!("on node {}, {}", config.node, config.unknown_name(name));
-                Err(ApiError::new(ApiError::NODE_UNKNOWN, message))
-            }
-        },
-        MemberRef::Peer(peer) => {
-            let entry = config.initial_members.iter().find(|entry| entry.peer == *peer);
-            let unlisted = || match state.nodes.iter().find(|(_, node)| node.peer == *peer) {
-                Some((id, node)) => describe(Some(*id), node.clone(), None),
-                None => {
-                    describe(None, PeerNode { peer: peer.clone(), client: String::new() }, None)
-                }
-            };
-            Ok(entry.map_or_else(unlisted, of_entry))
-        }
-        MemberRef::Id(id) => match state.nodes.get(id) {
-            Some(node) => {
-                Ok(describe(Some(*id), node.clone(), config.listed_member(*id, &node.peer)))
-            }
-            // An entry with this ID still has the addresses of an interrupted replacement.
-            None if state.retired.contains(id) => config
-                .initial_members
-                .iter()
-                .find(|entry| entry.id == Some(*id))
-                .map(of_entry)
-                .filter(|found| found.id.is_none_or(|id| !state.voters.contains(&id)))
-                .ok_or_else(|| already_removed(*id)),
-            None => Err(state.not_a_member(*id)),
-        },
     }
 }
 

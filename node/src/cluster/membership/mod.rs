@@ -49,8 +49,14 @@ pub struct Membership {
 
 impl Membership {
     pub fn new(config: Arc<Config>, consensus: Consensus, views: Views, clock: Arc<Clock>) -> Self {
-        let (changing, exclusion) = Default::default();
-        Self { config, consensus, views, clock, changing, exclusion }
+        Self {
+            config,
+            consensus,
+            views,
+            clock,
+            changing: Default::default(),
+            exclusion: Default::default(),
+        }
     }
 
     /// Prevents this node from changing the members until the guard is dropped.

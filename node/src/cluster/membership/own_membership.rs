@@ -45,21 +45,23 @@ impl Membership {
         let id = self.config.node;
         let metrics = self.consensus.metrics();
         let membership = metrics.membership_config.membership();
-        let was_member = membership.nodes().next().is_some();
+
+        let has_membership = membership.nodes().next().is_some();
         let is_excluded = self.exclusion.load().is_some();
         let is_retired = || retired(&self.views.load().state).contains(&id);
-        let has_vote = membership.voter_ids().any(|voter| voter == id);
+        let is_voter = membership.voter_ids().any(|voter| voter == id);
+
         // A retired ID only means that the removal has begun, so the node may still be a voter. A
         // learner that the others do not know may have been added by a change that was lost.
-        if was_member && is_excluded && (has_vote || is_retired()) {
+        if has_membership && is_excluded && (is_voter || is_retired()) {
             Role::Removed
         } else if is_excluded {
             Role::Waiting
-        } else if has_vote {
+        } else if is_voter {
             Role::Voter
         } else if membership.get_node(&id).is_some() {
             Role::Learner
-        } else if was_member && is_retired() {
+        } else if has_membership && is_retired() {
             Role::Removed
         } else {
             // This includes a node that was added but has not yet received that entry.
@@ -92,8 +94,11 @@ impl Membership {
 
     /// An alarm if this node's name and its data belong to different members.
     fn address_alarm(&self) -> Option<String> {
-        let (config, id) = (&self.config, self.config.node);
-        let (name, (_, entry)) = (config.name.as_ref()?, config.own_member()?);
+        let config = &self.config;
+        let id = config.node;
+        let name = config.name.as_ref()?;
+        let (_, entry) = config.own_member()?;
+
         let known = current_address(&config.initial_members, id, &self.consensus.member(id)?).peer;
         (known != entry.peer).then(|| {
             format!(
@@ -108,15 +113,16 @@ impl Membership {
     /// The error for a request from a non-member. Returns `None` if the node is a member, or if
     /// this node cannot tell.
     pub fn check_membership(&self, node: u64) -> Option<PeerFault> {
+        if let Some(fault) = self.check_removal(node) {
+            return Some(fault);
+        }
+
         // A follower cannot tell: it may not have received the entry that added the node.
-        let unknown = || self.consensus.is_leader() && !self.is_known_member(node);
-        let error = || {
-            PeerFault::new(
-                PeerFaultCode::NOT_MEMBER,
-                format!("node {node} is not a member of the cluster"),
-            )
-        };
-        self.check_removal(node).or_else(|| unknown().then(error))
+        if self.consensus.is_leader() && !self.is_known_member(node) {
+            let message = format!("node {node} is not a member of the cluster");
+            return Some(PeerFault::new(PeerFaultCode::NOT_MEMBER, message));
+        }
+        None
     }
 
     /// The error for a request from a node that is known to have been removed. Raft messages may be
@@ -164,6 +170,7 @@ impl Membership {
             .filter(|(id, _)| **id != self.config.node)
             .map(|(id, node)| (*id, node.peer.clone()))
             .collect();
+
         for (id, peer) in others {
             let call = self.consensus.peers.call(
                 (id, &peer),

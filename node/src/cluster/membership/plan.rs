@@ -117,6 +117,7 @@ impl MembershipState {
             .iter()
             .copied()
             .filter(|id| *id != self.leader && self.lag_reason(*id).is_none());
+
         let lag = |id: &u64| self.lag.get(id).copied().unwrap_or(u64::MAX);
         let least = candidates.clone().map(|id| lag(&id)).min()?;
         candidates
@@ -128,32 +129,33 @@ impl MembershipState {
         sets_of(&self.voters, self.nodes.keys().copied())
     }
 
-    /// A warning if some of these voters are unreachable, which reduces the fault tolerance.
-    fn unreachable_warning(&self, voters: &BTreeSet<u64>) -> Option<String> {
-        let unreachable: Vec<String> = voters
-            .iter()
-            .filter(|id| !self.is_reachable(**id))
-            .map(|id| quorum_text::node(*id))
-            .collect();
-        let verb = if unreachable.len() == 1 { "is" } else { "are" };
-        (!unreachable.is_empty()).then(|| {
-            format!(
-                "{} {verb} currently unreachable, which counts towards the tolerated failures",
-                unreachable.join(" and ")
-            )
-        })
+    /// The names of those voters that are unreachable, such as `node 3`.
+    pub(super) fn unreachable_names(&self, voters: &BTreeSet<u64>) -> Vec<String> {
+        voters.iter().filter(|id| !self.is_reachable(**id)).map(|id| format!("node {id}")).collect()
     }
 
+    /// A warning if some of these voters are unreachable, which reduces the fault tolerance.
+    fn unreachable_warning(&self, voters: &BTreeSet<u64>) -> Option<String> {
+        let unreachable = self.unreachable_names(voters);
+        let verb = match unreachable.len() {
+            0 => return None,
+            1 => "is",
+            _ => "are",
+        };
+        Some(format!(
+            "{} {verb} currently unreachable, which counts towards the tolerated failures",
+            unreachable.join(" and ")
+        ))
+    }
+
+    /// Requires that a majority of these voters is reachable.
     fn ensure_quorum(&self, voters: &BTreeSet<u64>) -> Result<(), ApiError> {
-        let reachable = voters.iter().filter(|id| self.is_reachable(**id)).count();
+        let unreachable = self.unreachable_names(voters);
+        let reachable = voters.len() - unreachable.len();
         if reachable >= majority(voters.len()) {
             return Ok(());
         }
-        let unreachable: Vec<String> = voters
-            .iter()
-            .filter(|id| !self.is_reachable(**id))
-            .map(|id| quorum_text::node(*id))
-            .collect();
+
         let message = format!(
             "no quorum: {reachable} of the {} responded within a second, and the quorum is {}; \
              start {} first, or remove any node that is permanently lost",
@@ -169,6 +171,7 @@ impl MembershipState {
     fn ensure_joint_quorum(&self, after: &BTreeSet<u64>) -> Result<(), ApiError> {
         self.ensure_quorum(&self.voters)?;
         self.ensure_quorum(after)?;
+
         let lagging = self.describe_lagging(after);
         if after.len() - lagging.len() >= majority(after.len()) {
             return Ok(());
@@ -197,6 +200,7 @@ impl MembershipState {
             );
             return ApiError::new(ApiError::NODE_RETIRED, message);
         }
+
         let message = format!(
             "node {id} is not a member of the cluster: add it with `bailiwick cluster add {id} \
              --peer HOST:PORT --client HOST:PORT`"
@@ -249,25 +253,20 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
     if state.retired.contains(&id) {
         return Err(state.not_a_member(id));
     }
-    let others = || state.nodes.iter().filter(|(other, _)| **other != id).map(|(_, node)| node);
-    let errors = [
-        address::validate(&node.peer, others().map(|other| &*other.peer)),
-        address::validate(&node.client, others().map(|other| &*other.client)),
-    ];
-    if let Some(message) = errors.into_iter().flatten().next() {
-        return Err(ApiError::new(ApiError::BAD_REQUEST, message));
-    }
-    if let Some(known) = state.nodes.get(&id) {
-        let role = if state.voters.contains(&id) { "voter" } else { "learner" };
-        if role == "learner" && *known == node {
-            return Ok(unchanged(
-                state,
-                id,
-                format!("node {id} is already a learner at {}: nothing to change", node.peer),
-            ));
+    ensure_valid_addresses(state, id, &node)?;
+
+    let known = state.nodes.get(&id);
+    if let Some(known) = known {
+        let is_voter = state.voters.contains(&id);
+        if !is_voter && *known == node {
+            let line =
+                format!("node {id} is already a learner at {}: nothing to change", node.peer);
+            return Ok(unchanged(state, id, line));
         }
+
         // A learner that never responded has received nothing, and its address may be a mistake.
-        if role == "voter" || state.has_ever_responded(id) {
+        if is_voter || state.has_ever_responded(id) {
+            let role = if is_voter { "voter" } else { "learner" };
             let message = format!(
                 "node {id} is already a {role} at {known}: give the new node a different ID, or \
                  remove the existing node permanently"
@@ -275,29 +274,10 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
             return Err(ApiError::new(ApiError::NODE_KNOWN, message));
         }
     }
-    let taken = |address: &str| {
-        state
-            .nodes
-            .iter()
-            .find(|(other, node)| **other != id && (node.peer == address || node.client == address))
-    };
-    for address in [&node.peer, &node.client] {
-        if let Some((other, _)) = taken(address) {
-            let message = format!(
-                "address `{address}` is already used by node {other}: each node needs its own \
-                 addresses"
-            );
-            return Err(ApiError::new(ApiError::ADDRESS_TAKEN, message));
-        }
-    }
-    if node.peer == node.client {
-        let message = format!(
-            "the peer and client addresses are both `{}`: use two different ports",
-            node.peer
-        );
-        return Err(ApiError::new(ApiError::ADDRESS_TAKEN, message));
-    }
+
+    ensure_unused_addresses(state, id, &node)?;
     state.ensure_quorum(&state.voters)?;
+
     let mut lines = vec![
         format!(
             "{} (unchanged): node {id} joins as a learner, which replicates the log and serves \
@@ -306,11 +286,7 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
         ),
         format!("once it has caught up, make it a voter with `bailiwick cluster promote {id}`"),
     ];
-    let after = sets_of(
-        &state.voters,
-        state.nodes.keys().copied().chain([id]).collect::<BTreeSet<_>>().into_iter(),
-    );
-    let step = match state.nodes.get(&id) {
+    let step = match known {
         None => Step::Add(node),
         Some(known) => {
             lines.push(format!(
@@ -319,7 +295,54 @@ fn add(state: &MembershipState, id: u64, node: PeerNode) -> Result<Plan, ApiErro
             Step::Correct(node)
         }
     };
+
+    let members: BTreeSet<u64> = state.nodes.keys().copied().chain([id]).collect();
+    let after = sets_of(&state.voters, members.into_iter());
     Ok(Plan { step, node: id, before: state.sets(), after, lines })
+}
+
+/// Requires addresses that are well-formed, and usable together with those of the other members.
+fn ensure_valid_addresses(
+    state: &MembershipState,
+    id: u64,
+    node: &PeerNode,
+) -> Result<(), ApiError> {
+    let others = || state.nodes.iter().filter(|(other, _)| **other != id).map(|(_, node)| node);
+    let peer_error = address::validate(&node.peer, others().map(|other| &*other.peer));
+    let client_error = address::validate(&node.client, others().map(|other| &*other.client));
+
+    match peer_error.or(client_error) {
+        Some(message) => Err(ApiError::new(ApiError::BAD_REQUEST, message)),
+        None => Ok(()),
+    }
+}
+
+/// Requires two different addresses, neither of which another member uses for any listener.
+fn ensure_unused_addresses(
+    state: &MembershipState,
+    id: u64,
+    node: &PeerNode,
+) -> Result<(), ApiError> {
+    for address in [&node.peer, &node.client] {
+        for (other_id, other) in &state.nodes {
+            if *other_id != id && (other.peer == *address || other.client == *address) {
+                let message = format!(
+                    "address `{address}` is already used by node {other_id}: each node needs its \
+                     own addresses"
+                );
+                return Err(ApiError::new(ApiError::ADDRESS_TAKEN, message));
+            }
+        }
+    }
+
+    if node.peer == node.client {
+        let message = format!(
+            "the peer and client addresses are both `{}`: use two different ports",
+            node.peer
+        );
+        return Err(ApiError::new(ApiError::ADDRESS_TAKEN, message));
+    }
+    Ok(())
 }
 
 fn promote(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
@@ -327,27 +350,28 @@ fn promote(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
         return Err(state.not_a_member(id));
     }
     if state.voters.contains(&id) {
-        return Ok(unchanged(
-            state,
-            id,
-            format!("node {id} is already a voter: nothing to change"),
-        ));
+        let line = format!("node {id} is already a voter: nothing to change");
+        return Ok(unchanged(state, id, line));
     }
+
     if let Some(reason) = state.lag_reason(id) {
         let message = format!(
             "node {id} {reason}: check that it is running, wait for it to catch up, and retry"
         );
         return Err(ApiError::new(ApiError::LEARNER_BEHIND, message));
     }
-    let after: BTreeSet<u64> = state.voters.iter().copied().chain([id]).collect();
-    state.ensure_joint_quorum(&after)?;
-    let mut lines = quorum_text::effect(state.voters.len(), after.len());
-    lines.extend(state.unreachable_warning(&after));
-    let sets = sets_of(&after, state.nodes.keys().copied());
-    Ok(Plan { step: Step::Promote, node: id, before: state.sets(), after: sets, lines })
+    let voters: BTreeSet<u64> = state.voters.iter().copied().chain([id]).collect();
+    state.ensure_joint_quorum(&voters)?;
+
+    let mut lines = quorum_text::effect(state.voters.len(), voters.len());
+    lines.extend(state.unreachable_warning(&voters));
+
+    let after = sets_of(&voters, state.nodes.keys().copied());
+    Ok(Plan { step: Step::Promote, node: id, before: state.sets(), after, lines })
 }
 
 fn remove(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
+    // A retired node that is still a member is left from an interrupted removal, which continues.
     if !state.nodes.contains_key(&id) {
         return if state.retired.contains(&id) {
             Ok(unchanged(state, id, format!("node {id} was already removed: nothing to change")))
@@ -355,77 +379,49 @@ fn remove(state: &MembershipState, id: u64) -> Result<Plan, ApiError> {
             Err(state.not_a_member(id))
         };
     }
-    let after: BTreeSet<u64> = state.voters.iter().copied().filter(|voter| *voter != id).collect();
-    if after.is_empty() {
-        let message = format!("node {id} is the only voter: promote another node first");
-        return Err(ApiError::new(ApiError::LAST_VOTER, message));
+
+    let voters: BTreeSet<u64> = state.voters.iter().copied().filter(|voter| *voter != id).collect();
+    if voters.is_empty() {
+        return Err(only_voter(id));
     }
-    state.ensure_joint_quorum(&after)?;
-    let remaining = state.nodes.keys().copied().filter(|node| *node != id);
-    let sets = sets_of(&after, remaining);
-    let (step, mut lines) = if after.len() == state.voters.len() {
-        (
-            Step::RemoveLearner,
-            vec![format!(
-                "{} (unchanged): node {id} is not a voter",
-                quorum_text::quorum(after.len())
-            )],
-        )
+    state.ensure_joint_quorum(&voters)?;
+
+    let mut lines = Vec::new();
+    let step = if !state.voters.contains(&id) {
+        let quorum = quorum_text::quorum(voters.len());
+        lines.push(format!("{quorum} (unchanged): node {id} is not a voter"));
+        Step::RemoveLearner
     } else if id == state.leader {
         let to = state.successor().ok_or_else(|| no_successor(state))?;
-        let mut lines =
-            vec![format!("node {id} is the leader: leadership moves to node {to} first")];
-        lines.extend(quorum_text::effect(state.voters.len(), after.len()));
-        (Step::RemoveLeader { to }, lines)
+        lines.push(format!("node {id} is the leader: leadership moves to node {to} first"));
+        lines.extend(quorum_text::effect(state.voters.len(), voters.len()));
+        Step::RemoveLeader { to }
     } else {
-        (Step::RemoveVoter, quorum_text::effect(state.voters.len(), after.len()))
+        lines.extend(quorum_text::effect(state.voters.len(), voters.len()));
+        Step::RemoveVoter
     };
-    lines.extend(state.unreachable_warning(&after));
+    lines.extend(state.unreachable_warning(&voters));
     lines.push(format!("node {id} stops serving checks, and its ID cannot be reused"));
-    Ok(Plan { step, node: id, before: state.sets(), after: sets, lines })
-}
 
-fn no_successor(state: &MembershipState) -> ApiError {
-    let message = state.describe_lagging(&state.voters).join("; ");
-    ApiError::new(
-        ApiError::VOTER_BEHIND,
-        format!("no other voter can become the leader ({message}): wait for one to catch up"),
-    )
+    let after = sets_of(&voters, state.nodes.keys().copied().filter(|node| *node != id));
+    Ok(Plan { step, node: id, before: state.sets(), after, lines })
 }
 
 fn transfer(state: &MembershipState, to: Option<u64>) -> Result<Plan, ApiError> {
     let to = match to {
         Some(to) if to == state.leader => {
-            return Ok(unchanged(
-                state,
-                to,
-                format!("node {to} is already the leader: nothing to change"),
-            ));
+            let line = format!("node {to} is already the leader: nothing to change");
+            return Ok(unchanged(state, to, line));
         }
-        Some(to) if state.voters.contains(&to) => match state.lag_reason(to) {
-            None => to,
-            Some(reason) => {
-                let message =
-                    format!("node {to} {reason}: wait for it to catch up, or choose another voter");
-                return Err(ApiError::new(ApiError::VOTER_BEHIND, message));
-            }
-        },
-        Some(to) if state.nodes.contains_key(&to) => {
-            let message = format!(
-                "node {to} is a learner, and only a voter can be the leader: run `bailiwick \
-                 cluster promote {to}` first"
-            );
-            return Err(ApiError::new(ApiError::NOT_VOTER, message));
+        Some(to) => {
+            ensure_can_lead(state, to)?;
+            to
         }
-        Some(to) => return Err(state.not_a_member(to)),
-        None if state.voters.len() < 2 => {
-            let message =
-                format!("node {} is the only voter: promote another node first", state.leader);
-            return Err(ApiError::new(ApiError::LAST_VOTER, message));
-        }
+        None if state.voters.len() < 2 => return Err(only_voter(state.leader)),
         None => state.successor().ok_or_else(|| no_successor(state))?,
     };
     state.ensure_quorum(&state.voters)?;
+
     let lines = vec![
         format!(
             "leadership: node {} → node {to}; writes pause during the transfer, checks continue",
@@ -434,4 +430,36 @@ fn transfer(state: &MembershipState, to: Option<u64>) -> Result<Plan, ApiError> 
         format!("{} (unchanged)", quorum_text::quorum(state.voters.len())),
     ];
     Ok(Plan { step: Step::Transfer, node: to, before: state.sets(), after: state.sets(), lines })
+}
+
+/// Requires a voter that is reachable and caught up.
+fn ensure_can_lead(state: &MembershipState, id: u64) -> Result<(), ApiError> {
+    if state.voters.contains(&id) {
+        let Some(reason) = state.lag_reason(id) else { return Ok(()) };
+        let message =
+            format!("node {id} {reason}: wait for it to catch up, or choose another voter");
+        return Err(ApiError::new(ApiError::VOTER_BEHIND, message));
+    }
+
+    if state.nodes.contains_key(&id) {
+        let message = format!(
+            "node {id} is a learner, and only a voter can be the leader: run `bailiwick cluster \
+             promote {id}` first"
+        );
+        return Err(ApiError::new(ApiError::NOT_VOTER, message));
+    }
+    Err(state.not_a_member(id))
+}
+
+fn only_voter(id: u64) -> ApiError {
+    let message = format!("node {id} is the only voter: promote another node first");
+    ApiError::new(ApiError::LAST_VOTER, message)
+}
+
+fn no_successor(state: &MembershipState) -> ApiError {
+    let reasons = state.describe_lagging(&state.voters).join("; ");
+    ApiError::new(
+        ApiError::VOTER_BEHIND,
+        format!("no other voter can become the leader ({reasons}): wait for one to catch up"),
+    )
 }

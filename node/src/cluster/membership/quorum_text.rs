@@ -3,11 +3,6 @@
 use super::plan::{MembershipState, majority};
 use crate::cluster::{Alarm, AlarmKind};
 
-/// `node 3`.
-pub(super) fn node(id: u64) -> String {
-    format!("node {id}")
-}
-
 /// `1 voter`, `3 voters`.
 pub(super) fn voters(count: usize) -> String {
     if count == 1 { "1 voter".to_owned() } else { format!("{count} voters") }
@@ -33,11 +28,14 @@ pub(super) fn quorum(count: usize) -> String {
 
 /// Describes how a change in the number of voters affects the quorum.
 pub(super) fn effect(before: usize, after: usize) -> Vec<String> {
-    let (old, new) = (tolerated(before), tolerated(after));
-    let tolerates = match old == new {
-        true => format!("tolerates {} (unchanged)", failures(new)),
-        false => format!("tolerates {} (previously {})", failures(new), failures(old)),
+    let old = tolerated(before);
+    let new = tolerated(after);
+    let tolerates = if old == new {
+        format!("tolerates {} (unchanged)", failures(new))
+    } else {
+        format!("tolerates {} (previously {})", failures(new), failures(old))
     };
+
     let mut lines = vec![format!("{} → {}; {tolerates}", quorum(before), quorum(after))];
     if after.is_multiple_of(2) {
         lines.push(format!(
@@ -71,16 +69,16 @@ pub fn quorum_line(count: usize, unreachable: usize) -> String {
 
 /// The leader's alarm for unreachable voters.
 pub fn quorum_alarm(state: &MembershipState) -> Option<Alarm> {
-    let count = state.voters.len();
-    let unreachable: Vec<u64> =
-        state.voters.iter().copied().filter(|id| !state.is_reachable(*id)).collect();
+    let unreachable = state.unreachable_names(&state.voters);
     if unreachable.is_empty() {
         return None;
     }
+
+    let count = state.voters.len();
     let reachable = count - unreachable.len();
-    let names: Vec<String> = unreachable.iter().map(|id| node(*id)).collect();
-    let summary =
-        format!("{} of {} unreachable ({})", unreachable.len(), voters(count), names.join(", "));
+    let names = unreachable.join(", ");
+    let summary = format!("{} of {} unreachable ({names})", unreachable.len(), voters(count));
+
     Some(match reachable.checked_sub(majority(count)) {
         None => AlarmKind::QuorumLost.alarm(format!(
             "quorum lost: {summary}; writes are unavailable until quorum is restored"

@@ -30,6 +30,7 @@ const TRANSFER_WAIT: Duration = Duration::from_secs(3);
 /// How long a joining node has to report its status.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
 
+/// Requests another attempt. `begun` is whether this one may have changed something.
 pub(super) fn retry(begun: bool, reason: impl Into<String>) -> ChangeResult {
     ChangeResult::Again { begun, why: reason.into() }
 }
@@ -57,13 +58,19 @@ async fn wait_for_commit(
     write: impl Future<Output = Result<ClientWriteResponse<TypeConfig>, WriteError>>,
     deadline: Instant,
 ) -> Result<LogId, ChangeResult> {
-    let error = match timeout_at(deadline, write).await {
-        Ok(Ok(response)) => return Ok(response.log_id),
-        Ok(Err(error)) => error,
-        Err(_) => return Err(retry(true, "timed out waiting for a quorum")),
-    };
-    warn!(%error, "membership change failed");
-    Err(match error {
+    match timeout_at(deadline, write).await {
+        Ok(Ok(response)) => Ok(response.log_id),
+        Ok(Err(error)) => {
+            warn!(%error, "membership change failed");
+            Err(classify_write_error(error))
+        }
+        Err(_) => Err(retry(true, "timed out waiting for a quorum")),
+    }
+}
+
+/// Decides whether a failed membership write is retried, and whether it may yet take effect.
+fn classify_write_error(error: WriteError) -> ChangeResult {
+    match error {
         RaftError::APIError(ClientWriteError::ChangeMembershipError(cause)) => match cause {
             ChangeMembershipError::InProgress(_)
             | ChangeMembershipError::UncommittedLeaderLog(_) => retry(false, cause.to_string()),
@@ -84,32 +91,30 @@ async fn wait_for_commit(
             | ClientWriteError::PreconditionFailed(_),
         ) => retry(true, error.to_string()),
         RaftError::Fatal(fatal) => reject(ApiError::UNAVAILABLE, fatal.to_string()),
-    })
+    }
 }
 
 impl Membership {
     /// Completes a change that a previous leader left in joint consensus.
     pub async fn finish_joint(&self, deadline: Instant) -> Result<(), ChangeResult> {
         let metrics = self.consensus.metrics();
-        if metrics.membership_config.membership().get_joint_config().len() < 2
-            || !self.consensus.is_leader()
-        {
+        let is_joint = metrics.membership_config.membership().get_joint_config().len() >= 2;
+        if !is_joint || !self.consensus.is_leader() {
             return Ok(());
         }
+
         info!(
             membership = %metrics.membership_config,
             "completing an unfinished membership change"
         );
-        self.change_raft_membership(
-            ChangeMembers::AddVoterIds(BTreeSet::new()),
-            false,
-            *metrics.membership_config.log_id(),
-            deadline,
-        )
-        .await
+        // An empty change makes Raft leave joint consensus for the new voters.
+        let change = ChangeMembers::AddVoterIds(BTreeSet::new());
+        let membership_id = *metrics.membership_config.log_id();
+        self.change_raft_membership(change, false, membership_id, deadline).await
     }
 
     /// Changes Raft's membership, provided that it is still the one the plan was based on.
+    /// `retain` keeps a removed voter as a learner.
     pub(super) async fn change_raft_membership(
         &self,
         changes: ChangeMembers<u64, PeerNode>,
@@ -145,14 +150,9 @@ impl Membership {
         let write = self.consensus.raft.append_membership(joint, EntryPayload::Blank, [unchanged]);
         let joint_id = wait_for_commit(write, deadline).await?;
 
-        // Without `retain`, the voter leaves the cluster instead of becoming a learner.
-        self.change_raft_membership(
-            ChangeMembers::RemoveVoters(removed),
-            false,
-            Some(joint_id),
-            deadline,
-        )
-        .await
+        // If this leader dies here, the next one completes the removal in `finish_joint`.
+        let change = ChangeMembers::RemoveVoters(removed);
+        self.change_raft_membership(change, false, Some(joint_id), deadline).await
     }
 
     /// Writes the audit entry of a change, once however often the change is retried. It comes
@@ -166,18 +166,20 @@ impl Membership {
         if self.consensus.cluster_version() == ClusterVersion::V1 {
             return Ok(());
         }
+
         let actor = Actor::Credential(operation.credential.clone());
         let reason = operation.request.reason.as_deref();
         let event = ClusterEvent {
             request_id: operation.id,
             ..Consensus::event(actor, description, reason, self.timestamp().await?)
         };
+
         let wait = deadline.saturating_duration_since(Instant::now());
         ensure_committed(self.consensus.plan(Request::Event(event), wait, Permit::default()).await)
     }
 
-    /// Records a node's ID as retired, before the node is removed. This change is also the audit
-    /// entry of the removal.
+    /// Records a node's ID as retired. It comes before the removal, so that a crash cannot leave a
+    /// removed node's ID free for reuse. This change is also the audit entry of the removal.
     pub(super) async fn retire_node_id(
         &self,
         id: u64,
@@ -187,6 +189,7 @@ impl Membership {
         if retired(&self.views.load().state).contains(&id) {
             return Ok(());
         }
+
         let at = self.timestamp().await?;
         let command = Command::RetireNode { node: id };
         let actor = Actor::Credential(operation.credential.clone());
@@ -211,30 +214,30 @@ impl Membership {
         id: u64,
         node: &PeerNode,
     ) -> Result<Option<String>, ChangeResult> {
-        match self.consensus.status_of((id, &node.peer), false, PROBE_WAIT).await {
-            // A node that refuses to report its status belongs to another cluster.
-            Ok(status)
-                if status.error.is_none()
-                    && (status.last_log == 0 || status.role != Role::Voter.as_str()) =>
-            {
-                Ok(None)
-            }
-            Ok(_) => {
-                let message = format!(
-                    "node {id} at {} already has a Raft log: start it with an empty data \
-                     directory and an unused node ID",
-                    node.peer
-                );
-                Err(reject(ApiError::NODE_NOT_EMPTY, message))
-            }
-            Err(error) if error.is_waiting_for_id() => Ok(None),
-            Err(error) => match error.incompatibility() {
-                Some(refusal) => Err(reject(ApiError::VERSION_UNSUPPORTED, &refusal.message)),
-                None => Ok(Some(format!(
+        let status = match self.consensus.status_of((id, &node.peer), false, PROBE_WAIT).await {
+            Ok(status) => status,
+            Err(error) if error.is_waiting_for_id() => return Ok(None),
+            Err(error) => {
+                if let Some(refusal) = error.incompatibility() {
+                    return Err(reject(ApiError::VERSION_UNSUPPORTED, &refusal.message));
+                }
+                return Ok(Some(format!(
                     "the node is not reachable yet ({error}): replication starts as soon as it is"
-                ))),
-            },
+                )));
+            }
+        };
+
+        // A node that refuses to report its status belongs to another cluster.
+        let is_voter_with_log = status.last_log != 0 && status.role == Role::Voter.as_str();
+        if status.error.is_some() || is_voter_with_log {
+            let message = format!(
+                "node {id} at {} already has a Raft log: start it with an empty data directory \
+                 and an unused node ID",
+                node.peer
+            );
+            return Err(reject(ApiError::NODE_NOT_EMPTY, message));
         }
+        Ok(None)
     }
 
     /// Moves leadership to another voter if this node leads.
@@ -243,13 +246,11 @@ impl Membership {
         let to = match plan(&state, &MemberChange::Transfer { to: None }) {
             Ok(planned) => planned.node,
             Err(error) => {
-                return warn!(
-                    reason,
-                    %error,
-                    "cannot step down: no other voter can become the leader"
-                );
+                warn!(reason, %error, "cannot step down: no other voter can become the leader");
+                return;
             }
         };
+
         warn!(node = self.config.node, to, reason, "transferring leadership");
         if self.transfer_leadership(to).await.is_err() {
             warn!(to, "leadership transfer failed");
@@ -270,11 +271,13 @@ impl Membership {
     /// Transfers leadership and returns the new leader, which is not `to` if another node won an
     /// election in the meantime.
     pub(super) async fn transfer_leadership(&self, to: u64) -> Result<u64, ChangeResult> {
-        let (raft, own_id) = (&self.consensus.raft, self.config.node);
+        let raft = &self.consensus.raft;
         raft.trigger()
             .transfer_leader(to)
             .await
             .map_err(|fatal| reject(ApiError::UNAVAILABLE, fatal.to_string()))?;
+
+        let own_id = self.config.node;
         let moved = raft
             .wait(Some(TRANSFER_WAIT))
             .metrics(
