@@ -33,21 +33,26 @@ pub(super) async fn run(cluster: &Cluster, operator: Secret) {
     if !raft.is_initialized().await.unwrap_or(true) {
         initialize(cluster).await;
     }
-    let is_formed = || cluster.views.load().state.cluster.is_some();
+
     let mut metrics = raft.metrics();
-    while !is_formed() {
+    while !is_formed(cluster) {
         if cluster.consensus.is_leader() {
-            let is_settled = || is_formed() || !cluster.consensus.is_leader();
+            let is_settled = || is_formed(cluster) || !cluster.consensus.is_leader();
             retry_until(is_settled, || write_first_entry(cluster, &operator)).await;
             continue;
         }
+
         match timeout(PROBE_INTERVAL, metrics.changed()).await {
             Ok(Ok(())) => {}
             Ok(Err(_raft_stopped)) => return,
-            // A member that knows this node with other data refuses it, which stops the node.
+            // The probe stops this node if a member has seen it on another data directory.
             Err(_) => drop(find_existing_member(cluster).await),
         }
     }
+}
+
+fn is_formed(cluster: &Cluster) -> bool {
+    cluster.views.load().state.cluster.is_some()
 }
 
 /// Repeats an attempt until `is_done`. An attempt can fail at once, so it pauses between them.
@@ -60,9 +65,12 @@ async fn retry_until<F: Future<Output = ()>>(is_done: impl Fn() -> bool, attempt
     }
 }
 
+/// Initialises Raft with the initial members, if this node has the lowest ID among them and no
+/// other member reports an existing cluster.
 async fn initialize(cluster: &Cluster) {
     let config = &cluster.config;
     let existing = find_existing_member(cluster).await;
+
     if config.first_member().map(|(id, _)| id) != Some(config.node) {
         if config.own_member().is_none() {
             info!(
@@ -73,6 +81,7 @@ async fn initialize(cluster: &Cluster) {
         }
         return;
     }
+
     // A node with a name can be given the lowest listed ID as a new member of an existing cluster.
     if config.name.is_some()
         && discovery::cluster_exists(config, cluster.consensus.peers.tls().peers()).await
@@ -87,6 +96,9 @@ async fn initialize(cluster: &Cluster) {
         );
         return;
     }
+
+    // Raft stores the membership as its first log entry. A node that restarts with that entry skips
+    // this function, and one that died before it was synced repeats the checks above.
     let members: BTreeMap<u64, PeerNode> = config
         .initial_ids()
         .map(|(id, member)| {
@@ -114,19 +126,19 @@ async fn find_existing_member(cluster: &Cluster) -> Option<u64> {
     join_all(probes).await.into_iter().flatten().next()
 }
 
+/// Sets the cluster version, and then creates the cluster with its first operator. If the leader
+/// dies between the two, the next leader repeats both, which never lowers the version.
 async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
     // A new leader may not have applied the first entry of its predecessor yet, and must not raise
     // the version of a cluster that exists.
-    if cluster.reader.read(&At::Linearizable).await.is_err()
-        || cluster.views.load().state.cluster.is_some()
-    {
+    if cluster.reader.read(&At::Linearizable).await.is_err() || is_formed(cluster) {
         return;
     }
+
     let Some(at) = cluster.clock.timestamp().await else { return };
+    let version = initial_version(cluster).await;
+
     let consensus = &cluster.consensus;
-    let common = super::versions::common_max(cluster).await;
-    let version =
-        cluster.config.initial_version.map_or(common, |own| common.min(ClusterVersion(own)));
     let mut proposed = consensus.raise_version(version, None, FIRST_ENTRY_WAIT).await;
     if let Proposed::Applied { .. } = proposed {
         let command = Command::InitCluster {
@@ -136,6 +148,7 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
         proposed =
             consensus.propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT).await;
     }
+
     match proposed {
         Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => info!("cluster formed"),
         Proposed::Applied { outcome: Outcome::Rejected(rejection), .. } => {
@@ -145,6 +158,12 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
         Proposed::Failed(error) => error!(%error, "cannot initialise the cluster"),
         Proposed::Unknown(reason) => warn!(reason, "outcome of cluster initialisation unknown"),
     }
+}
+
+/// The newest version that all reachable members support, but not beyond the configured one.
+async fn initial_version(cluster: &Cluster) -> ClusterVersion {
+    let common = super::versions::common_max(cluster).await;
+    cluster.config.initial_version.map_or(common, |limit| common.min(ClusterVersion(limit)))
 }
 
 #[cfg(test)]

@@ -36,11 +36,13 @@ pub(super) enum Obstacle {
 
 /// The ID for the empty node that has this initial ID and peer address.
 pub(super) fn decide(initial_id: u64, peer: &str, answers: &[Answer]) -> Result<u64, Obstacle> {
+    // Use the leader's membership if it has answered, or else that of any node that has one.
     let informed = descriptions(answers).filter(|node| !node.members.is_empty());
     let Some(view) = informed.max_by_key(|node| node.is_leader) else {
         return decide_without_cluster(initial_id, answers);
     };
     let own = view.members.iter().find(|member| member.peer == peer).ok_or(Obstacle::NotMember)?;
+
     // Only an initial member becomes a voter without having responded.
     if is_used(own.id, answers) || (is_voter(own) && own.id != initial_id) {
         return Err(Obstacle::Lost { id: own.id, has_leader: view.is_leader });
@@ -48,9 +50,16 @@ pub(super) fn decide(initial_id: u64, peer: &str, answers: &[Answer]) -> Result<
     if !is_voter(own) {
         return if view.is_leader { Ok(own.id) } else { Err(Obstacle::NoLeader) };
     }
+
     // The cluster has just been formed or restored, unless another voter has seen this one's data.
+    ensure_witnesses(own.id, &view.members, answers)?;
+    Ok(own.id)
+}
+
+/// Requires that every other voter has answered, and that none of them has lost its own data.
+fn ensure_witnesses(own_id: u64, members: &[Member], answers: &[Answer]) -> Result<(), Obstacle> {
     let mut errors = Vec::new();
-    for voter in view.members.iter().filter(|member| is_voter(member) && member.id != own.id) {
+    for voter in members.iter().filter(|member| is_voter(member) && member.id != own_id) {
         match answers.iter().find(|answer| answer.peer == voter.peer).map(|answer| &answer.result) {
             None => errors.push(format!("`{}` is not in `initial_members`", voter.peer)),
             Some(Err(error)) => errors.push(error.clone()),
@@ -60,7 +69,8 @@ pub(super) fn decide(initial_id: u64, peer: &str, answers: &[Answer]) -> Result<
             Some(Ok(_)) => {}
         }
     }
-    if errors.is_empty() { Ok(own.id) } else { Err(Obstacle::Unreachable(errors)) }
+
+    if errors.is_empty() { Ok(()) } else { Err(Obstacle::Unreachable(errors)) }
 }
 
 /// A majority is not enough to rule out a cluster: the silent member may be the only one with data.
@@ -70,19 +80,23 @@ fn decide_without_cluster(initial_id: u64, answers: &[Answer]) -> Result<u64, Ob
     if !errors.is_empty() {
         return Err(Obstacle::Unreachable(errors));
     }
-    let has_later_id = |answer: &Answer| {
-        answer.result.as_ref().is_ok_and(|node| node.node.is_some_and(|id| id != answer.initial_id))
-    };
+
     if is_used(initial_id, answers) || answers.iter().any(has_later_id) {
         return Err(Obstacle::StaleData);
     }
     Ok(initial_id)
 }
 
+/// Whether a node runs under another ID than its initial one, which only a cluster can assign.
+fn has_later_id(answer: &Answer) -> bool {
+    answer.result.as_ref().is_ok_and(|node| node.node.is_some_and(|id| id != answer.initial_id))
+}
+
 fn descriptions(answers: &[Answer]) -> impl Iterator<Item = &NodeDescription> {
     answers.iter().filter_map(|answer| answer.result.as_ref().ok())
 }
 
+/// Whether any node runs under this ID, has seen its data directory, or knows that it is retired.
 fn is_used(id: u64, answers: &[Answer]) -> bool {
     descriptions(answers).any(|node| node.node == Some(id) || node.used.contains(&id))
 }
@@ -94,9 +108,10 @@ fn is_voter(member: &Member) -> bool {
 impl Obstacle {
     /// What is wrong with a member, and what to do.
     pub fn message(&self, member: &InitialMember) -> String {
-        let (name, InitialMember { peer, client, .. }) =
-            (member.name.as_deref().unwrap_or_default(), member);
+        let InitialMember { peer, client, .. } = member;
+        let name = member.name.as_deref().unwrap_or_default();
         let replace = format!("`bailiwick cluster replace {name}`");
+
         match self {
             Self::Unreachable(errors) => format!(
                 "member `{name}` has no data, and waits for the other members to tell whether it \

@@ -48,11 +48,14 @@ impl WaitingNode {
                 }
                 Err(obstacle) => obstacle,
             };
+
             let previous = self.obstacle.swap(Arc::new(Some(obstacle.clone())));
-            if (*previous).as_ref() != Some(&obstacle) || logged_at.elapsed() >= REMINDER_INTERVAL {
+            let has_changed = (*previous).as_ref() != Some(&obstacle);
+            if has_changed || logged_at.elapsed() >= REMINDER_INTERVAL {
                 logged_at = Instant::now();
                 log(&obstacle, &self.member);
             }
+
             sleep(POLL_INTERVAL).await;
         }
     }
