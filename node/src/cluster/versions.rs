@@ -57,6 +57,7 @@ pub async fn report(consensus: &Consensus, views: &Views) -> VersionReport {
         .filter(|(id, _)| **id != consensus.id)
         .map(|(id, node)| (*id, node.peer.clone()))
         .collect();
+
     let mut nodes =
         join_all(others.iter().map(|(id, peer)| request_version(consensus, *id, peer))).await;
     nodes.push(local(consensus.id, views));
@@ -88,6 +89,7 @@ async fn request_version(consensus: &Consensus, id: u64, peer: &str) -> MemberVe
         };
         consensus.peers.call((id, peer), Purpose::Ask, REPORT_WAIT, ask)
     };
+
     let reply = match call().await {
         // The first request to a restarted node may find the connection to its old process.
         Err(PeerError::Broken(_)) => call().await,

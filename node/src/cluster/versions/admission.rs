@@ -52,20 +52,22 @@ impl PeerAdmission {
 
     /// Records a refusal by either side. Returns whether it was logged.
     pub fn record_refusal(&self, node: u64, refusal: &Refusal) -> bool {
-        let (mut peers, now) = (self.peers.lock(), Instant::now());
-        let recently = match peers.get(&node) {
-            Some(Admission::Refused { logged_at, .. }) => {
-                Some(*logged_at).filter(|at| now - *at < LOG_INTERVAL)
+        let mut peers = self.peers.lock();
+        let now = Instant::now();
+        let (should_log, logged_at) = match peers.get(&node) {
+            Some(Admission::Refused { logged_at, .. }) if now - *logged_at < LOG_INTERVAL => {
+                (false, *logged_at)
             }
-            Some(Admission::Accepted(_)) | None => None,
+            Some(Admission::Refused { .. } | Admission::Accepted(_)) | None => (true, now),
         };
-        let (message, logged_at) = (refusal.message.clone(), recently.unwrap_or(now));
+        let message = refusal.message.clone();
         peers.insert(node, Admission::Refused { message, at: now, logged_at });
         drop(peers);
-        if recently.is_none() {
+
+        if should_log {
             warn!(node, code = %refusal.code, reason = %refusal, "incompatible peer");
         }
-        recently.is_none()
+        should_log
     }
 
     /// The newest version that each node supported when it last connected.

@@ -30,6 +30,8 @@ pub(super) fn plan(
         let message = "the cluster has not been initialised yet: retry in a few seconds";
         return Err(ApiError::new(ApiError::UNAVAILABLE, message));
     };
+
+    // The version is never lowered, whatever `up_to` is.
     let newest = report.newest().unwrap_or(from);
     let wanted = up_to.map_or(newest, |limit| limit.min(newest)).max(from);
     let to = match report.available_upgrade() {
@@ -37,6 +39,7 @@ pub(super) fn plan(
         Some(available) => available.min(wanted),
         None => return Err(blocked_error(&report, from)),
     };
+
     let enabled = FEATURES.iter().filter(|(version, _)| from < *version && *version <= to);
     let enables = enabled.map(|(_, feature)| (*feature).to_owned()).collect();
     Ok(UpgradeReply { from, to, revision: None, enables, report })
@@ -44,7 +47,8 @@ pub(super) fn plan(
 
 /// The error that names every member that prevents an upgrade from `current`.
 fn blocked_error(report: &VersionReport, current: ClusterVersion) -> ApiError {
-    let (mut code, mut reasons) = (ApiError::NODE_UNREACHABLE, Vec::new());
+    let mut code = ApiError::NODE_UNREACHABLE;
+    let mut reasons = Vec::new();
     for node in &report.nodes {
         let id = node.id;
         match &node.build {
@@ -64,6 +68,7 @@ fn blocked_error(report: &VersionReport, current: ClusterVersion) -> ApiError {
             Some(_) => {}
         }
     }
+
     ApiError::new(code, format!("the cluster stays at version {current}: {}", reasons.join("; ")))
 }
 

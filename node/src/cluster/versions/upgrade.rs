@@ -96,6 +96,7 @@ impl Upgrader {
     pub async fn answer(self, message: &[u8]) -> Result<Bytes, PeerFault> {
         let ForwardedUpgrade { credential, request, within_ms } = wire::decode(message)?;
         let deadline = Instant::now() + Duration::from_millis(within_ms).min(UPGRADE_WAIT);
+
         let task =
             tokio::spawn(async move { self.lead_upgrade(&credential, &request, deadline).await });
         let unknown = |reason: String| PeerFault::new(PeerFaultCode::UNKNOWN, reason);
@@ -103,6 +104,7 @@ impl Upgrader {
         wire::encode(&attempt).map_err(|error| unknown(error.to_string()))
     }
 
+    /// Attempts the upgrade on the current leader until it is done or refused, or time runs out.
     async fn run_with_retries(
         &self,
         credential: &CredentialId,
@@ -110,6 +112,7 @@ impl Upgrader {
     ) -> Result<UpgradeReply, ApiError> {
         let deadline = Instant::now() + UPGRADE_WAIT;
         let mut may_be_proposed = false;
+
         loop {
             let attempt = match self.consensus.leader_within(LEADER_WAIT).await {
                 None => Err(Failure::Retry("no leader is known".to_owned())),
@@ -118,6 +121,7 @@ impl Upgrader {
                 }
                 Some(leader) => self.forward(leader, credential, request, deadline).await,
             };
+
             let reason = match attempt {
                 Ok(reply) => return Ok(reply),
                 Err(Failure::Refused(error)) if !may_be_proposed => return Err(error),
@@ -129,6 +133,7 @@ impl Upgrader {
                     reason
                 }
             };
+
             if Instant::now() + LEADER_WAIT >= deadline {
                 return Err(if may_be_proposed {
                     outcome_unknown(&reason)
@@ -140,6 +145,7 @@ impl Upgrader {
         }
     }
 
+    /// Forwards an upgrade to the leader, once.
     async fn forward(
         &self,
         (leader, node): (u64, PeerNode),
@@ -154,6 +160,7 @@ impl Upgrader {
             within_ms: within.saturating_sub(REPLY_MARGIN).as_millis().try_into().unwrap_or(0),
         })
         .map_err(|error| refuse(ApiError::BAD_REQUEST, error.to_string()))?;
+
         let ask = |client: PeerClient, ctx| async move {
             client.ask(ctx, UPGRADE_TOPIC.to_owned(), message).await
         };
@@ -165,10 +172,12 @@ impl Upgrader {
             }
             Err(error) => error,
         };
+
         if is_unknown_topic(&error) {
             // The leader is too old to refuse the upgrade, so this node explains why.
             self.plan(request).await?;
         }
+
         let reason = format!("the leader (node {leader}) did not respond: {error}");
         Err(if error.nothing_proposed() {
             Failure::Retry(reason)
@@ -189,45 +198,31 @@ impl Upgrader {
             let message = "only a platform operator can upgrade the cluster";
             return Err(refuse(ApiError::FORBIDDEN, message));
         }
+
+        // Every member must confirm the version, so the members must not change meanwhile.
         let Ok(_changing) = timeout_at(deadline, self.membership.lock_changes()).await else {
             return Err(Failure::Retry("a membership change is in progress".to_owned()));
         };
-        let moved = || Failure::Retry("leadership moved".to_owned());
-        let term = self.term_as_leader().ok_or_else(moved)?;
+        let term = self.term_as_leader().ok_or_else(leadership_moved)?;
         let planned = self.plan(request).await?;
         if request.dry_run || planned.to == planned.from {
             return Ok(planned);
         }
-        let at = self.clock.timestamp().await;
-        let at =
-            at.ok_or_else(|| Failure::Retry("cannot read the clocks of a quorum".to_owned()))?;
+
+        let Some(at) = self.clock.timestamp().await else {
+            return Err(Failure::Retry("cannot read the clocks of a quorum".to_owned()));
+        };
         // Another leader may have added a member that has confirmed nothing.
         if self.term_as_leader() != Some(term) {
-            return Err(moved());
+            return Err(leadership_moved());
         }
-        let (from, to) = (planned.from, planned.to);
-        let description = format!("cluster upgrade to version {to}");
+
+        let description = format!("cluster upgrade to version {}", planned.to);
         let actor = Actor::Credential(credential.clone());
         let event = Consensus::event(actor, &description, request.reason.as_deref(), at);
         let wait = deadline.saturating_duration_since(Instant::now());
-        match self.consensus.raise_version(to, Some(event), wait).await {
-            Proposed::Applied { outcome, .. } => match outcome {
-                Outcome::Committed { changed: true, revision, .. } => {
-                    info!(%from, %to, by = %credential, "cluster version raised");
-                    Ok(UpgradeReply { revision: Some(revision), ..planned })
-                }
-                Outcome::Committed { changed: false, .. } => {
-                    Ok(UpgradeReply { from: to, enables: Vec::new(), ..planned })
-                }
-                Outcome::Rejected(cause) => {
-                    Err(refuse(cause.code_name(), cause.message.to_string()))
-                }
-            },
-            Proposed::Failed(error) => Err(Failure::Refused(error)),
-            // An upgrade has no preview digest that could be outdated.
-            Proposed::NotLeader | Proposed::PreviewOutdated => Err(moved()),
-            Proposed::Unknown(reason) => Err(Failure::Unknown(reason)),
-        }
+        let proposed = self.consensus.raise_version(planned.to, Some(event), wait).await;
+        complete_reply(planned, proposed, credential)
     }
 
     async fn plan(&self, request: &UpgradeRequest) -> Attempt {
@@ -242,6 +237,32 @@ impl Upgrader {
         let metrics = self.consensus.metrics();
         (metrics.current_leader == Some(self.consensus.id)).then_some(metrics.current_term)
     }
+}
+
+/// Completes a planned reply with the outcome of its proposal.
+fn complete_reply(planned: UpgradeReply, proposed: Proposed, credential: &CredentialId) -> Attempt {
+    let UpgradeReply { from, to, .. } = planned;
+    match proposed {
+        Proposed::Applied { outcome, .. } => match outcome {
+            Outcome::Committed { changed: true, revision, .. } => {
+                info!(%from, %to, by = %credential, "cluster version raised");
+                Ok(UpgradeReply { revision: Some(revision), ..planned })
+            }
+            // Another attempt has raised the version since this one was planned.
+            Outcome::Committed { changed: false, .. } => {
+                Ok(UpgradeReply { from: to, enables: Vec::new(), ..planned })
+            }
+            Outcome::Rejected(cause) => Err(refuse(cause.code_name(), cause.message.to_string())),
+        },
+        Proposed::Failed(error) => Err(Failure::Refused(error)),
+        // An upgrade has no preview digest that could be outdated.
+        Proposed::NotLeader | Proposed::PreviewOutdated => Err(leadership_moved()),
+        Proposed::Unknown(reason) => Err(Failure::Unknown(reason)),
+    }
+}
+
+fn leadership_moved() -> Failure {
+    Failure::Retry("leadership moved".to_owned())
 }
 
 fn refuse(code: &str, message: impl Into<String>) -> Failure {
