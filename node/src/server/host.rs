@@ -1,4 +1,4 @@
-//! What a node takes from the machine that it runs on. The simulation provides another host.
+//! A node's interface to the machine that it runs on, which the simulation replaces.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,8 +23,8 @@ pub trait Host: Send + Sync + 'static {
 
     fn net(&self) -> Arc<dyn Net>;
 
-    /// The network for a node's HTTPS listener and a follower's polls. Both have their own timeouts,
-    /// and keep-alive probes would be most of an idle shop's traffic.
+    /// The network for a node's HTTPS listener and a follower's polls. Both have their own
+    /// timeouts, and keep-alive probes would be most of an idle store's traffic.
     fn web_net(&self) -> Arc<dyn Net> {
         self.net()
     }

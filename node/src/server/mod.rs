@@ -71,6 +71,7 @@ pub(crate) fn serve_at(
              it after this start"
         );
     }
+
     let runtime = |name: &str, threads: usize| {
         let mut builder = host.runtime();
         builder.worker_threads(threads).thread_name(name);
@@ -82,13 +83,16 @@ pub(crate) fn serve_at(
         .max_blocking_threads(BackgroundPool::THREADS)
         .build()?;
     let pool = BackgroundPool::new(background.handle().clone());
+
     let result = raft.block_on(run(&host, config, moved, fixed_time, requests.handle(), pool));
+
     background.shutdown_background();
     requests.shutdown_timeout(Duration::from_secs(1));
     raft.shutdown_timeout(Duration::from_secs(2));
     result
 }
 
+/// Starts the node, serves until a signal or a failure, and shuts the node down.
 async fn run(
     host: &Arc<dyn Host>,
     config: Config,
@@ -97,7 +101,7 @@ async fn run(
     requests: &Handle,
     pool: BackgroundPool,
 ) -> Result<(), BoxError> {
-    // First of all, because SIGHUP terminates a process that has no handler.
+    // Install these handlers first, because SIGHUP terminates a process that has no handler.
     let hangup = host.signal(SignalKind::hangup())?;
     let reload_requests = host.signal(SignalKind::hangup())?;
     let mut signals = StopSignals::default();
@@ -112,7 +116,7 @@ async fn run(
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
     recovery::refuse_unfinished(&config.data)?;
 
-    // Before the storage is opened, so that a port in use does not cost a recovery.
+    // Bind before the storage is opened, so that a port in use does not cost a recovery.
     let listeners = Listeners::bind(&**host, &config).await?;
     let data = DataDirectory::open(host.clone(), &config, moved).await?;
     let first_operator = first_operator(&config, &data)?;
@@ -163,6 +167,7 @@ async fn run(
         }
     };
 
+    // Stop the clients first: their requests in flight still need Raft and the peers.
     service.begin_shutdown();
     stop_clients.cancel();
     drop(tasks.maintenance);
@@ -175,6 +180,8 @@ async fn run(
     cluster.stop_raft().await;
     tasks.peer_listener.join().await;
 
+    // A crash before the storage is closed loses no acknowledged change: whatever the state lacks
+    // is applied from the Raft log after the next start.
     cluster.apply_committed().await;
     service.flush_usage().await;
     flush_decision_log(pdp).await;
@@ -367,6 +374,7 @@ impl Listeners {
                 .await
                 .map_err(|error| format!("cannot listen on `{address}` (`{key}`): {error}"))
         };
+
         Ok(Self {
             peer: bind(host.net(), "peer_listen", &config.peer_listen).await?,
             client: bind(host.net(), "client_listen", &config.client_listen).await?,
@@ -397,12 +405,19 @@ impl DataDirectory {
             // The storage verifies whose directory this is, so it must come before any other write.
             let opened = host.open_storage(&directory, &expected)?;
             let usage = host.open_usage(&directory);
-            Ok::<_, Fault>(Self { opened, usage, folders: Folders::start(&directory, moved)? })
+
+            // The start is counted on disk before any peer hears of it. Peers use that count to
+            // recognise an older copy of this directory.
+            let folders = Folders::start(&directory, moved)?;
+            Ok::<_, Fault>(Self { opened, usage, folders })
         });
         let mut data = opening.await??;
+
         if let Some(own) = data.opened.views.load().membership.membership().get_node(&config.node) {
             node_id::check_data_owner(config, &own.peer)?;
         }
+
+        // Raft must not send entries of another rules version, so replace them before it starts.
         if data.opened.log.has_other_rules()? {
             info!(
                 "the Raft log was written under another rules version: replacing it with a \
@@ -410,6 +425,7 @@ impl DataDirectory {
             );
             recovery::replace_log(&mut data.opened).await?;
         }
+
         info!(node = config.node, revision = data.opened.views.load().revision.0, "recovered");
         Ok(data)
     }
@@ -421,8 +437,7 @@ fn first_operator(config: &Config, data: &DataDirectory) -> Result<Option<Secret
     if data.opened.views.load().state.cluster.is_some() {
         return Ok(None);
     }
-    let fingerprint = recovery::fingerprint_of(&config.first_operator)?;
-    Ok(Some(Secret::CertificateFingerprint(fingerprint)))
+    recovery::operator_secret(&config.first_operator).map(Some)
 }
 
 fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Result<Pdp, BoxError> {
@@ -445,11 +460,17 @@ fn record_first_operator(pdp: &Pdp, file: &Path) {
 fn spawn_service_tasks(tasks: &mut Supervisor, runtime: &Handle, service: &Service, pdp: &Pdp) {
     let publisher = service.clone();
     tasks.spawn("copies", runtime, async move { publisher.publish_copies().await });
-    let (service, key_sets, accounts) = (service.clone(), pdp.clone(), pdp.clone());
-    tasks.spawn("usage", runtime, async move { service.collect_usage().await });
+
+    let collector = service.clone();
+    tasks.spawn("usage", runtime, async move { collector.collect_usage().await });
+
     let counter = pdp.clone();
     tasks.spawn("traffic", runtime, async move { counter.usage().traffic().run().await });
+
+    let key_sets = pdp.clone();
     tasks.spawn("issuer keys", runtime, async move { key_sets.refresh_key_sets().await });
+
+    let accounts = pdp.clone();
     tasks.spawn("quota accounts", runtime, async move {
         accounts.admission().evict_idle_accounts().await
     });
@@ -470,6 +491,7 @@ async fn shutdown_requested(mut signals: StopSignals, service: &Service, delay: 
     };
     info!(delay_ms = delay.as_millis() as u64, "stopping");
     service.begin_shutdown();
+
     tokio::select! {
         () = tokio::time::sleep(delay) => {}
         _ = signals.received() => {}

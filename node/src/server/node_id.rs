@@ -23,22 +23,26 @@ use crate::recovery;
 const NOT_READY: &str = "this node has no data, and is waiting for a node ID: see its log";
 
 /// This node's ID: the configured one, the one in its data directory, or else one that the other
-/// members confirm. Returns `None` if the node is told to stop while it waits for that.
+/// members confirm. Returns `None` if the node receives a stop signal while it waits.
 pub(super) async fn resolve(
     host: &dyn Host,
     config: &Config,
     signals: &mut StopSignals,
 ) -> Result<Option<u64>, BoxError> {
     let Some(name) = &config.name else { return Ok(Some(config.node)) };
+
     recovery::refuse_unfinished(&config.data)?;
     if let Some(identity) = Identity::read(&config.data)? {
         return Ok(Some(identity.node));
     }
-    // A mistake here must show before this node takes part in forming a cluster.
+
+    // Report an unreadable operator certificate before this node helps to form a cluster.
     recovery::fingerprint_of(&config.first_operator)?;
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, NO_ID)?);
     let (initial_id, member) = config.own_member().ok_or_else(|| config.unknown_name(name))?;
     let node = WaitingNode::new(initial_id, member);
+
+    // The ID is stored only when the storage is created. A node that dies before that asks again.
     signals.listen(host)?;
     let serving = select_all(waiting_tasks(host, config, &tls, &node).await?);
     tokio::select! {
@@ -52,10 +56,11 @@ pub(super) async fn resolve(
 /// otherwise start on each other's volumes. `logged_peer` is this node's address according to its
 /// data.
 pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(), Fault> {
-    let own = config.name.as_ref().zip(config.own_member());
-    let owner = config.listed_member(config.node, logged_peer);
-    match own.zip(owner) {
-        Some(((name, (_, own)), owner)) if own != owner => Err(Fault::new(
+    let Some(name) = &config.name else { return Ok(()) };
+    let Some((_, own)) = config.own_member() else { return Ok(()) };
+
+    match config.listed_member(config.node, logged_peer) {
+        Some(owner) if owner != own => Err(Fault::new(
             FaultKind::Stranger,
             config.data.display().to_string(),
             format_args!(
@@ -76,6 +81,7 @@ async fn waiting_tasks(
     node: &WaitingNode,
 ) -> Result<Vec<BoxFuture<'static, ()>>, BoxError> {
     let listeners = Listeners::bind(host, config).await?;
+
     let name = NodeName {
         node: NO_ID,
         cluster: config.cluster.clone(),
@@ -92,6 +98,7 @@ async fn waiting_tasks(
         CancellationToken::new(),
     );
     let reload = reload_certificates(tls.clone(), host.signal(SignalKind::hangup())?);
+
     let mut tasks = vec![peers.boxed(), reload.boxed()];
     if let Some(listener) = listeners.http {
         tasks.push(starting::serve(listener, Some(tls.callers().clone()), NOT_READY).boxed());

@@ -44,7 +44,7 @@ impl Supervisor {
         TaskStopped { name: self.names.get(&id).copied().unwrap_or_default(), outcome }
     }
 
-    /// Waits for all tasks, which the caller has told to stop.
+    /// Waits for all tasks, which the caller has signalled to stop.
     pub async fn join(mut self) {
         while self.tasks.join_next().await.is_some() {}
     }
