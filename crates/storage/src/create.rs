@@ -11,55 +11,70 @@ use crate::{disk, log};
 
 pub(crate) const RAFT: &str = "raft";
 pub(crate) const STATE: &str = "state";
-/// Stands in a directory that is being made: what a crash left half made may be made again.
-const MAKING: &str = "making";
+/// A file that exists while the directory is being created, and its databases hold no data yet.
+const CREATION_MARKER: &str = "making";
 
-/// Makes a new data directory. The identity comes last: a directory with one is whole.
-pub(crate) fn make(directory: &Path, expected: &IdentityExpectation) -> Result<Identity, Fault> {
-    let making = directory.join(MAKING);
-    let parts = [directory.join(RAFT), directory.join(STATE)];
-    if disk::read_if_there(&making)?.is_some() {
-        for part in &parts {
-            if part.exists() {
-                std::fs::remove_dir_all(part)
-                    .map_err(|e| Fault::io(part.display().to_string(), &e))?;
-            }
-        }
-    } else {
-        for part in &parts {
-            if !disk::is_empty(part)? {
-                return Err(Fault::new(
-                    FaultKind::Missing,
-                    directory.join(FILE).display().to_string(),
-                    format_args!(
-                        "the identity file is missing, but `{}` contains data",
-                        part.display()
-                    ),
-                ));
-            }
+/// Creates the databases and the identity file. The identity is written last, so a directory that
+/// has one is complete.
+pub(crate) fn data_directory(
+    directory: &Path,
+    expected: &IdentityExpectation,
+) -> Result<Identity, Fault> {
+    let marker = directory.join(CREATION_MARKER);
+    let raft = directory.join(RAFT);
+    let state = directory.join(STATE);
+
+    // Only the marker distinguishes an interrupted creation from a node that has lost its identity
+    // file, whose data must not be deleted.
+    let was_interrupted = disk::read_if_there(&marker)?.is_some();
+    for database in [&raft, &state] {
+        if was_interrupted {
+            remove_leftover(database)?;
+        } else {
+            ensure_empty(directory, database)?;
         }
     }
+
+    // After a crash from here on, the next start finds the marker but no identity. It deletes both
+    // databases and creates them again.
     disk::make_folder(directory)?;
-    disk::write_whole(&making, b"")?;
-    let [raft, state] = &parts;
-    log::init(&RocksEngine::create(raft, Database::Raft)?)?;
-    disk::make_folder(state)?;
-    let generations = DiskGenerations::new(state);
+    disk::write_whole(&marker, b"")?;
+
+    log::init(&RocksEngine::create(&raft, Database::Raft)?)?;
+
+    disk::make_folder(&state)?;
+    let generations = DiskGenerations::new(&state);
     let (generation, engine) = generations.create()?;
     persist::init(&*engine)?;
     generations.publish(generation)?;
+
+    // Both databases are synced. Once the identity exists, the next start only removes the marker.
     let identity = Identity::new(expected);
     identity.write(directory)?;
-    made(directory)?;
+    remove_marker(directory)?;
     Ok(identity)
 }
 
-/// Notes that a directory is whole: if its identity is lost later, it isn't made again.
-pub(crate) fn made(directory: &Path) -> Result<(), Fault> {
-    let making = directory.join(MAKING);
-    match std::fs::remove_file(&making) {
-        Ok(()) => disk::sync_folder(directory),
-        Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        Err(e) => Err(Fault::io(making.display().to_string(), &e)),
+/// Removes the creation marker, if there is one. The databases are then never deleted, even if the
+/// identity file is lost.
+pub(crate) fn remove_marker(directory: &Path) -> Result<(), Fault> {
+    disk::remove_and_sync(directory, CREATION_MARKER)
+}
+
+fn remove_leftover(database: &Path) -> Result<(), Fault> {
+    if !database.exists() {
+        return Ok(());
     }
+    std::fs::remove_dir_all(database).map_err(|e| Fault::io(database.display().to_string(), &e))
+}
+
+fn ensure_empty(directory: &Path, database: &Path) -> Result<(), Fault> {
+    if disk::is_empty(database)? {
+        return Ok(());
+    }
+    Err(Fault::new(
+        FaultKind::Missing,
+        directory.join(FILE).display().to_string(),
+        format_args!("the identity file is missing, but `{}` contains data", database.display()),
+    ))
 }

@@ -8,11 +8,12 @@ use std::path::Path;
 
 use crate::fault::Fault;
 
-/// Writes a file whole: after this returns it survives the loss of power, and before that the old
-/// one does.
+/// Replaces a file atomically. The new content is durable when this returns.
 pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
     let fault = |e| Fault::io(path.display().to_string(), &e);
+
+    // A crash here leaves the old file intact, and a temporary file that the next call overwrites.
     let mut file = OpenOptions::new()
         .write(true)
         .create(true)
@@ -22,10 +23,11 @@ pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     file.write_all(bytes).map_err(fault)?;
     file.sync_all().map_err(fault)?;
     drop(file);
+
     publish(&temporary, path)
 }
 
-/// Gives a finished and synced file its name, for good.
+/// Renames a synced file durably. After a crash or an error, `to` has its old or its new content.
 pub(crate) fn publish(from: &Path, to: &Path) -> Result<(), Fault> {
     fs::rename(from, to).map_err(|e| Fault::io(to.display().to_string(), &e))?;
     match to.parent() {
@@ -34,28 +36,39 @@ pub(crate) fn publish(from: &Path, to: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Makes the names in a directory survive the loss of power.
+/// Deletes a file durably. A file that does not exist is not an error.
+pub(crate) fn remove_and_sync(directory: &Path, name: &str) -> Result<(), Fault> {
+    let file = directory.join(name);
+    match fs::remove_file(&file) {
+        Ok(()) => sync_folder(directory),
+        Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        Err(e) => Err(Fault::io(file.display().to_string(), &e)),
+    }
+}
+
+/// Syncs a directory, so that the files created, renamed or deleted in it survive a power loss.
 pub fn sync_folder(directory: &Path) -> Result<(), Fault> {
     let fault = |e| Fault::io(directory.display().to_string(), &e);
     File::open(directory).map_err(fault)?.sync_all().map_err(fault)
 }
 
-/// Makes a directory that only its owner may read, and its name in the one above. One that is there
-/// stays as it is.
+/// Creates a directory that only its owner can access, and syncs it and its parent. An existing
+/// directory keeps its permissions.
 pub fn make_folder(directory: &Path) -> Result<(), Fault> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
         .create(directory)
         .map_err(|e| Fault::io(directory.display().to_string(), &e))?;
+
     sync_folder(directory)?;
     match directory.parent() {
-        Some(above) if !above.as_os_str().is_empty() => sync_folder(above),
+        Some(parent) if !parent.as_os_str().is_empty() => sync_folder(parent),
         Some(_) | None => Ok(()),
     }
 }
 
-/// The bytes of a file, or none if there is no such file.
+/// Reads a file. Returns `None` if it does not exist.
 pub fn read_if_there(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
@@ -81,9 +94,9 @@ mod tests {
     #[test]
     fn a_new_folder_is_its_owners_alone_and_one_that_is_there_stays_as_it_is() {
         use std::os::unix::fs::PermissionsExt;
-        let above = tempfile::tempdir().unwrap();
+        let parent = tempfile::tempdir().unwrap();
         let mode = |directory: &Path| fs::metadata(directory).unwrap().permissions().mode() & 0o777;
-        let data = above.path().join("data");
+        let data = parent.path().join("data");
         make_folder(&data.join("state")).unwrap();
         assert_eq!((mode(&data), mode(&data.join("state"))), (0o700, 0o700));
         fs::set_permissions(&data, fs::Permissions::from_mode(0o755)).unwrap();

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
 
-/// Below this share of the device free, in percent, an alarm is raised; on a small device growth is
-/// refused.
+/// The percentage of free space below which an alarm is raised. On a small device, changes that add
+/// data are also refused below it.
 const NEAR_FULL_PERCENT: u64 = 5;
 /// Free disk space below which the cluster refuses changes that add data. On a disk of up to 1 GiB,
 /// the threshold is 5%.
@@ -16,32 +16,32 @@ const NEAR_FULL_PERCENT: u64 = 5;
 /// A flush and a compaction need space.
 // limits.md: node
 const NEAR_FULL_BYTES: u64 = 256 << 20;
-/// The same for new files, which a flush and a compaction make.
+/// The number of free inodes below which the cluster refuses changes that add data.
 const NEAR_FULL_FILES: u64 = 256;
 /// With this many bytes free, logs may grow although the alarm is raised.
 const SPARE_BYTES: u64 = 1 << 30;
 
-/// How much room the device of a data directory has.
+/// The free and total space of a device.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DiskSpace {
     /// Bytes that an unprivileged process may still write.
     pub free_bytes: u64,
-    /// Bytes of the device.
+    /// The size of the device.
     pub total_bytes: u64,
-    /// Files that an unprivileged process may still make.
+    /// Files that an unprivileged process may still create.
     pub free_files: u64,
     /// Files that the device can hold (inodes); 0 if it sets no limit.
     pub total_files: u64,
 }
 
-/// What a disk has room for; each includes those before it.
+/// The changes for which a disk has room. Each level also allows those of the previous levels.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Room {
-    /// No change: what is in the log already may need the rest.
+    /// No changes, because the entries already in the log may need the remaining space.
     Nothing,
-    /// Changes that take access away, or that an emergency needs.
+    /// Changes that revoke access, or that an emergency needs.
     Urgent,
-    /// Changes that take no room to speak of.
+    /// Changes of negligible size.
     Small,
     /// Any change, but an alarm is due.
     Growth,
@@ -50,7 +50,7 @@ pub enum Room {
 }
 
 impl DiskSpace {
-    /// What there is room for: bytes and files have to be enough.
+    /// The lower of the levels that the free bytes and the free inodes allow.
     pub fn room(&self) -> Room {
         self.room_by_bytes().min(self.room_by_files())
     }
@@ -63,7 +63,7 @@ impl DiskSpace {
         room(self.free_files, self.total_files, NEAR_FULL_FILES)
     }
 
-    /// How much is free of what lacks more, as `200 MiB` or `12 files (inodes)`.
+    /// Describes what is left of the scarcer resource, as `200 MiB` or `12 files (inodes)`.
     pub fn free(&self) -> String {
         if self.room_by_files() < self.room_by_bytes() {
             format!("{} files (inodes)", self.free_files)
@@ -72,13 +72,13 @@ impl DiskSpace {
         }
     }
 
-    /// Whether growth is refused.
+    /// Whether changes that add data are refused.
     pub fn refuses_growth(&self) -> bool {
         self.room() < Room::Growth
     }
 
-    /// Whether so many bytes fit for a while, as those of a snapshot do, and leave the log and the
-    /// state room to go on.
+    /// Whether temporary data, such as a snapshot, fits and leaves half of the reserve for the log
+    /// and the state.
     pub fn spares(&self, bytes: u64) -> bool {
         self.free_bytes >= bytes.saturating_add(reserve(self.total_bytes, NEAR_FULL_BYTES) / 2)
     }
@@ -89,15 +89,14 @@ impl DiskSpace {
         !self.near_full() || (self.free_bytes >= SPARE_BYTES && !self.refuses_growth())
     }
 
-    /// Whether it is time to raise an alarm: at the latest before growth is refused.
+    /// Whether an alarm is due. It always is when changes are refused.
     pub fn near_full(&self) -> bool {
         self.room() < Room::Plenty
     }
 }
 
-/// How much growth leaves free. On a large device the fixed margin alone counts: five percent of it
-/// may be more than all policy. On a small one only the share counts, or it would be full from the
-/// first day.
+/// The amount that must stay free. A large device reserves a fixed margin, because 5% of it may
+/// exceed the whole policy. A small one reserves 5%, because the margin would take most of it.
 fn reserve(total: u64, margin: u64) -> u64 {
     if total > margin * 4 { margin } else { total / 100 * NEAR_FULL_PERCENT }
 }
@@ -113,7 +112,7 @@ fn room(free: u64, total: u64, margin: u64) -> Room {
     }
 }
 
-/// The room on the device that holds a path.
+/// Measures the free space of the device that holds `path`.
 pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
     let device = nix::sys::statvfs::statvfs(path)
         .map_err(|error| Fault::io(path.display().to_string(), &error.into()))?;
@@ -125,8 +124,7 @@ pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
     })
 }
 
-/// Refuses so many bytes more, if they would take the room without which the log and the state
-/// can't go on.
+/// Fails if writing `bytes` would use the space that is reserved for the log and the state.
 pub(crate) fn ensure_space(directory: &Path, bytes: u64) -> io::Result<()> {
     match disk_free(directory) {
         Ok(space) if !space.spares(bytes) => {
@@ -138,7 +136,7 @@ pub(crate) fn ensure_space(directory: &Path, bytes: u64) -> io::Result<()> {
             );
             Err(io::Error::new(io::ErrorKind::StorageFull, message))
         }
-        // Where the room can't be determined, nothing is refused.
+        // A failure to measure the free space does not prevent the write.
         Ok(_) | Err(_) => Ok(()),
     }
 }

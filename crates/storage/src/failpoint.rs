@@ -1,16 +1,14 @@
-//! Named points at which a test harness kills or slows this process. Only programs with debug
-//! assertions have them, which are those that tests run; in a release they are nothing at all.
+//! Named points at which a test harness kills or delays this process. They exist only in builds
+//! with debug assertions.
 //!
-//! `BAILIWICK_FAILPOINT=name:kill:3` aborts the process the third time it comes to the point;
-//! `BAILIWICK_FAILPOINT=name:delay:50` holds it up 50 ms each time. Several are separated by
-//! commas.
+//! `BAILIWICK_FAILPOINT=name:kill:3` aborts the process the third time it reaches the point, and
+//! `BAILIWICK_FAILPOINT=name:delay:50` sleeps for 50 ms each time. Separate several with commas.
 
-/// A point that has a name.
 #[cfg(not(debug_assertions))]
 #[inline(always)]
 pub(crate) fn at(_name: &'static str) {}
 
-/// A point that has a name.
+/// Runs the actions that are configured for the failpoint `name`.
 #[cfg(debug_assertions)]
 pub(crate) fn at(name: &'static str) {
     use std::sync::atomic::Ordering;
@@ -18,9 +16,8 @@ pub(crate) fn at(name: &'static str) {
         match point.action {
             Action::Delay(time) => std::thread::sleep(time),
             Action::Kill(nth) => {
-                if point.met.fetch_add(1, Ordering::SeqCst) + 1 == nth {
-                    // No unwinding, no destructors, no flush: as near to a kill as a process gets
-                    // by itself.
+                if point.hits.fetch_add(1, Ordering::SeqCst) + 1 == nth {
+                    // Like SIGKILL, an abort runs no destructors and flushes nothing.
                     std::process::abort();
                 }
             }
@@ -38,7 +35,7 @@ enum Action {
 struct Point {
     name: String,
     action: Action,
-    met: std::sync::atomic::AtomicU64,
+    hits: std::sync::atomic::AtomicU64,
 }
 
 #[cfg(debug_assertions)]
@@ -59,5 +56,5 @@ fn parse(text: &str) -> Option<Point> {
         ("delay", ms) => Action::Delay(std::time::Duration::from_millis(ms)),
         _unknown => return None,
     };
-    Some(Point { name, action, met: std::sync::atomic::AtomicU64::new(0) })
+    Some(Point { name, action, hits: std::sync::atomic::AtomicU64::new(0) })
 }

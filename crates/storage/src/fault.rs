@@ -1,38 +1,37 @@
-//! What is wrong with this disk, or with this code. A fault names the file or the key family, what
-//! is wrong there, and what to do; nothing is repaired by guessing.
+//! Storage errors. A fault names the file or key space, the cause and the remedy.
 //!
-//! A fault of the log or of the state stops the node: nobody knows then what is on the disk, so
-//! nothing is tried again. Writing a snapshot is a chore: one that failed because of the device is
-//! told, and tried again later.
+//! A failed write of the log or the state is never retried, and stops the node, because the
+//! contents of the disk are then unknown. If the device fails while a snapshot is written, the
+//! failure is reported and the snapshot is retried later.
 
 use std::fmt;
 
-/// What kind of wrong, which decides the remedy.
+/// The category of a fault, which determines its remedy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FaultKind {
-    /// Bytes that were written are not the bytes that were read.
+    /// The data that was read differs from what was written.
     Corrupt,
-    /// Something that must be there is not.
+    /// A required file or record does not exist.
     Missing,
     /// The directory belongs to another node or another cluster.
     Stranger,
-    /// Written by a newer version than this one.
+    /// The data was written by a newer version.
     Newer,
-    /// The log waits to be applied by the rules of another version.
+    /// The log has unapplied commands that need another rules version.
     Rules,
     /// No space was left on the device.
     Full,
-    /// The device or the file system refused.
+    /// The device or the file system reported an error.
     Io,
-    /// The store has been closed, or an earlier fault closed it.
+    /// The storage has been closed, or an earlier fault closed it.
     Stopped,
     /// The caller broke a contract of this crate.
     Misuse,
 }
 
 impl FaultKind {
-    /// Whether a chore that met it may succeed later: the device was full or refused, and what was
-    /// written before is whole.
+    /// Whether the fault may be transient: the device was full or failed, but the existing data is
+    /// intact.
     pub fn may_pass(self) -> bool {
         match self {
             Self::Full | Self::Io => true,
@@ -46,7 +45,7 @@ impl FaultKind {
         }
     }
 
-    /// What an operator does about it.
+    /// The instructions for the operator.
     pub fn remedy(self) -> &'static str {
         match self {
             Self::Corrupt | Self::Missing => {
@@ -78,30 +77,29 @@ impl FaultKind {
     }
 }
 
-/// One fact about what is wrong, where, and the remedy.
+/// A storage error. Its message includes the remedy.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub struct Fault {
-    /// What kind of wrong.
+    /// The category.
     pub kind: FaultKind,
-    /// The file or the key family.
+    /// The affected file or key space.
     pub place: String,
-    /// What is wrong there.
+    /// The description of the error.
     pub cause: String,
 }
 
 impl Fault {
-    /// A fault of some kind at some place.
+    /// Creates a fault. `place` is the affected file or key space.
     pub fn new(kind: FaultKind, place: impl Into<String>, cause: impl fmt::Display) -> Self {
         Self { kind, place: place.into(), cause: cause.to_string() }
     }
 
-    /// Bytes at this place are not what was written.
+    /// Creates a [`FaultKind::Corrupt`] fault.
     pub fn corrupt(place: impl Into<String>, cause: impl fmt::Display) -> Self {
         Self::new(FaultKind::Corrupt, place, cause)
     }
 
-    /// The system refused something to this file. Running out of space is told apart, since its
-    /// remedy is.
+    /// Converts an I/O error. A full disk gets its own kind, because its remedy differs.
     pub fn io(place: impl Into<String>, error: &std::io::Error) -> Self {
         let kind = match error.kind() {
             std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded => FaultKind::Full,
@@ -110,7 +108,7 @@ impl Fault {
         Self::new(kind, place, error)
     }
 
-    /// The same fault, met while doing something: `while` stands before the cause.
+    /// Prefixes the cause with the operation that failed, as in `while writing the log: …`.
     pub fn while_doing(mut self, doing: impl fmt::Display) -> Self {
         self.cause = format!("while {doing}: {}", self.cause);
         self

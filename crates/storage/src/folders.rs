@@ -1,6 +1,6 @@
-//! Which data directory each node of the cluster runs on. A node that comes back on another directory, or
-//! on an older copy of its own, has forgotten what it voted for and what it acknowledged: the
-//! others know it by this, and don't let it take part.
+//! The file `folders`, which records the data directory on which each node was last seen. A node
+//! that restarts on another directory, or on an older copy of its own, has lost its vote and the
+//! entries that it acknowledged. Its peers detect that from this record, and refuse it.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -19,49 +19,56 @@ use crate::fault::{Fault, FaultKind};
 const FILE: &str = "folders";
 const VERSION: u16 = 1;
 
-/// Starts whose numbers a directory keeps, and tells.
+/// The number of recent starts whose nonces a node keeps and sends to its peers.
 const NONCES_KEPT: usize = 256;
 
-/// A data directory at one of its starts.
+/// Identifies a data directory as of one start of its node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Folder {
-    /// Chosen by chance when it was first served from.
+    /// A random ID, generated at the first start.
     id: String,
     /// How often a node has started on it.
     starts: u64,
-    /// Numbers chosen by chance at each start, the last one at the end. A directory and its copy have
-    /// the same up to the moment when the copy was made, and others from then on.
+    /// A random nonce for each recent start, oldest first. A directory and its copy share those
+    /// from before the copy was made, and no later ones.
     #[serde(default)]
     numbers: Vec<u32>,
 }
 
 impl Folder {
-    /// Reads `ID.STARTS.NUMBERS`. The numbers are in hex, with `-` between them; older nodes tell
-    /// none.
+    /// Parses `ID.STARTS.NONCES`, where the nonces are in hex and separated by `-`. Older builds
+    /// send no nonces.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('.');
-        let (id, starts) = (parts.next()?, parts.next()?.parse().ok()?);
-        let numbers =
-            parts.next().unwrap_or_default().split('-').filter(|number| !number.is_empty());
-        Some(Self {
-            id: id.to_owned(),
-            starts,
-            numbers: numbers
-                .map(|number| u32::from_str_radix(number, 16))
-                .collect::<Result<_, _>>()
-                .ok()?,
-        })
+        let id = parts.next()?.to_owned();
+        let starts = parts.next()?.parse().ok()?;
+        let numbers = parts
+            .next()
+            .unwrap_or_default()
+            .split('-')
+            .filter(|number| !number.is_empty())
+            .map(|number| u32::from_str_radix(number, 16).ok())
+            .collect::<Option<Vec<u32>>>()?;
+        Some(Self { id, starts, numbers })
     }
 
-    /// Whether this is the directory that was met before, at the same start or a later one.
-    fn continues(&self, met: &Self) -> bool {
-        let Some(since) =
-            self.starts.checked_sub(met.starts).and_then(|since| usize::try_from(since).ok())
-        else {
-            return false;
-        };
-        match (met.numbers.last(), self.numbers.iter().rev().nth(since)) {
-            (Some(met), Some(told)) => met == told,
+    /// Counts a start, and generates its nonce.
+    fn count_start(&mut self) {
+        self.starts += 1;
+        self.numbers.push(rand::random());
+
+        let surplus = self.numbers.len().saturating_sub(NONCES_KEPT);
+        self.numbers.drain(..surplus);
+    }
+
+    /// Whether this directory's history includes the start at which `known` was seen.
+    fn continues(&self, known: &Self) -> bool {
+        let Some(starts_since) = self.starts.checked_sub(known.starts) else { return false };
+        let Ok(starts_since) = usize::try_from(starts_since) else { return false };
+
+        match (known.numbers.last(), self.numbers.iter().rev().nth(starts_since)) {
+            (Some(expected), Some(reported)) => expected == reported,
+            // The peer is an older build, or no longer keeps the nonce of that start.
             (None, _) | (_, None) => true,
         }
     }
@@ -78,28 +85,72 @@ impl fmt::Display for Folder {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Record {
     own: Folder,
-    /// The directory's inode: a copy has another.
+    /// The directory's inode number, which differs in a copy.
     inode: u64,
-    /// The other nodes', as they were last met.
+    /// The directory on which each peer was last seen.
     others: BTreeMap<u64, Folder>,
-    /// Whether another node has refused this one for having forgotten something.
+    /// Whether a peer has refused this node for having lost acknowledged writes.
     #[serde(default)]
     refused: bool,
-    /// Why the state in this directory can't be right.
+    /// Why this node's state is known to have diverged from the majority's.
     #[serde(default)]
     wrong: Option<String>,
-    /// The incarnation of the cluster in which each of the others was met; none before it had a
-    /// state.
+    /// The incarnation of the cluster in which each peer was last seen. A peer that had no state
+    /// has no entry.
     #[serde(default)]
     incarnations: BTreeMap<u64, u64>,
 }
 
 impl Record {
-    /// The directory that a node was last met on, for one that is in this incarnation. Who was met
-    /// before the cluster was restored is another node than now.
-    fn known(&self, node: u64, own: u64) -> Option<&Folder> {
-        let is_of_before = self.incarnations.get(&node).is_some_and(|met| *met != own);
-        self.others.get(&node).filter(|_| !is_of_before)
+    fn new(inode: u64) -> Self {
+        let id = format!("{:032x}", rand::random::<u128>());
+        Self {
+            own: Folder { id, starts: 0, numbers: Vec::new() },
+            inode,
+            others: BTreeMap::new(),
+            refused: false,
+            wrong: None,
+            incarnations: BTreeMap::new(),
+        }
+    }
+
+    /// Refuses a directory that may be an older copy. `inode` is its current inode number.
+    fn check_not_copied(&self, directory: &Path, inode: u64) -> Result<(), Fault> {
+        if self.inode != inode {
+            let cause = "this data directory was copied or moved. An older copy lacks writes that \
+                the node has acknowledged: remove the node, and add it under an unused node ID. \
+                If the whole directory was moved while the node was stopped, start once with \
+                --moved";
+            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), cause));
+        }
+
+        if self.refused {
+            let cause = "another node has refused this data directory: it is an older copy that \
+                lacks writes that this node has acknowledged. Start the node on its original data \
+                directory, or remove it and add it under an unused node ID";
+            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), cause));
+        }
+        Ok(())
+    }
+
+    /// The directory on which a peer was last seen. A record from another incarnation is ignored,
+    /// because the ID names a different node after a restore.
+    fn known(&self, node: u64, incarnation: u64) -> Option<&Folder> {
+        let is_obsolete = self.incarnations.get(&node).is_some_and(|seen| *seen != incarnation);
+        self.others.get(&node).filter(|_| !is_obsolete)
+    }
+
+    /// Records a peer's directory. `incarnation` is 0 if the peer has no state.
+    fn set_known(&mut self, node: u64, mut directory: Folder, incarnation: u64) {
+        // Later comparisons need only the latest nonce.
+        directory.numbers = directory.numbers.pop().into_iter().collect();
+        self.others.insert(node, directory);
+
+        if incarnation == 0 {
+            self.incarnations.remove(&node);
+        } else {
+            self.incarnations.insert(node, incarnation);
+        }
     }
 }
 
@@ -110,7 +161,7 @@ fn read(file: &Path) -> Result<Option<Record>, Fault> {
         .transpose()
 }
 
-/// The data folders of this node and of those that it has met.
+/// The data directories of this node and of the peers that it has seen.
 #[derive(Debug)]
 pub struct Folders {
     file: PathBuf,
@@ -123,47 +174,26 @@ pub struct Folders {
 }
 
 impl Folders {
-    /// Counts a start on a directory. One that was copied is refused, unless it is said to have been
-    /// `moved` whole.
+    /// Records a start on a data directory. A copied or previously refused directory is an error,
+    /// unless the operator states that it was `moved` intact.
     pub fn start(directory: &Path, moved: bool) -> Result<Self, Fault> {
         let file = directory.join(FILE);
         let inode = fs::metadata(directory)
             .map_err(|e| Fault::io(directory.display().to_string(), &e))?
             .ino();
-        let mut record = match read(&file)? {
-            Some(record) => record,
-            None => Record {
-                own: Folder {
-                    id: format!("{:032x}", rand::random::<u128>()),
-                    starts: 0,
-                    numbers: Vec::new(),
-                },
-                inode,
-                others: BTreeMap::new(),
-                refused: false,
-                wrong: None,
-                incarnations: BTreeMap::new(),
-            },
-        };
-        if record.inode != inode && !moved {
-            let told = "this data directory was copied or moved. An older copy lacks writes that \
-                the node has acknowledged: remove the node, and add it under an unused node ID. \
-                If the whole directory was moved while the node was stopped, start once with \
-                --moved";
-            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), told));
+        let mut record = read(&file)?.unwrap_or_else(|| Record::new(inode));
+
+        if !moved {
+            record.check_not_copied(directory, inode)?;
         }
-        if record.refused && !moved {
-            let told = "another node has refused this data directory: it is an older copy that \
-                lacks writes that this node has acknowledged. Start the node on its original data \
-                directory, or remove it and add it under an unused node ID";
-            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), told));
-        }
-        (record.inode, record.refused) = (inode, false);
-        record.own.starts += 1;
-        record.own.numbers.push(rand::random());
-        let surplus = record.own.numbers.len().saturating_sub(NONCES_KEPT);
-        record.own.numbers.drain(..surplus);
+        record.inode = inode;
+        record.refused = false;
+
+        // The start is durable before any peer learns of it. Otherwise, after a crash, the peers
+        // would know a nonce that this directory lacks, and refuse it as a copy.
+        record.own.count_start();
         disk::write_whole(&file, &encode(&record))?;
+
         Ok(Self {
             file,
             own: record.own.to_string(),
@@ -173,34 +203,28 @@ impl Folders {
         })
     }
 
-    /// Why the state in a stopped node's directory can't be right, if a majority of the nodes has
-    /// found so.
+    /// Why the state of a stopped node has diverged, if a majority of the nodes found that it has.
     pub fn wrong_in(directory: &Path) -> Result<Option<String>, Fault> {
         Ok(read(&directory.join(FILE))?.and_then(|record| record.wrong))
     }
 
-    /// Forgets all of it, for a cluster that starts again on a stopped node's directory: none of the
-    /// others that it tells of is in that cluster.
+    /// Deletes the record of a stopped node whose directory is to start a new cluster, to which
+    /// none of the recorded peers belongs.
     pub fn forget(directory: &Path) -> Result<(), Fault> {
-        let file = directory.join(FILE);
-        match fs::remove_file(&file) {
-            Ok(()) => disk::sync_folder(directory),
-            Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
-            Err(e) => Err(Fault::io(file.display().to_string(), &e)),
-        }
+        disk::remove_and_sync(directory, FILE)
     }
 
-    /// This node's, as it tells the others.
+    /// The description of this node's directory that is sent to its peers.
     pub fn own(&self) -> &str {
         &self.own
     }
 
-    /// Why the state in this directory can't be right, if a majority of the nodes has found so.
+    /// Why this node's state has diverged, if a majority of the nodes found that it has.
     pub fn wrong(&self) -> Option<String> {
         self.record.lock().wrong.clone()
     }
 
-    /// Notes why the state can't be right, or that it is. The node must know when it starts again.
+    /// Durably records why the state has diverged, or clears that record.
     pub fn set_wrong(&self, why: Option<&str>) -> Result<(), Fault> {
         let previous = std::mem::replace(&mut self.record.lock().wrong, why.map(str::to_owned));
         if previous.as_deref() != why {
@@ -209,8 +233,8 @@ impl Folders {
         self.flush()
     }
 
-    /// Notes that another node has refused this one for having forgotten something, so that it
-    /// doesn't try until it is let in.
+    /// Durably records that a peer has refused this directory. [`Self::start`] then refuses it too,
+    /// so that the node does not keep trying until some peer admits it.
     pub fn refused(&self) -> Result<(), Fault> {
         self.record.lock().refused = true;
         self.is_dirty.store(true, Ordering::Release);
@@ -222,60 +246,64 @@ impl Folders {
         self.is_dirty.load(Ordering::Acquire) || self.writing.is_locked()
     }
 
-    /// Writes what [`Self::meet`] has learned. Blocks until the disk has synced it.
+    /// Writes what [`Self::meet`] has recorded, and blocks until it is synced. After a crash before
+    /// that, the next start knows each peer only as of the previous flush.
     pub fn flush(&self) -> Result<(), Fault> {
         let _writing = self.writing.lock();
         if !self.is_dirty.swap(false, Ordering::AcqRel) {
             return Ok(());
         }
+
         let bytes = encode(&self.record.lock());
         disk::write_whole(&self.file, &bytes)
             .inspect_err(|_| self.is_dirty.store(true, Ordering::Release))
     }
 
-    /// The nodes whose data directory this node has seen. `own` is its incarnation.
-    pub fn known_nodes(&self, own: u64) -> Vec<u64> {
+    /// The peers whose data directory this node has seen. `incarnation` is this node's.
+    pub fn known_nodes(&self, incarnation: u64) -> Vec<u64> {
         let record = self.record.lock();
-        record.others.keys().copied().filter(|node| record.known(*node, own).is_some()).collect()
+        let nodes = record.others.keys().copied();
+        nodes.filter(|node| record.known(*node, incarnation).is_some()).collect()
     }
 
-    /// Whether another node says that it has started again since it was met, on the directory that it
-    /// had. A copy of its disk says the same. `own` is the incarnation that this node is in.
-    pub fn has_started_again(&self, node: u64, told: &str, own: u64) -> bool {
-        let Some(theirs) = Folder::parse(told) else { return false };
+    /// Whether a peer reports a later start on the directory on which it was last seen. A clone of
+    /// its disk reports the same. `incarnation` is this node's.
+    pub fn has_started_again(&self, node: u64, reported: &str, incarnation: u64) -> bool {
+        let Some(theirs) = Folder::parse(reported) else { return false };
         let record = self.record.lock();
-        record.known(node, own).is_some_and(|known| {
+        record.known(node, incarnation).is_some_and(|known| {
             known.id == theirs.id && known.starts < theirs.starts && theirs.continues(known)
         })
     }
 
-    /// Takes in what another node says of its directory. Refuses one that has forgotten something,
-    /// with what to do. The incarnations of the cluster are this node's and the other's, 0 for one
-    /// without a state.
+    /// Verifies and records the directory that a peer reports. If the peer has lost acknowledged
+    /// writes, returns a message with the remedy. The incarnation of a node without a state is 0.
     ///
     /// Never touches the disk: call [`Self::flush`] afterwards.
-    pub fn meet(&self, node: u64, told: &str, (own, its): (u64, u64)) -> Result<(), String> {
-        let Some(mut theirs) = Folder::parse(told) else { return Ok(()) };
+    pub fn meet(
+        &self,
+        node: u64,
+        reported: &str,
+        (own_incarnation, peer_incarnation): (u64, u64),
+    ) -> Result<(), String> {
+        let Some(theirs) = Folder::parse(reported) else { return Ok(()) };
+
         let mut record = self.record.lock();
-        let what = match record.known(node, own) {
+        let mismatch = match record.known(node, own_incarnation) {
             Some(known) if known.id != theirs.id => "a different data directory than before",
             Some(known) if !theirs.continues(known) => "an older copy of its data directory",
             Some(known) if known.starts == theirs.starts => return Ok(()),
             Some(_) | None => {
-                theirs.numbers = theirs.numbers.pop().into_iter().collect();
-                record.others.insert(node, theirs);
-                match its {
-                    0 => record.incarnations.remove(&node),
-                    its => record.incarnations.insert(node, its),
-                };
+                record.set_known(node, theirs, peer_incarnation);
                 self.is_dirty.store(true, Ordering::Release);
                 return Ok(());
             }
         };
+
         Err(format!(
-            "node {node} is running on {what}, and has lost writes that it acknowledged: start it \
-             on its original data directory, or remove it (`bailiwick cluster remove {node}`) and \
-             add it under an unused node ID"
+            "node {node} is running on {mismatch}, and has lost writes that it acknowledged: start \
+             it on its original data directory, or remove it (`bailiwick cluster remove {node}`) \
+             and add it under an unused node ID"
         ))
     }
 }

@@ -20,7 +20,7 @@ use crate::state::Shared;
 use crate::types::LogId;
 use crate::views::Views;
 
-/// The handle by which a process watches its storage (health, progress, room) and closes it.
+/// Reports the health, progress and free space of an open data directory, and closes it.
 pub struct Storage {
     pub(crate) identity: Identity,
     pub(crate) directory: PathBuf,
@@ -39,56 +39,54 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Whose directory it is.
+    /// The node and cluster that own the data directory.
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    /// Whether anything is wrong. After the first fault the process has to end.
+    /// The first fault, after which the process must exit.
     pub fn health(&self) -> Health {
         self.health.clone()
     }
 
-    /// Bytes of the log after an entry, about: behind that of the last snapshot they trigger the
-    /// next. Without one, of all.
+    /// The approximate size of the log entries after `index`, or of all entries for `None`.
     pub fn log_bytes_after(&self, index: Option<u64>) -> u64 {
         self.log.bytes_after(index)
     }
 
-    /// The last entry to purge, if up to the last of a snapshot at most so many are kept, of so
-    /// many bytes.
+    /// The last entry to purge so that the retained entries up to `snapshot` stay within both
+    /// limits. `None` if they already do.
     pub fn log_surplus(&self, snapshot: u64, entries_max: u64, bytes_max: u64) -> Option<u64> {
         self.log.surplus(snapshot, entries_max, bytes_max)
     }
 
-    /// The number of the write to the log's disk that is in progress. The same number again and
-    /// again is a disk that hangs.
+    /// The number of the log write in progress. A number that does not change indicates a hung
+    /// disk.
     pub fn log_write(&self) -> Option<u64> {
         self.log.write_in_progress()
     }
 
-    /// How many writes of the log the disk has confirmed, and how many microseconds they took, all
-    /// together.
+    /// The number of synced log writes, and their total duration in microseconds.
     pub fn log_syncs(&self) -> (u64, u64) {
         self.log.syncs()
     }
 
-    /// The last entry that was purged, and the last of all.
+    /// The last purged entry, and the last entry of the log.
     pub fn log_ends(&self) -> (Option<LogId>, Option<LogId>) {
         self.log.ends()
     }
 
-    /// Index of the last applied entry that is in the state's database.
+    /// The index of the last entry that is written to the state's database, but may not be durable.
     pub fn persisted(&self) -> Option<u64> {
         self.flush_tracker.persisted()
     }
 
-    /// Index of the last applied entry that would survive there without the log.
+    /// The index of the last entry whose effects are durable in the state's database.
     pub fn flushed(&self) -> Option<u64> {
         self.flush_tracker.flushed()
     }
 
-    /// Waits until the state's database has come as far as this entry.
+    /// Waits until the state is written to its database up to `index`.
     pub async fn persisted_to(&self, index: u64) -> Result<(), Fault> {
         tokio::select! {
             biased;
@@ -97,7 +95,7 @@ impl Storage {
         }
     }
 
-    /// Flushes the state as far as this entry and waits for it.
+    /// Requests a flush, and waits until the state is durable up to `index`.
     pub async fn flush_to(&self, index: u64) -> Result<(), Fault> {
         self.flush_tracker.request_flush(index);
         tokio::select! {
@@ -135,39 +133,39 @@ impl Storage {
         self.shared.upgrade().ok_or_else(stopped)
     }
 
-    /// The present snapshot.
+    /// The current snapshot.
     pub fn snapshot(&self) -> Option<SnapshotFile> {
         self.snapshots.current_file()
     }
 
-    /// Why a snapshot couldn't be written or received lately. The node goes on without, and tries
-    /// again.
+    /// The recent failure to write or receive a snapshot, if any. It is retried, and does not stop
+    /// the node.
     pub fn snapshot_trouble(&self) -> Option<Fault> {
         self.snapshots.recent_failure()
     }
 
-    /// Notes that one couldn't be received.
+    /// Records a failure to receive a snapshot.
     pub fn note_snapshot_trouble(&self, fault: &Fault) {
         self.snapshots.record_failure(fault);
     }
 
-    /// Where received snapshots belong: [`crate::snapshot::Receiving::create`].
+    /// The directory to pass to [`crate::snapshot::Receiving::create`].
     pub fn snapshot_folder(&self) -> &Path {
         self.snapshots.directory()
     }
 
-    /// The room on the device. When it is near full, growth is to be refused by the writer; apply
-    /// looks at nothing local.
+    /// The free space of the data directory's device. Check it before proposing a change, because
+    /// applying an entry must not depend on anything local.
     pub fn disk_free(&self) -> Result<DiskSpace, Fault> {
         disk_space::disk_free(&self.directory)
     }
 
-    /// Waits until every entry that this node knows to be committed is applied, so that a clean stop
-    /// leaves none for another version to apply. Call it between Raft's shutdown, which does not
-    /// wait for the state machine, and `close`.
+    /// Waits until every entry that this node knows to be committed is applied, so that a clean
+    /// stop leaves none for another version to apply. Call it between Raft's shutdown, which does
+    /// not wait for the state machine, and `close`.
     ///
-    /// Returns `false` if Raft drops the state machine first. Its shutdown can come between saving a
-    /// commit and handing over the entries, which then stay in the log.
+    /// Returns `false` if Raft drops the state machine first. Its shutdown can come between saving
+    /// a commit and handing over the entries, which then stay in the log.
     pub async fn applied_all(&self) -> Result<bool, Fault> {
         let committed = self.log.committed().map(|id| id.index);
         let mut progress = self.views.subscribe();
@@ -183,7 +181,7 @@ impl Storage {
         }
     }
 
-    /// Writes what is left to write, flushes, and joins the threads. After Raft has been shut down.
+    /// Writes and flushes the queued data, and joins the threads. Shut Raft down first.
     pub fn close(&self) {
         (self.close)();
     }

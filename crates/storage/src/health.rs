@@ -1,5 +1,5 @@
-//! The latch of the first fault. Raft's core can stop while the process lives on and metrics still
-//! call it leader: so whoever runs the process waits on this, and exits.
+//! Latches the first storage fault. Raft's core can stop while the process keeps running and its
+//! metrics still show it as the leader, so the process waits on this latch and exits.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use crate::fault::Fault;
 
-/// Whether this node's storage may still be used. Cheap to clone; all clones are one latch.
+/// Whether this node's storage is still usable. Clones are cheap, and share one latch.
 #[derive(Clone, Debug)]
 pub struct Health(Arc<watch::Sender<Option<Fault>>>);
 
@@ -23,8 +23,8 @@ impl Health {
         self.0.borrow().clone()
     }
 
-    /// The first fault as an error: called before anything touches the disk, so that nothing is
-    /// retried after one.
+    /// Fails with the first fault. Writers call this before each write, so that nothing is retried
+    /// after a failure.
     pub fn check(&self) -> Result<(), Fault> {
         match &*self.0.borrow() {
             Some(fault) => Err(fault.clone()),
@@ -34,29 +34,29 @@ impl Health {
 
     /// Waits for the first fault.
     pub async fn failed(&self) -> Fault {
-        let mut seen = self.0.subscribe();
+        let mut receiver = self.0.subscribe();
         loop {
             if let Some(fault) = self.fault() {
                 return fault;
             }
-            if seen.changed().await.is_err() {
-                // The sender is `self`, so this is not reached; waiting for ever is the honest
-                // answer.
+            if receiver.changed().await.is_err() {
+                // Unreachable, because `self` owns the sender.
                 std::future::pending::<()>().await;
             }
         }
     }
 
-    /// Closes the storage. Only the first fault is kept: those after it are its consequences.
+    /// Marks the storage as failed. Only the first fault is kept, because later ones follow from
+    /// it.
     pub(crate) fn fail(&self, fault: &Fault) {
-        let first = self.0.send_if_modified(|seen| match seen {
+        let is_first = self.0.send_if_modified(|latched| match latched {
             Some(_) => false,
             None => {
-                *seen = Some(fault.clone());
+                *latched = Some(fault.clone());
                 true
             }
         });
-        if first {
+        if is_first {
             tracing::error!(error = %fault, "storage failed");
         }
     }

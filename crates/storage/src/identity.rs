@@ -1,5 +1,6 @@
-//! Whose disk this is: the file that is read before anything else. A stranger's disk is refused;
-//! node ids are never reused, so a wiped node rejoins under a new one.
+//! The file `identity`, which names the owner of a data directory and is read before anything else.
+//! The directory of another node or cluster is refused. Node IDs are never reused, so a wiped node
+//! rejoins under a new one.
 
 use std::path::Path;
 
@@ -11,36 +12,36 @@ use crate::fault::{Fault, FaultKind};
 
 /// The file's name in a data directory.
 pub(crate) const FILE: &str = "identity";
-/// Format of data folders that is written here, and the newest that is read.
+/// The format of data directories that this build writes, and the newest that it reads.
 pub const FORMAT_VERSION: u32 = 1;
 
 const VERSION: u16 = 1;
 
-/// Whom a data directory is expected to belong to.
+/// The expected owner of a data directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IdentityExpectation {
-    /// The cluster's id.
+    /// The cluster's ID.
     pub cluster: String,
-    /// The node's id.
+    /// The node's ID.
     pub node: u64,
 }
 
-/// Whom a data directory belongs to.
+/// The owner of a data directory.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Identity {
-    /// The cluster's id.
+    /// The cluster's ID.
     pub cluster: String,
-    /// The node's id.
+    /// The node's ID.
     pub node: u64,
-    /// That in which the directory was made, always 1. The cluster's own is in the state, and is
-    /// raised when a backup is restored.
+    /// The incarnation in which the directory was created, which is always 1. The cluster's current
+    /// incarnation is in the state, and increases when a backup is restored.
     pub incarnation: u64,
-    /// Format of the directory.
+    /// The format version of the directory.
     pub format: u32,
 }
 
 impl Identity {
-    /// That of a new directory.
+    /// The identity of a new data directory.
     pub fn new(expected: &IdentityExpectation) -> Self {
         Self {
             cluster: expected.cluster.clone(),
@@ -50,14 +51,14 @@ impl Identity {
         }
     }
 
-    /// Reads a directory's identity; none if it has no such file.
+    /// Reads a directory's identity. Returns `None` if the file does not exist.
     pub fn read(directory: &Path) -> Result<Option<Self>, Fault> {
         let path = directory.join(FILE);
         let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
         Self::decode(&path.display().to_string(), &bytes).map(Some)
     }
 
-    /// Writes a directory's identity, whole.
+    /// Writes the identity file atomically and durably.
     pub fn write(&self, directory: &Path) -> Result<(), Fault> {
         disk::write_whole(&directory.join(FILE), &self.encode())
     }
@@ -78,7 +79,7 @@ impl Identity {
         Ok(found)
     }
 
-    /// Refuses a stranger's disk.
+    /// Refuses a directory that belongs to another node or cluster.
     pub fn check(&self, directory: &Path, expected: &IdentityExpectation) -> Result<(), Fault> {
         if self.cluster == expected.cluster && self.node == expected.node {
             return Ok(());

@@ -1,10 +1,13 @@
-//! The only crate that knows bytes on disk: Raft's log, the state, snapshots, over RocksDB or over
-//! memory.
+//! The on-disk formats of a node: the Raft log, the state and the snapshots, stored in RocksDB or,
+//! for tests, in memory.
 //!
-//! Read in this order: `types` are Raft's words here; `fault` and `health` what goes wrong; `codec`
-//! and `keys` the bytes; `engine` the seam below; `worker` the drivers; `log` and `state` Raft's
-//! two stores; `views` and `audit` what others read; `snapshot`; `open` puts it together. `usage`
-//! is apart: what a node saw of grants being used.
+//! Start at `open`, which has the layout of a data directory and the steps of crash recovery. An
+//! entry then passes through `log`, which syncs it, `state`, which applies it, `views`, which
+//! publishes the result, and `state::persist`, which writes that result. `snapshot` lets the log be
+//! purged.
+//!
+//! `codec` and `keys` define the bytes, `engine` is the key-value store, and `worker` runs the
+//! threads. `usage` is independent of the replicated state.
 
 pub mod codec;
 pub mod engine;

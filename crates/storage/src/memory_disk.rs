@@ -61,9 +61,11 @@ impl MemoryDisk {
         on_log_sync: SyncHook,
         on_state_sync: SyncHook,
     ) -> Result<Self, Fault> {
-        let (raft, state) = (MemoryEngine::new(on_log_sync), MemoryEngine::new(on_state_sync));
+        let raft = MemoryEngine::new(on_log_sync);
+        let state = MemoryEngine::new(on_state_sync);
         log::init(&raft)?;
         persist::init(&state)?;
+
         std::fs::create_dir_all(&directory)
             .map_err(|error| Fault::io(directory.display().to_string(), &error))?;
         Ok(Self {
@@ -106,7 +108,7 @@ impl MemoryDisk {
         self.generations.engine()
     }
 
-    /// Lets the next installed snapshot take over, and then fails.
+    /// Makes the next snapshot installation fail after it has switched generations.
     #[cfg(test)]
     pub(crate) fn fail_after_next_install(&self, fault: Fault) {
         *self.generations.fail_next.lock() = Some(fault);

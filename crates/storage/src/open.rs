@@ -1,15 +1,19 @@
-//! Opens a data directory: whose it is, then what is in it, then whether its parts belong together. A
-//! directory that is damaged is refused; nothing is repaired by guessing. Only a snapshot that is
-//! damaged or unreadable is left out, if the state has all that was in it.
+//! Opens a data directory: verifies its owner, loads the log, the state and the snapshot, and
+//! checks that they are consistent with each other. A corrupt directory is refused, never repaired.
+//! The exception is a corrupt snapshot, which is ignored if the state already contains its data.
+//!
+//! openraft completes the recovery when it starts. It installs the snapshot if that is ahead of the
+//! state, and then applies the entries up to the log's committed marker.
 //!
 //! ```text
-//! identity            read before anything else
-//! folders             which directory each node runs on
-//! confirmation        how old the state is
-//! raft/               log, vote, marks
-//! state/current       which generation
-//! state/gen-N/        objects, audit, requests, watermark
-//! snapshots/*.snap    one finished snapshot
+//! identity            the node and cluster that own the directory
+//! folders             the data directory on which each node was last seen
+//! confirmation        the age of the state
+//! raft/               the log, the vote, and the committed and purged markers
+//! state/current       the number of the current generation
+//! state/gen-N/        objects, audit log, request outcomes and watermark
+//! snapshots/*.snap    the latest snapshot
+//! usage/              when grants were last used
 //! ```
 
 use std::panic::resume_unwind;
@@ -41,22 +45,22 @@ use crate::types::{LogId, StoredMembership};
 use crate::views::{View, Views};
 use crate::worker::{Driver, Worker};
 
-/// Everything that opening a data directory gives.
+/// The components of an open data directory.
 pub struct Opened {
-    /// Raft's log, to be handed to openraft.
+    /// The Raft log, for openraft.
     pub log: LogStore,
-    /// Raft's state machine, likewise.
+    /// The state machine, for openraft.
     pub machine: StateMachine,
-    /// The state, for everybody who reads.
+    /// Read access to the state.
     pub views: Views,
-    /// The audit and older states.
+    /// Read access to the audit log and to past states.
     pub audit: AuditReader,
-    /// The handle by which the process watches and closes its storage.
+    /// The handle that monitors and closes the storage.
     pub storage: Storage,
 }
 
 impl Storage {
-    /// Opens the data directory of this node of this cluster, or makes it if the directory is new.
+    /// Opens the data directory of the expected node and cluster, creating it if it is new.
     #[cfg(feature = "rocksdb")]
     pub fn open(directory: &Path, expected: &crate::IdentityExpectation) -> Result<Opened, Fault> {
         use crate::create;
@@ -65,12 +69,14 @@ impl Storage {
 
         let identity = match Identity::read(directory)? {
             Some(identity) => {
-                create::made(directory)?;
+                // A crash at the very end of the creation leaves the marker behind.
+                create::remove_marker(directory)?;
                 identity
             }
-            None => create::make(directory, expected)?,
+            None => create::data_directory(directory, expected)?,
         };
         identity.check(directory, expected)?;
+
         let engine = Arc::new(RocksEngine::open(&directory.join(create::RAFT), Database::Raft)?);
         let generations = Arc::new(DiskGenerations::new(&directory.join(create::STATE)));
         let parts = Parts {
@@ -85,7 +91,7 @@ impl Storage {
     }
 }
 
-/// What a store is put together from.
+/// The inputs of [`open_parts`], which differ between RocksDB and memory.
 pub(crate) struct Parts {
     pub engine: Arc<dyn Engine>,
     pub generations: Arc<dyn Generations>,
@@ -97,6 +103,8 @@ pub(crate) struct Parts {
 
 pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     let Parts { engine, generations, directory, identity, driver, temporary } = parts;
+
+    // Load what is on disk.
     let state_engine = generations.current()?.ok_or_else(|| {
         Fault::new(
             FaultKind::Missing,
@@ -104,26 +112,26 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
             "the state database is missing",
         )
     })?;
-
     let (log_shared, loaded, snapshots) = load_parts(&*engine, &*state_engine, &directory)?;
     let snapshots = Arc::new(snapshots);
-    check_ends(&log_shared, &loaded.mark, &directory)?;
+
+    // Check that the parts are consistent, before any thread can write to them.
+    check_log_matches_state(&log_shared, &loaded.mark, &directory)?;
     check_snapshot(&snapshots, &loaded.mark)?;
     log::check_rules(&*engine, loaded.mark.applied)?;
 
+    // Build the in-memory structures that readers use.
     let health = Health::default();
     let flush_tracker = Arc::new(FlushTracker::new(loaded.mark.applied.map(|id| id.index)));
     let index = Index::build(&loaded.state);
     let views = Views::new(first_view(&loaded, &index));
     let pending = Arc::new(PendingRows::default());
-    for job in redaction::load(&*state_engine)? {
-        views.announce_erasure(&job.redactor);
-        pending.redactions.add(Arc::new(job));
-    }
+    resume_erasures(&*state_engine, &views, &pending)?;
     let current_engine = Arc::new(CurrentEngine::new(state_engine));
     let compact = compaction(Arc::downgrade(&engine), Arc::downgrade(&current_engine));
     let audit = AuditReader::new(current_engine.clone(), pending.clone(), views.clone());
 
+    // Start the threads that write the state and the log.
     let step = Persister::new(
         current_engine,
         pending.clone(),
@@ -134,15 +142,16 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         driver,
     );
     let persister = Arc::new(Worker::start(driver, step, health.clone())?);
-    let poked = Arc::downgrade(&persister);
+    let weak_persister = Arc::downgrade(&persister);
     flush_tracker.on_flush_request(move || {
-        if let Some(persister) = poked.upgrade() {
+        if let Some(persister) = weak_persister.upgrade() {
             persister.try_send(persist::Request::Wake);
         }
     });
     let (log, handle) =
         LogStore::start(engine, log_shared, flush_tracker.clone(), health.clone(), driver)?;
 
+    // Assemble the handle and the state machine.
     let shared = Arc::new(Shared {
         views: views.clone(),
         log: handle.shared.clone(),
@@ -155,6 +164,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         audit: audit.clone(),
         driver,
     });
+
     let (alive, machine_alive) = watch::channel(());
     let storage = Storage {
         identity,
@@ -168,13 +178,14 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         shared: Arc::downgrade(&shared),
         machine_alive,
         compact: Box::new(compact),
-        // The persister first: its last flush lets the writer purge.
+        // The persister closes first, because its last flush lets the log writer purge.
         close: Box::new(move || {
             persister.close();
             handle.writer.close();
         }),
         _temporary: temporary,
     };
+
     tracing::info!(
         node = storage.identity.node,
         revision = loaded.mark.revision.0,
@@ -182,6 +193,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         last_log = storage.log_ends().1.map(|id| id.index),
         "storage opened"
     );
+
     let machine = StateMachine::new(loaded, index, shared, alive)?;
     Ok(Opened { log, machine, views, audit, storage })
 }
@@ -197,28 +209,96 @@ fn load_parts(
         let log = scope.spawn(|| log::load(log_engine));
         let snapshots = scope.spawn(|| SnapshotStore::open(&directory.join("snapshots")));
         let loaded = load(state_engine);
+
         let log = log.join().unwrap_or_else(|panic| resume_unwind(panic));
-        (log, loaded, snapshots.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        let snapshots = snapshots.join().unwrap_or_else(|panic| resume_unwind(panic));
+        (log, loaded, snapshots)
     });
 
-    let newer = |fault| log::reclassify_if_newer(log_engine, fault);
-    Ok((log_shared.map_err(newer)?, loaded.map_err(newer)?, snapshots?))
+    let reclassify = |fault| log::reclassify_if_newer(log_engine, fault);
+    Ok((log_shared.map_err(reclassify)?, loaded.map_err(reclassify)?, snapshots?))
 }
 
-/// Refuses a damaged snapshot, unless the state has everything that was in it.
+/// Checks that neither the log nor the state has lost data that the other relies on. RocksDB
+/// discards a truncated tail without an error, so it cannot detect such a loss itself.
+fn check_log_matches_state(
+    log: &LogShared,
+    mark: &Watermark,
+    directory: &Path,
+) -> Result<(), Fault> {
+    let (purged, last) = log.ends();
+    let committed = log.committed();
+    let applied = mark.applied;
+    let corrupt = |database: &str, cause: String| {
+        Fault::corrupt(directory.join(database).display().to_string(), cause)
+    };
+
+    // Entries are purged only after the state that includes them is flushed.
+    if is_after(purged, applied) {
+        let cause = format!(
+            "the state ends at {}, but the log was purged up to {}",
+            describe(applied),
+            describe(purged)
+        );
+        return Err(corrupt("state", cause));
+    }
+
+    // Entries are applied only after they are synced. A snapshot bypasses the log, which then ends
+    // before the state until it is purged.
+    if is_after(applied, last) && applied != mark.installed {
+        let cause = format!(
+            "the log ends at {}, but {} has been applied",
+            describe(last),
+            describe(applied)
+        );
+        return Err(corrupt("raft", cause));
+    }
+
+    // The committed marker is never written ahead of the entries on disk.
+    if is_after(committed, last) && is_after(committed, applied) {
+        let cause = format!(
+            "the log ends at {}, but {} has been committed",
+            describe(last),
+            describe(committed)
+        );
+        return Err(corrupt("raft", cause));
+    }
+    Ok(())
+}
+
+/// Compares by index alone. `None` is before the first entry.
+fn is_after(entry: Option<LogId>, other: Option<LogId>) -> bool {
+    entry.map(|id| id.index) > other.map(|id| id.index)
+}
+
+fn describe(entry: Option<LogId>) -> String {
+    entry.map_or("nothing".to_owned(), |id| id.to_string())
+}
+
+/// Refuses a corrupt snapshot that is ahead of the state, whose installation cannot be repeated.
 fn check_snapshot(snapshots: &SnapshotStore, mark: &Watermark) -> Result<(), Fault> {
     let Some((last, fault)) = &snapshots.damaged else { return Ok(()) };
     if *last > mark.applied.map(|id| id.index) {
         return Err(fault.clone());
     }
 
-    // The log goes on from the state. If any of it was purged, Raft builds another snapshot before
-    // it begins.
+    // The state and the log suffice. If any entries were purged, openraft builds a new snapshot
+    // while it starts.
     tracing::warn!(
         place = fault.place,
         cause = fault.cause,
         "ignoring a corrupt or unreadable snapshot: the state already contains its data"
     );
+    Ok(())
+}
+
+/// Queues the erasures that the previous process left unfinished. Readers redact the affected rows
+/// until the persister has rewritten them.
+fn resume_erasures(engine: &dyn Engine, views: &Views, pending: &PendingRows) -> Result<(), Fault> {
+    for job in redaction::load(engine)? {
+        views.announce_erasure(&job.redactor);
+        pending.redactions.add(Arc::new(job));
+    }
     Ok(())
 }
 
@@ -242,40 +322,4 @@ fn first_view(loaded: &Loaded, index: &Index) -> View {
         applied: loaded.mark.applied,
         membership: StoredMembership::clone(&loaded.mark.membership),
     }
-}
-
-/// Whether log and state belong together. Tolerating a torn tail opens after any loss of power; a
-/// log that has lost more than that, or a state that has, shows here.
-fn check_ends(log: &LogShared, mark: &Watermark, directory: &Path) -> Result<(), Fault> {
-    let (purged, last) = log.ends();
-    let committed = log.committed();
-    let fault = |part: &str, cause: String| {
-        Err(Fault::corrupt(directory.join(part).display().to_string(), cause))
-    };
-    let text = |id: Option<LogId>| id.map_or("nothing".to_owned(), |id| id.to_string());
-    let index = |id: Option<LogId>| id.map(|id| id.index);
-    if index(purged) > index(mark.applied) {
-        return fault(
-            "state",
-            format!(
-                "the state ends at {}, but the log was purged up to {}",
-                text(mark.applied),
-                text(purged)
-            ),
-        );
-    }
-    // After a snapshot was installed the log may end earlier, until it is purged.
-    if index(mark.applied) > index(last) && mark.applied != mark.installed {
-        return fault(
-            "raft",
-            format!("the log ends at {}, but {} has been applied", text(last), text(mark.applied)),
-        );
-    }
-    if index(committed) > index(last) && index(committed) > index(mark.applied) {
-        return fault(
-            "raft",
-            format!("the log ends at {}, but {} has been committed", text(last), text(committed)),
-        );
-    }
-    Ok(())
 }

@@ -1,7 +1,7 @@
-//! Bugs on purpose, for a harness that has to prove that it can fail. Only programs with debug
-//! assertions have them, which are those that tests run; a release has none.
+//! Deliberate bugs, with which a test harness proves that it detects them. They exist only in
+//! builds with debug assertions.
 //!
-//! `BAILIWICK_PLANT=skip-log-sync` (or several, separated by commas) chooses them.
+//! `BAILIWICK_PLANT=skip-log-sync` enables one. Separate several with commas.
 
 use std::sync::Arc;
 
@@ -9,14 +9,14 @@ use bailiwick_model::object::Store;
 use bailiwick_model::state::State;
 use bailiwick_model::stored::{Delta, Stored};
 
-/// A bug.
+/// A deliberate bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Planted {
     /// Appends and votes are acknowledged without a sync.
     SkipLogSync,
     /// Outcomes of requests are forgotten at once.
     DropRequestIds,
-    /// A snapshot says that it holds one entry more than it does.
+    /// A snapshot claims to include one more entry than it does.
     SnapshotAhead,
     /// The planner rejects every command whose reason is `planted`, as a build with a stricter
     /// rule would.
@@ -44,7 +44,7 @@ pub enum Planted {
 }
 
 impl Planted {
-    /// Its name in the environment.
+    /// The bug's name in `BAILIWICK_PLANT`.
     pub fn name(self) -> &'static str {
         match self {
             Self::SkipLogSync => "skip-log-sync",
@@ -84,14 +84,12 @@ pub(crate) fn falsify(state: &mut State, changes: &[Delta]) {
     }
 }
 
-/// Whether the bug is there.
 #[cfg(not(debug_assertions))]
 #[inline(always)]
 pub(crate) fn has(_bug: Planted) -> bool {
     false
 }
 
-/// Whether the bug is there.
 #[cfg(debug_assertions)]
 pub(crate) fn has(bug: Planted) -> bool {
     static CHOSEN: std::sync::OnceLock<String> = std::sync::OnceLock::new();

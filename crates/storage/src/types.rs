@@ -1,5 +1,5 @@
-//! openraft's types as this cluster configures them: an entry's payload, what applying an entry
-//! answers, and short names for the rest.
+//! openraft's type configuration, the payload and reply of an entry, and aliases for the other Raft
+//! types.
 
 use std::fmt;
 
@@ -10,16 +10,16 @@ use openraft::RaftTypeConfig;
 use serde::{Deserialize, Serialize};
 
 openraft::declare_raft_types!(
-    /// Raft as this cluster runs it.
+    /// The openraft configuration of a node.
     pub TypeConfig:
         D = Payload,
         R = Reply,
         Node = PeerNode,
 );
 
-/// Who leads: more than one leader per term is possible, told apart by node.
+/// A term and a node ID. One term can have several successive leaders, ordered by node ID.
 pub type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
-/// A place in the log.
+/// The index of an entry, and the leader that proposed it.
 pub type LogId = openraft::LogId<LeaderId>;
 /// A vote.
 pub type Vote = openraft::impls::Vote<LeaderId>;
@@ -29,15 +29,15 @@ pub type EntryPayload = openraft::EntryPayload<Payload, Membership>;
 pub type Entry = openraft::Entry<LeaderId, EntryPayload>;
 /// Voters and learners.
 pub type Membership = openraft::Membership<u64, PeerNode>;
-/// Voters and learners, and the entry that made them so.
+/// A membership, and the entry that established it.
 pub type StoredMembership = openraft::StoredMembership<LeaderId, Membership>;
-/// What Raft knows of a snapshot.
+/// The last entry and the membership that a snapshot includes.
 pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, Membership>;
-/// A snapshot as Raft passes it around.
+/// A snapshot file with its metadata.
 pub type Snapshot = openraft::Snapshot<LeaderId, Membership, crate::snapshot::SnapshotFile>;
 
-/// Any configuration with these types: [`TypeConfig`], or the same on another async runtime. The
-/// stores of this crate serve them all.
+/// Any openraft configuration with these types: [`TypeConfig`], or its equivalent on another async
+/// runtime. The log and the state machine support all of them.
 pub trait Types:
     RaftTypeConfig<
         D = Payload,
@@ -70,7 +70,7 @@ impl<C> Types for C where
 {
 }
 
-/// Where a node is reached.
+/// The addresses of a node.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct PeerNode {
     /// `host:port` of the private peer service.
@@ -92,22 +92,22 @@ impl fmt::Display for PeerNode {
 pub struct Payload(pub(crate) Bytes);
 
 impl Payload {
-    /// The bytes themselves.
+    /// The encoded bytes.
     pub fn bytes(&self) -> &Bytes {
         &self.0
     }
 
-    /// Bytes that came from a peer or a log. They are judged when they are decoded.
+    /// Wraps bytes from a peer or a log. They are not validated until they are decoded.
     pub fn from_bytes(bytes: Bytes) -> Self {
         Self(bytes)
     }
 
-    /// Bytes of it.
+    /// The size in bytes.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none; such a payload decodes to a fault.
+    /// Whether the payload is empty, in which case decoding it fails.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -120,26 +120,26 @@ impl fmt::Display for Payload {
 }
 
 impl fmt::Debug for Payload {
-    /// Size only: a payload may carry the hash of a secret, and not even that belongs in a log.
+    /// Shows only the size, because a payload can contain the hash of a secret.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-/// What applying an entry answers to whoever proposed it.
+/// The result of applying an entry, which is returned to its proposer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reply {
     /// A command was planned: committed or rejected.
     Applied {
-        /// What became of it.
+        /// The command's outcome.
         outcome: Outcome,
         /// The revision of the state after it.
         revision: Revision,
-        /// Whether the outcome is that of an earlier entry with the same request id.
+        /// Whether the outcome is that of an earlier entry with the same request ID.
         repeated: bool,
-        /// What it has cost each node: bytes of its row in the audit, and as many as take the same
-        /// time for all that the index had to make again. None if nothing was changed.
+        /// The cost to each node: the size of the audit row, plus the work of updating the index,
+        /// expressed in bytes. Zero if nothing changed.
         cost_bytes: usize,
     },
     /// Effects were applied.
@@ -179,7 +179,7 @@ impl Reply {
         }
     }
 
-    /// What became of the command, if the entry carried one.
+    /// The command's outcome, if the entry carried a command.
     pub fn outcome(&self) -> Option<&Outcome> {
         match self {
             Self::Applied { outcome, .. } => Some(outcome),

@@ -1,5 +1,5 @@
-//! A step that drains a queue, and its two drivers. A node runs each step on its own thread. Tests
-//! can run it inline in the caller, which makes the order of events deterministic.
+//! A worker that processes a queue of requests in batches. A node runs each worker on its own
+//! thread. Tests can run it inline in the caller, which makes the order of events deterministic.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -12,18 +12,18 @@ use tokio::sync::mpsc;
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
 
-/// How the work of a store is driven.
+/// Where the storage runs its background work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Driver {
-    /// On threads of its own.
+    /// On dedicated threads.
     Thread,
     /// On the caller's thread, before the call returns.
     Inline,
 }
 
 impl Driver {
-    /// Runs something long, on a thread if this driver has them, and waits for it without blocking
-    /// the caller's.
+    /// Runs a long blocking job. The thread driver spawns a thread, so that the caller's is not
+    /// blocked.
     pub(crate) async fn run<T: Send + 'static>(
         self,
         name: &str,
@@ -45,29 +45,28 @@ impl Driver {
     }
 }
 
-/// What is drained: everything asked for so far, in order, in one step.
+/// The logic of a worker. Each step processes the queued requests as one batch.
 pub(crate) trait Step: Send + 'static {
-    /// What can be asked for.
     type Request: Send + 'static;
-    /// Names the thread, and the fault if it dies.
+    /// The name of the thread, which faults also use.
     const NAME: &'static str;
-    /// How long its thread waits after a request for more, so that one step answers them all.
+    /// How long the thread waits for further requests before each step, to form larger batches.
     const LINGER: Duration = Duration::ZERO;
-    /// Answers all of them, in order.
+    /// Processes the requests in order.
     fn step(&mut self, requests: Vec<Self::Request>);
     /// Whether the next step should run even without a request.
     fn has_backlog(&self) -> bool {
         false
     }
-    /// Nothing will be asked any more.
+    /// Runs once, after the last step.
     fn close(&mut self);
 }
 
-/// Requests that may wait. Each is at most one append of Raft or one batch of applied entries, so
-/// the bound is on memory; whoever meets it waits.
+/// The capacity of a worker's queue, beyond which senders wait. A request holds at most one Raft
+/// append or one batch of applied entries, so this bounds memory.
 const QUEUE_MAX: usize = 256;
 
-/// The owner of a step: it joins the thread when it is closed or dropped.
+/// Owns a [`Step`] and its thread, which it joins when it is closed or dropped.
 pub(crate) struct Worker<S: Step>(Inner<S>);
 
 enum Inner<S: Step> {
@@ -76,7 +75,6 @@ enum Inner<S: Step> {
 }
 
 impl<S: Step> Worker<S> {
-    /// Starts a step under a driver.
     pub(crate) fn start(driver: Driver, step: S, health: Health) -> Result<Self, Fault> {
         match driver {
             Driver::Inline => Ok(Self(Inner::Inline(Mutex::new(Some(step))))),
@@ -92,10 +90,10 @@ impl<S: Step> Worker<S> {
         }
     }
 
-    /// Asks, waiting while the queue is full.
+    /// Queues a request, waiting while the queue is full.
     pub(crate) async fn send(&self, request: S::Request) -> Result<(), Fault> {
         match &self.0 {
-            Inner::Inline(step) => inline(step, request),
+            Inner::Inline(step) => run_inline(step, request),
             Inner::Thread { tx, .. } => {
                 let tx: Arc<_> = tx.load_full().ok_or_else(stopped::<S>)?;
                 tx.send(request).await.map_err(|_gone| stopped::<S>())
@@ -103,10 +101,11 @@ impl<S: Step> Worker<S> {
         }
     }
 
-    /// Asks if there is room. If there is none, the step is about to run anyway.
+    /// Queues a request, or drops it if the queue is full. That suits a wake-up, because a full
+    /// queue means that a step is about to run anyway.
     pub(crate) fn try_send(&self, request: S::Request) {
         match &self.0 {
-            Inner::Inline(step) => drop(inline(step, request)),
+            Inner::Inline(step) => drop(run_inline(step, request)),
             Inner::Thread { tx, .. } => {
                 if let Some(tx) = tx.load_full() {
                     drop(tx.try_send(request));
@@ -115,7 +114,7 @@ impl<S: Step> Worker<S> {
         }
     }
 
-    /// Answers what has been asked, then ends the thread and waits for it.
+    /// Processes the queued requests, and then joins the thread.
     pub(crate) fn close(&self) {
         match &self.0 {
             Inner::Inline(step) => {
@@ -147,17 +146,17 @@ fn stopped<S: Step>() -> Fault {
     Fault::new(FaultKind::Stopped, S::NAME, "the thread has been stopped")
 }
 
-fn inline<S: Step>(step: &Mutex<Option<S>>, request: S::Request) -> Result<(), Fault> {
+fn run_inline<S: Step>(step: &Mutex<Option<S>>, request: S::Request) -> Result<(), Fault> {
     let mut step = step.lock();
     let step = step.as_mut().ok_or_else(stopped::<S>)?;
     step.step(vec![request]);
     Ok(())
 }
 
-/// Says so if the thread ends by a panic: those who wait for an answer must not wait for ever.
-struct Alarm<'a>(&'a Health, &'static str);
+/// Latches a fault if the thread panics, so that nobody waits for it forever.
+struct PanicGuard<'a>(&'a Health, &'static str);
 
-impl Drop for Alarm<'_> {
+impl Drop for PanicGuard<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.0.fail(&Fault::new(FaultKind::Misuse, self.1, "the thread panicked"));
@@ -166,7 +165,7 @@ impl Drop for Alarm<'_> {
 }
 
 fn run<S: Step>(mut step: S, mut rx: mpsc::Receiver<S::Request>, health: &Health) {
-    let _alarm = Alarm(health, S::NAME);
+    let _guard = PanicGuard(health, S::NAME);
     loop {
         let mut requests = Vec::new();
         // A backlog does not delay closing.
@@ -174,12 +173,14 @@ fn run<S: Step>(mut step: S, mut rx: mpsc::Receiver<S::Request>, health: &Health
             let Some(first) = rx.blocking_recv() else { break };
             requests.push(first);
         }
+
         std::thread::sleep(S::LINGER);
         while requests.len() < QUEUE_MAX
             && let Ok(next) = rx.try_recv()
         {
             requests.push(next);
         }
+
         step.step(requests);
     }
     step.close();
