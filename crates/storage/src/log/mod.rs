@@ -1,5 +1,6 @@
-//! Raft's log: appends are readable at once and acknowledged after their sync; votes and entries go
-//! through one queue and are never reordered; nothing is purged past what the state has persisted.
+//! The Raft log. An appended entry is readable at once, and acknowledged once it is synced. Votes
+//! and entries share one queue, so they are never reordered. An entry is deleted from disk only
+//! after the state that includes it is flushed.
 
 mod shared;
 mod writer;
@@ -13,23 +14,23 @@ use bailiwick_model::version::RULES;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use tokio::sync::oneshot;
 
-use crate::engine::{Database, Engine, Order, Space, Visit};
+use crate::engine::{Batch, Database, Engine, Order, Space, Visit};
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
 use crate::keys;
 use crate::progress::FlushTracker;
 use crate::types::{Entry, EntryPayload, LogId, Types, Vote};
 use crate::worker::{Driver, Worker};
-use shared::Found;
+use shared::EntryRange;
 pub(crate) use shared::LogShared;
 use writer::{Done, Request, Writer};
 
-/// The log, and the vote, which is a part of it. Given to Raft, which owns it.
+/// The log and the vote. Raft owns it.
 pub struct LogStore {
     core: Arc<Core>,
 }
 
-/// Reads the log while others write it.
+/// Reads the log concurrently with its writer.
 pub struct LogReader {
     core: Arc<Core>,
 }
@@ -42,31 +43,33 @@ struct Core {
     health: Health,
 }
 
-/// What the rest of the crate holds of a log: to wait for it, and to close it.
+/// Lets the rest of the crate wait for the log and close it, although Raft owns the [`LogStore`].
 pub(crate) struct LogHandle {
     pub(crate) shared: Arc<LogShared>,
     pub(crate) writer: Arc<Worker<Writer>>,
 }
 
-/// Makes the records without which a log is damaged.
+/// Writes the markers of a new log. [`load`] refuses a log that lacks the committed or the purged
+/// one.
 pub(crate) fn init(engine: &dyn Engine) -> Result<(), Fault> {
-    let mut batch = crate::engine::Batch::default();
+    let mut batch = Batch::default();
     batch.put(Space::Marks, keys::mark::COMMITTED, keys::mark::value(None));
     batch.put(Space::Marks, keys::mark::PURGED, keys::mark::value(None));
     batch.put(Space::Marks, keys::rules::KEY, keys::rules::value(RULES));
     engine.write(batch, true)
 }
 
-/// Tells what a newer version wrote from what is damaged: both can't be read.
+/// Data from a newer version can look corrupt. Corrects such a fault's kind if the log's rules
+/// version is newer than this build's.
 pub(crate) fn reclassify_if_newer(engine: &dyn Engine, fault: Fault) -> Fault {
-    let is_newer =
-        fault.kind == FaultKind::Corrupt && rules(engine).is_ok_and(|written| written > RULES);
+    let is_newer = fault.kind == FaultKind::Corrupt
+        && read_rules_version(engine).is_ok_and(|written| written > RULES);
     Fault { kind: if is_newer { FaultKind::Newer } else { fault.kind }, ..fault }
 }
 
-/// Returns the rules by which the commands of a log were applied.
-fn rules(engine: &dyn Engine) -> Result<u32, Fault> {
-    let place = format!("{} marker `rules`", engine.place());
+/// Returns the rules version with which the log's commands are applied.
+fn read_rules_version(engine: &dyn Engine) -> Result<u32, Fault> {
+    let place = marker_place(engine, "rules");
     let written = engine
         .get(Space::Marks, keys::rules::KEY)?
         .map(|value| keys::rules::decode(&place, &value))
@@ -74,74 +77,85 @@ fn rules(engine: &dyn Engine) -> Result<u32, Fault> {
     Ok(written.unwrap_or(keys::rules::FIRST))
 }
 
-/// Refuses a log that this program would apply otherwise than the one that wrote it: rules are
-/// applied when an entry is, so this node would come to another state than those that have applied
-/// it.
+/// Refuses a log whose unapplied commands need another rules version. Applying them would give this
+/// node a different state from the nodes that have already applied them.
 pub(crate) fn check_rules(engine: &dyn Engine, applied: Option<LogId>) -> Result<(), Fault> {
-    let written = rules(engine)?;
+    let written = read_rules_version(engine)?;
     if written == RULES {
         return Ok(());
     }
-    let place = format!("{} marker `rules`", engine.place());
-    let mut left = 0u64;
-    let from = applied.map_or(0, |id| id.index.saturating_add(1));
-    engine.scan(Space::Log, &keys::log::key(from), keys::END, Order::Up, &mut |key, value| {
-        if let EntryPayload::Normal(payload) = keys::log::decode(key, value)?.payload {
-            left += u64::from(crate::codec::is_command(&payload));
-        }
-        Ok(Visit::On)
-    })?;
-    if left > 0 {
-        let cause = format_args!(
-            "unapplied log entries ({left}) need rules version {written}, but this program has \
-             rules version {RULES}"
-        )
-        .to_string();
-        return Err(Fault::new(FaultKind::Rules, place, cause));
+
+    let unapplied = count_commands_after(engine, applied)?;
+    if unapplied > 0 {
+        let cause = format!(
+            "unapplied log entries ({unapplied}) need rules version {written}, but this program \
+             has rules version {RULES}"
+        );
+        return Err(Fault::new(FaultKind::Rules, marker_place(engine, "rules"), cause));
     }
     Ok(())
 }
 
-/// Reads the whole log and judges it: marks present, checksums right, no hole. What its entries say
-/// is read when they are wanted, but for the last.
-pub(crate) fn load(engine: &dyn Engine) -> Result<LogShared, Fault> {
-    let mark = |key: &'static [u8], name: &str| match engine.get(Space::Marks, key)? {
-        Some(value) => keys::mark::decode(&format!("{} marker `{name}`", engine.place()), &value),
-        None => Err(Fault::new(
-            FaultKind::Missing,
-            format!("{} marker `{name}`", engine.place()),
-            "the log marker is missing",
-        )),
-    };
-    let committed = mark(keys::mark::COMMITTED, "committed")?;
-    let purged = mark(keys::mark::PURGED, "purged")?;
-    let vote = engine
-        .get(Space::Marks, keys::vote::KEY)?
-        .map(|value| keys::vote::decode(&value))
-        .transpose();
-    let vote =
-        vote.map_err(|fault| Fault { place: format!("{} vote", engine.place()), ..fault })?;
-    let shared = LogShared::new(vote, committed, purged);
-    let here = |fault| Fault { place: format!("{} log", engine.place()), ..fault };
-    engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, value| {
-        let index = keys::log::verify(key, value).map_err(here)?;
-        // Mark and deletion of a purge are one batch, so an entry below the mark is a fault like a
-        // hole.
-        shared
-            .load(index, value.len() as u64)
-            .map_err(|cause| here(Fault::corrupt("log", cause)))?;
+fn count_commands_after(engine: &dyn Engine, applied: Option<LogId>) -> Result<u64, Fault> {
+    let from = applied.map_or(0, |id| id.index.saturating_add(1));
+    let mut count = 0u64;
+    engine.scan(Space::Log, &keys::log::key(from), keys::END, Order::Up, &mut |key, value| {
+        if let EntryPayload::Normal(payload) = keys::log::decode(key, value)?.payload {
+            count += u64::from(crate::codec::is_command(&payload));
+        }
         Ok(Visit::On)
     })?;
+    Ok(count)
+}
+
+/// Loads the log, and verifies that its markers exist, its checksums match and it has no gap. Only
+/// the last entry is decoded.
+pub(crate) fn load(engine: &dyn Engine) -> Result<LogShared, Fault> {
+    let committed = read_marker(engine, keys::mark::COMMITTED, "committed")?;
+    let purged = read_marker(engine, keys::mark::PURGED, "purged")?;
+    let vote = read_vote(engine)?;
+    let shared = LogShared::new(vote, committed, purged);
+
+    // A purge deletes its entries and moves its marker in one batch. No crash can leave an entry
+    // below the marker, so the scan starts at 0 and treats one as corruption.
+    let in_log = |fault: Fault| Fault { place: format!("{} log", engine.place()), ..fault };
+    engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, value| {
+        let index = keys::log::verify(key, value).map_err(in_log)?;
+        shared
+            .load_entry(index, value.len() as u64)
+            .map_err(|cause| in_log(Fault::corrupt("log", cause)))?;
+        Ok(Visit::On)
+    })?;
+
     engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Down, &mut |key, value| {
-        let last = keys::log::decode(key, value).map_err(here)?.log_id;
-        shared.loaded(last).map_err(|cause| here(Fault::corrupt("log", cause)))?;
+        let last = keys::log::decode(key, value).map_err(in_log)?.log_id;
+        shared.load_last(last).map_err(|cause| in_log(Fault::corrupt("log", cause)))?;
         Ok(Visit::Stop)
     })?;
     Ok(shared)
 }
 
+fn read_marker(engine: &dyn Engine, key: &[u8], name: &str) -> Result<Option<LogId>, Fault> {
+    let place = marker_place(engine, name);
+    match engine.get(Space::Marks, key)? {
+        Some(value) => keys::mark::decode(&place, &value),
+        None => Err(Fault::new(FaultKind::Missing, place, "the log marker is missing")),
+    }
+}
+
+fn marker_place(engine: &dyn Engine, name: &str) -> String {
+    format!("{} marker `{name}`", engine.place())
+}
+
+fn read_vote(engine: &dyn Engine) -> Result<Option<Vote>, Fault> {
+    let Some(value) = engine.get(Space::Marks, keys::vote::KEY)? else { return Ok(None) };
+    keys::vote::decode(&value)
+        .map(Some)
+        .map_err(|fault| Fault { place: format!("{} vote", engine.place()), ..fault })
+}
+
 impl LogStore {
-    /// Starts the writer over a log that was loaded.
+    /// Starts the writer of a log that [`load`] has read.
     pub(crate) fn start(
         engine: Arc<dyn Engine>,
         shared: LogShared,
@@ -154,12 +168,15 @@ impl LogStore {
         let step =
             Writer::new(engine.clone(), shared.clone(), flush_tracker.clone(), health.clone());
         let writer = Arc::new(Worker::start(driver, step, health.clone())?);
-        let poked = Arc::downgrade(&writer);
+
+        // A flush of the state may allow a deferred purge.
+        let weak_writer = Arc::downgrade(&writer);
         flush_tracker.on_flushed(move || {
-            if let Some(writer) = poked.upgrade() {
+            if let Some(writer) = weak_writer.upgrade() {
                 writer.try_send(Request::Wake);
             }
         });
+
         let handle = LogHandle { shared: shared.clone(), writer: writer.clone() };
         Ok((
             Self { core: Arc::new(Core { engine, shared, writer, flush_tracker, health }) },
@@ -167,11 +184,13 @@ impl LogStore {
         ))
     }
 
+    /// Sends a request to the writer, and waits for its result.
     async fn call(&self, request: impl FnOnce(Done) -> Request) -> Result<(), Fault> {
         self.core.health.check()?;
         let (tx, rx) = oneshot::channel();
         let done: Done = Box::new(move |result| drop(tx.send(result)));
         self.core.writer.send(request(done)).await?;
+
         rx.await.map_err(|_gone| {
             self.core.health.fault().unwrap_or_else(|| {
                 Fault::new(FaultKind::Stopped, "log writer", "the thread exited without a response")
@@ -179,8 +198,8 @@ impl LogStore {
         })?
     }
 
-    /// A jump past the end (after a snapshot was installed) must be on disk before anything is
-    /// appended behind it, or a crash would leave a hole.
+    /// Installing a snapshot can purge beyond the end of the log. That purge must be on disk before
+    /// any later entry, or the next start after a crash would find a gap and refuse the log.
     async fn wait_for_pending_gap(&self) -> Result<(), Fault> {
         tokio::select! {
             biased;
@@ -192,6 +211,8 @@ impl LogStore {
     async fn append_entries(&self, entries: Vec<Entry>, done: Done) -> Result<(), Fault> {
         self.core.health.check()?;
         self.wait_for_pending_gap().await?;
+
+        // Make the entries readable, so that the leader replicates them while it syncs them.
         let Some(seq) = self
             .core
             .shared
@@ -201,6 +222,9 @@ impl LogStore {
             done(Ok(()));
             return Ok(());
         };
+
+        // A crash before the writer's sync may lose the entries. That is safe, because Raft counts
+        // them as stored on this node only when `done` is called.
         self.core.writer.send(Request::Append { seq, entries, done }).await
     }
 }
@@ -217,42 +241,48 @@ impl Core {
             Bound::Excluded(to) => *to,
             Bound::Unbounded => u64::MAX,
         };
-        // The tail first: whatever has left it was on disk before it left.
-        let Found { from, disk_to, mut tail } = self.shared.entries(from, to);
+
+        // The tail is read first. An entry is evicted from it only after it is synced, so the disk
+        // has whatever the tail lacks.
+        let EntryRange { from, disk_to, mut tail } = self.shared.entries(from, to);
         if from >= disk_to {
             return Ok(tail);
         }
-        let mut entries = Vec::new();
-        let mut next = from;
-        self.engine.scan(
-            Space::Log,
-            &keys::log::key(from),
-            &keys::log::key(disk_to),
-            Order::Up,
-            &mut |key, value| {
-                let entry = keys::log::decode(key, value)?;
-                // Entries may have been purged while this was read, at the beginning only.
-                if entry.log_id.index != next && !(entries.is_empty() && entry.log_id.index > next)
-                {
-                    return Err(Fault::corrupt(
-                        "log",
-                        format_args!("entry {next} is missing before entry {}", entry.log_id.index),
-                    ));
-                }
-                next = entry.log_id.index + 1;
-                entries.push(entry);
-                Ok(Visit::On)
-            },
-        )?;
-        if next != disk_to && self.shared.first() < disk_to {
-            return Err(Fault::corrupt(
-                "log",
-                format_args!("entry {next} is missing before entry {disk_to}"),
-            ));
-        }
+
+        let mut entries = self.read_from_disk(from, disk_to)?;
         entries.append(&mut tail);
         Ok(entries)
     }
+
+    /// Reads the entries in `from..to`. A concurrent purge may remove the first ones, or all of
+    /// them. Any other missing entry is corruption.
+    fn read_from_disk(&self, from: u64, to: u64) -> Result<Vec<Entry>, Fault> {
+        let start = keys::log::key(from);
+        let end = keys::log::key(to);
+        let mut entries: Vec<Entry> = Vec::new();
+        let mut next = from;
+        self.engine.scan(Space::Log, &start, &end, Order::Up, &mut |key, value| {
+            let entry = keys::log::decode(key, value)?;
+            let index = entry.log_id.index;
+            let follows_purge = entries.is_empty() && index > next;
+            if index != next && !follows_purge {
+                return Err(missing_entry(next, index));
+            }
+
+            next = index + 1;
+            entries.push(entry);
+            Ok(Visit::On)
+        })?;
+
+        if next != to && self.shared.first() < to {
+            return Err(missing_entry(next, to));
+        }
+        Ok(entries)
+    }
+}
+
+fn missing_entry(index: u64, before: u64) -> Fault {
+    Fault::corrupt("log", format_args!("entry {index} is missing before entry {before}"))
 }
 
 impl<C: Types> RaftLogReader<C> for LogReader {
@@ -270,7 +300,7 @@ impl<C: Types> RaftLogReader<C> for LogReader {
         Ok(self.core.shared.vote())
     }
 
-    /// At most some entries and some bytes at a time: an append between peers is limited in bytes.
+    /// Limits the entries by count and by size, because an append between peers has a size limit.
     async fn limited_get_log_entries(
         &mut self,
         start: u64,
@@ -285,10 +315,10 @@ impl<C: Types> RaftLogReader<C> for LogReader {
     }
 }
 
-/// Entries that one read for a peer returns at most.
+/// The maximum number of entries in one read for a peer.
 const READ_ENTRIES_MAX: u64 = 4_096;
-/// Bytes of entries that one read for a peer returns at most (but always one entry): appends are
-/// limited to 4 MiB.
+/// The maximum size of one read for a peer, unless it has only one entry. An append between peers
+/// is limited to 4 MiB.
 const READ_BYTES_MAX: u64 = 3 << 20;
 
 impl<C: Types> RaftLogStorage<C> for LogStore {
@@ -305,6 +335,7 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let vote = *vote;
+
         // Raft saves each vote again when its candidate has won. The promise to that candidate is
         // already on disk, and a node that loses only the flag learns it from the next heartbeat.
         // Syncing it would add two syncs to every election, one on the leader and one on a
@@ -316,10 +347,13 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
         } else {
             self.call(|done| Request::Vote { vote, done }).await?;
         }
+
         self.core.shared.set_vote(vote);
         Ok(())
     }
 
+    /// Does not wait for the disk. If a crash loses the marker, the next start replays fewer
+    /// entries, and applies the rest when it learns again that they are committed.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         self.core.shared.set_committed(committed);
         self.core.writer.try_send(Request::Wake);
@@ -349,9 +383,8 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
         Ok(())
     }
 
-    /// Takes entries away at once for readers. On disk they go once the state has persisted and
-    /// flushed as far: until then the log is the only copy, so this returns without waiting and the
-    /// writer sees to it.
+    /// Hides the entries from readers at once. The writer deletes them later, once the state is
+    /// flushed that far. After a crash before that, they reappear, and recovery can replay them.
     async fn purge(&mut self, log_id: LogId) -> Result<(), io::Error> {
         if !self.core.shared.purge(log_id) {
             return Ok(());
@@ -363,27 +396,26 @@ impl<C: Types> RaftLogStorage<C> for LogStore {
 }
 
 impl LogStore {
-    /// Returns whether the log's commands were applied by the rules of another version. Another
-    /// node that got them would apply them by those of this one: before this node joins the others,
-    /// a snapshot has to take their place.
+    /// Returns whether the log's commands were applied with another rules version. A peer that
+    /// received them would apply them with this version, so a snapshot must replace them before
+    /// this node joins the cluster.
     pub fn has_other_rules(&self) -> Result<bool, Fault> {
-        Ok(rules(&*self.core.engine)? != RULES)
+        Ok(read_rules_version(&*self.core.engine)? != RULES)
     }
 
-    /// Notes that the log has only what the rules of this version apply.
+    /// Durably records that the log's commands need this build's rules version.
     pub fn adopt_rules(&self) -> Result<(), Fault> {
-        let mut batch = crate::engine::Batch::default();
+        let mut batch = Batch::default();
         batch.put(Space::Marks, keys::rules::KEY, keys::rules::value(RULES));
         self.core.engine.write(batch, true)
     }
 
-    /// The entry that is gone from disk for good, as opposed to what [`RaftLogStorage::purge`] was
-    /// asked for.
+    /// The last entry that is deleted from disk, which can lag behind [`RaftLogStorage::purge`].
     pub fn purged_on_disk(&self) -> Option<LogId> {
         self.core.shared.purged_on_disk()
     }
 
-    /// How far the state is flushed; purges wait for it.
+    /// The index up to which the state is durable, and entries can therefore be deleted.
     pub fn flushed(&self) -> Option<u64> {
         self.core.flush_tracker.flushed()
     }

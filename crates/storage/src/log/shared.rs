@@ -1,5 +1,5 @@
-//! What is known of the log without reading it: its ends, its vote, its tail. One lock, held for
-//! moments only.
+//! The log's in-memory state: its bounds, the vote, and the tail of recent entries. One lock
+//! protects them, and is never held during I/O.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,24 +10,24 @@ use tokio::sync::watch;
 
 use crate::types::{Entry, EntryPayload, LogId, Vote};
 
-/// Bytes of synced entries that stay in memory, so that peers a little behind are served without
-/// the disk.
+/// The size above which synced entries are evicted from the tail. The tail serves peers that lag
+/// slightly without reading the disk.
 const TAIL_BYTES_MAX: u64 = 32 << 20;
-/// Bytes that an entry takes beside its payload, on disk, about.
+/// The approximate size of an entry on disk, apart from its payload.
 const ENTRY_OVERHEAD_BYTES: u64 = 64;
 
-/// The log's ends and tail.
+/// The in-memory state that Raft, the log's readers and its writer share.
 pub(crate) struct LogShared {
     inner: Mutex<Inner>,
-    /// Appends up to this number are synced.
+    /// The sequence number of the last synced append.
     synced: watch::Sender<u64>,
-    /// The last entry that is gone from disk.
+    /// The last entry that is deleted from disk.
     purged_on_disk: watch::Sender<Option<LogId>>,
-    /// Counts the beginnings and the ends of writes: odd while one is in progress.
+    /// Incremented before and after each write, so it is odd while one is in progress.
     writes: AtomicU64,
-    /// How many writes were synced.
+    /// The number of synced writes.
     syncs: AtomicU64,
-    /// Microseconds that they took, all together.
+    /// The total duration of the synced writes, in microseconds.
     sync_us: AtomicU64,
 }
 
@@ -36,29 +36,30 @@ struct Inner {
     committed: Option<LogId>,
     purged: Option<LogId>,
     last: Option<LogId>,
-    /// Index of the first entry.
+    /// The index of the first entry.
     first: u64,
-    /// Bytes that were ever logged, as of the end of each entry from there.
-    ends: VecDeque<u64>,
-    /// The same before the first.
-    start: u64,
-    /// The last entries, each with the number of its append.
+    /// The cumulative size of the log at the end of each entry, from `first` on.
+    end_offsets: VecDeque<u64>,
+    /// The cumulative size of the log before `first`.
+    start_offset: u64,
+    /// The latest entries, each with the sequence number of its append. It has all unsynced ones.
     tail: VecDeque<(Entry, u64)>,
     tail_bytes: u64,
+    /// The sequence number of the last append.
     seq: u64,
-    /// A purge past the end that is not on disk yet.
+    /// A purge beyond the end of the log that is not on disk yet. Appends wait for it.
     pending_gap: Option<LogId>,
 }
 
-/// Where the entries of a range are: on disk from `from` to, not including, `disk_to`, and the rest
-/// here.
-pub(crate) struct Found {
+/// The entries of a range: those in `from..disk_to` must be read from disk, and `tail` has the
+/// rest.
+pub(crate) struct EntryRange {
     pub(crate) from: u64,
     pub(crate) disk_to: u64,
     pub(crate) tail: Vec<Entry>,
 }
 
-pub(crate) fn bytes_of(entry: &Entry) -> u64 {
+pub(crate) fn estimated_size(entry: &Entry) -> u64 {
     let payload = match &entry.payload {
         EntryPayload::Blank => 0,
         EntryPayload::Normal(payload) => payload.len() as u64,
@@ -78,8 +79,8 @@ impl LogShared {
                 purged,
                 last: purged,
                 first: purged.map_or(0, |id| id.index.saturating_add(1)),
-                ends: VecDeque::new(),
-                start: 0,
+                end_offsets: VecDeque::new(),
+                start_offset: 0,
                 tail: VecDeque::new(),
                 tail_bytes: 0,
                 seq: 0,
@@ -97,19 +98,18 @@ impl LogShared {
         self.inner.lock()
     }
 
-    /// Says that a write to the disk begins, or that it has ended.
-    pub(crate) fn write_begins_or_ends(&self) {
+    /// Called before and after each write to the disk.
+    pub(crate) fn toggle_write_in_progress(&self) {
         self.writes.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Notes how long a synced write took.
-    pub(crate) fn note_sync(&self, took: Duration) {
+    pub(crate) fn record_sync(&self, duration: Duration) {
         self.syncs.fetch_add(1, Ordering::Relaxed);
         self.sync_us
-            .fetch_add(u64::try_from(took.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+            .fetch_add(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// How many writes were synced, and how many microseconds they took, all together.
+    /// The number of synced writes, and their total duration in microseconds.
     pub(crate) fn syncs(&self) -> (u64, u64) {
         (self.syncs.load(Ordering::Relaxed), self.sync_us.load(Ordering::Relaxed))
     }
@@ -119,8 +119,8 @@ impl LogShared {
         Some(self.writes.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
     }
 
-    /// Takes in that an entry of so many bytes is on disk. They come in order.
-    pub(crate) fn load(&self, index: u64, bytes: u64) -> Result<(), String> {
+    /// Registers an entry that was found on disk at startup. Fails unless it is the next in order.
+    pub(crate) fn load_entry(&self, index: u64, bytes: u64) -> Result<(), String> {
         let mut inner = self.inner();
         if index != inner.next() {
             let purged = inner.purged.map_or("no entries were purged".to_owned(), |purged| {
@@ -128,13 +128,14 @@ impl LogShared {
             });
             return Err(format!("found entry {index}, expected entry {} ({purged})", inner.next()));
         }
-        let logged = inner.logged_before(u64::MAX);
-        inner.ends.push_back(logged + bytes);
+
+        let offset = inner.end_offset();
+        inner.end_offsets.push_back(offset + bytes);
         Ok(())
     }
 
-    /// Takes in which entry is the last on disk.
-    pub(crate) fn loaded(&self, last: LogId) -> Result<(), String> {
+    /// Registers the last entry that was found on disk at startup.
+    pub(crate) fn load_last(&self, last: LogId) -> Result<(), String> {
         let mut inner = self.inner();
         if inner.purged.is_some_and(|purged| purged > last) {
             return Err(format!("entry {last} is older than the previous entry"));
@@ -143,13 +144,14 @@ impl LogShared {
         Ok(())
     }
 
-    /// Takes entries to be appended; they are readable from now on. The number says when they are
-    /// synced; none if there are no entries.
+    /// Makes entries readable before they are written. Returns the sequence number of the append,
+    /// or `None` if there are no entries.
     pub(crate) fn append(&self, entries: &[Entry]) -> Result<Option<u64>, String> {
         let mut inner = self.inner();
         if entries.is_empty() {
             return Ok(None);
         }
+
         inner.seq += 1;
         let seq = inner.seq;
         for entry in entries {
@@ -159,14 +161,14 @@ impl LogShared {
         Ok(Some(seq))
     }
 
-    /// Says that appends up to this number are on disk.
+    /// Records that the appends up to `seq` are durable.
     pub(crate) fn set_synced(&self, seq: u64) {
         self.inner().evict(seq);
         self.synced.send_replace(seq);
     }
 
-    /// Waits until the entry at this index is on disk. An entry that isn't in the log needn't be:
-    /// it came with a snapshot, or was read from the disk.
+    /// Waits until the entry at `index` is durable. Returns at once if it is not in the tail: it is
+    /// then already synced, or covered by a snapshot.
     pub(crate) async fn on_disk(&self, index: u64) {
         let Some(seq) = self.inner().seq_of(index) else { return };
         let mut synced = self.synced.subscribe();
@@ -174,52 +176,57 @@ impl LogShared {
         drop(synced.wait_for(|done| *done >= seq).await);
     }
 
-    /// Takes entries from this index on away; whether there were any.
+    /// Removes the entries from index `from` on. Returns whether there were any.
     pub(crate) fn truncate(&self, from: u64, last: Option<LogId>) -> bool {
         let mut inner = self.inner();
-        // Truncating past the end changes nothing; it must not move the end.
+        // Truncating beyond the end must not change `last`.
         if inner.next() <= from {
             return false;
         }
+
         while inner.next() > from.max(inner.first) {
-            inner.ends.pop_back();
+            inner.end_offsets.pop_back();
             if let Some((entry, _)) = inner.tail.pop_back() {
-                inner.tail_bytes = inner.tail_bytes.saturating_sub(bytes_of(&entry));
+                inner.tail_bytes = inner.tail_bytes.saturating_sub(estimated_size(&entry));
             }
         }
         inner.last = if from <= inner.first { inner.purged } else { last };
         true
     }
 
-    /// Takes entries up to this one away; whether that is news.
+    /// Removes the entries up to `upto`. Returns `false` if they were already purged.
     pub(crate) fn purge(&self, upto: LogId) -> bool {
         let mut inner = self.inner();
         if inner.purged.is_some_and(|purged| purged.index >= upto.index) {
             return false;
         }
+
         while inner.first <= upto.index
-            && let Some(end) = inner.ends.pop_front()
+            && let Some(end) = inner.end_offsets.pop_front()
         {
-            inner.start = end;
+            inner.start_offset = end;
             inner.first += 1;
         }
         let first = upto.index.saturating_add(1);
         inner.first = inner.first.max(first);
+
         while inner.tail.front().is_some_and(|(entry, _)| entry.log_id.index < first) {
-            if let Some((entry, _)) = inner.tail.pop_front() {
-                inner.tail_bytes = inner.tail_bytes.saturating_sub(bytes_of(&entry));
-            }
+            inner.evict_oldest();
         }
+
+        // The log is now empty. If it ended before `upto`, the entries on disk are followed by a
+        // gap until the writer has executed this purge.
         if inner.last.is_none_or(|last| last.index <= upto.index) {
-            inner.pending_gap =
-                inner.last.is_none_or(|last| last.index < upto.index).then_some(upto);
+            let leaves_gap = inner.last.is_none_or(|last| last.index < upto.index);
+            inner.pending_gap = leaves_gap.then_some(upto);
             inner.last = Some(upto);
         }
+
         inner.purged = Some(upto);
         true
     }
 
-    /// Says that entries up to this one are gone from disk.
+    /// Records that the entries up to `upto` are deleted from disk.
     pub(crate) fn set_purged_on_disk(&self, upto: LogId) {
         {
             let mut inner = self.inner();
@@ -234,30 +241,35 @@ impl LogShared {
         *self.purged_on_disk.borrow()
     }
 
-    /// Waits until no jump is on its way to the disk.
+    /// Waits until any purge beyond the end of the log is on disk.
     pub(crate) async fn gap_on_disk(&self) {
         let mut purged = self.purged_on_disk.subscribe();
         drop(purged.wait_for(|_| self.inner().pending_gap.is_none()).await);
     }
 
-    pub(crate) fn entries(&self, from: u64, to: u64) -> Found {
+    /// Clamps `from..to` to the log, and copies the part of it that is in the tail.
+    pub(crate) fn entries(&self, from: u64, to: u64) -> EntryRange {
         let inner = self.inner();
         let from = from.max(inner.first);
         let to = to.min(inner.next());
+
         let tail_first = inner.tail_first();
-        let skip =
-            usize::try_from(from.max(tail_first).saturating_sub(tail_first)).unwrap_or(usize::MAX);
-        let take = usize::try_from(to.saturating_sub(from.max(tail_first))).unwrap_or(usize::MAX);
+        let tail_from = from.max(tail_first);
+        let skip = usize::try_from(tail_from.saturating_sub(tail_first)).unwrap_or(usize::MAX);
+        let take = usize::try_from(to.saturating_sub(tail_from)).unwrap_or(usize::MAX);
         let tail =
             inner.tail.iter().skip(skip).take(take).map(|(entry, _)| entry.clone()).collect();
-        Found { from, disk_to: to.min(tail_first), tail }
+
+        EntryRange { from, disk_to: to.min(tail_first), tail }
     }
 
-    /// The end of a range cut so that it holds at most so many bytes, but always one entry.
+    /// Returns the end of the longest prefix of `from..to` that fits into `bytes_max`. The prefix
+    /// has at least one entry.
     pub(crate) fn limit(&self, from: u64, to: u64, bytes_max: u64) -> u64 {
         let inner = self.inner();
-        let before = inner.logged_before(from);
-        let within = inner.ends.partition_point(|end| end.saturating_sub(before) <= bytes_max);
+        let before = inner.offset_of(from);
+        let within =
+            inner.end_offsets.partition_point(|end| end.saturating_sub(before) <= bytes_max);
         (inner.first + within as u64).min(to).max(from.saturating_add(1).min(to))
     }
 
@@ -265,30 +277,34 @@ impl LogShared {
         self.inner().first
     }
 
-    /// The last entry purged, and the last of all.
+    /// The last purged entry, and the last entry of the log.
     pub(crate) fn ends(&self) -> (Option<LogId>, Option<LogId>) {
         let inner = self.inner();
         (inner.purged, inner.last)
     }
 
-    /// Bytes of the entries after this one; without one, of all.
+    /// The size of the entries after `index`, or of all entries for `None`.
     pub(crate) fn bytes_after(&self, index: Option<u64>) -> u64 {
         let inner = self.inner();
         let next = index.map_or(0, |index| index.saturating_add(1));
-        inner.logged_before(u64::MAX).saturating_sub(inner.logged_before(next))
+        inner.end_offset().saturating_sub(inner.offset_of(next))
     }
 
-    /// The last entry that has to go if at most so many are kept up to `upto`, of so many bytes.
-    /// None if all may stay.
+    /// The last entry to purge so that the retained entries up to `upto` stay within both limits.
+    /// `None` if they already do.
     pub(crate) fn surplus(&self, upto: u64, entries_max: u64, bytes_max: u64) -> Option<u64> {
         let inner = self.inner();
-        let end = inner.logged_before(upto.saturating_add(1));
-        let mut keep_from = (upto.saturating_add(1)).saturating_sub(entries_max);
-        if end.saturating_sub(inner.start) > bytes_max {
-            let too_far =
-                inner.ends.partition_point(|before| end.saturating_sub(*before) > bytes_max);
-            keep_from = keep_from.max(inner.first + too_far as u64 + 1);
+        let next = upto.saturating_add(1);
+        let mut keep_from = next.saturating_sub(entries_max);
+
+        let end = inner.offset_of(next);
+        if end.saturating_sub(inner.start_offset) > bytes_max {
+            // The first entry that ends within the limit still starts outside it, so it goes too.
+            let too_early =
+                inner.end_offsets.partition_point(|offset| end.saturating_sub(*offset) > bytes_max);
+            keep_from = keep_from.max(inner.first + too_early as u64 + 1);
         }
+
         (keep_from > inner.first).then(|| keep_from - 1)
     }
 
@@ -310,32 +326,44 @@ impl LogShared {
 }
 
 impl Inner {
-    /// The index after the last.
+    /// The index after the last entry.
     fn next(&self) -> u64 {
-        self.first + self.ends.len() as u64
+        self.first + self.end_offsets.len() as u64
     }
 
-    /// Bytes that were logged before an entry.
-    fn logged_before(&self, index: u64) -> u64 {
+    /// The cumulative size of the log before the entry at `index`.
+    fn offset_of(&self, index: u64) -> u64 {
         let entries = usize::try_from(index.min(self.next()).saturating_sub(self.first))
             .unwrap_or(usize::MAX);
-        entries.checked_sub(1).and_then(|last| self.ends.get(last)).copied().unwrap_or(self.start)
+        entries
+            .checked_sub(1)
+            .and_then(|last| self.end_offsets.get(last))
+            .copied()
+            .unwrap_or(self.start_offset)
     }
 
+    /// The cumulative size of the log after its last entry.
+    fn end_offset(&self) -> u64 {
+        self.offset_of(u64::MAX)
+    }
+
+    /// The index of the first entry in the tail.
     fn tail_first(&self) -> u64 {
         self.next().saturating_sub(self.tail.len() as u64)
     }
 
-    /// Entries are consecutive, and their ids grow. Only the very first of a log may be any.
+    /// Checks that an entry has the next index, and no smaller log ID than its predecessor. The
+    /// first entry of a new log may have any index.
     fn check(&self, entry: &Entry) -> Result<(), String> {
-        let begins = self.ends.is_empty() && self.purged.is_none();
-        if !begins && entry.log_id.index != self.next() {
+        let is_new_log = self.end_offsets.is_empty() && self.purged.is_none();
+        if !is_new_log && entry.log_id.index != self.next() {
             return Err(format!(
                 "found entry {}, expected entry {}",
                 entry.log_id.index,
                 self.next()
             ));
         }
+
         if self.last.is_some_and(|last| last > entry.log_id) {
             return Err(format!("entry {} is older than the previous entry", entry.log_id));
         }
@@ -343,24 +371,30 @@ impl Inner {
     }
 
     fn push(&mut self, entry: Entry, seq: u64) {
-        let logged = self.logged_before(u64::MAX);
-        if self.ends.is_empty() {
+        let offset = self.end_offset();
+        if self.end_offsets.is_empty() {
             self.first = entry.log_id.index;
         }
-        let bytes = bytes_of(&entry);
+
+        let bytes = estimated_size(&entry);
         self.last = Some(entry.log_id);
-        self.ends.push_back(logged + bytes);
+        self.end_offsets.push_back(offset + bytes);
         self.tail_bytes += bytes;
         self.tail.push_back((entry, seq));
     }
 
+    /// Shrinks the tail to its limit. Unsynced entries stay, because the disk may not have them.
     fn evict(&mut self, synced: u64) {
         while self.tail_bytes > TAIL_BYTES_MAX
             && self.tail.front().is_some_and(|(_, seq)| *seq <= synced)
         {
-            if let Some((entry, _)) = self.tail.pop_front() {
-                self.tail_bytes = self.tail_bytes.saturating_sub(bytes_of(&entry));
-            }
+            self.evict_oldest();
+        }
+    }
+
+    fn evict_oldest(&mut self) {
+        if let Some((entry, _)) = self.tail.pop_front() {
+            self.tail_bytes = self.tail_bytes.saturating_sub(estimated_size(&entry));
         }
     }
 

@@ -1,8 +1,7 @@
 //! The only writer of the Raft log. The requests since the last step become one batch and one
 //! synced write, and are then answered in order. Write throughput comes from this group commit.
 //!
-//! `plan` is pure: requests and marks in, batch and answers out. A failed write is fatal and never
-//! tried again.
+//! `plan` builds the batch without any I/O. A failed write is fatal, and is never retried.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -22,9 +21,9 @@ pub(crate) type Done = Box<dyn FnOnce(Result<(), Fault>) + Send>;
 
 /// A request to the writer.
 pub(crate) enum Request {
-    /// Entries; `seq` is the number of the append.
+    /// Appends entries. `seq` is the sequence number of the append.
     Append { seq: u64, entries: Vec<Entry>, done: Done },
-    /// A vote.
+    /// Saves a vote.
     Vote { vote: Vote, done: Done },
     /// The vote that is already on disk, now marked as committed. It is written without a sync.
     VoteCommitted { vote: Vote, done: Done },
@@ -36,13 +35,15 @@ pub(crate) enum Request {
     Wake,
 }
 
-/// What one step writes, and whom it answers.
+/// The batch of one step, and the callbacks to run after it.
 #[derive(Default)]
 struct Plan {
     batch: Batch,
     /// The last entry on disk once it is written.
     last: Option<LogId>,
+    /// The sequence number of the last append.
     seq: Option<u64>,
+    /// The last entry that the batch purges.
     purged: Option<LogId>,
     has_vote: bool,
     /// How many of the batch's operations need no sync.
@@ -50,7 +51,7 @@ struct Plan {
     done: Vec<Done>,
 }
 
-/// The writer's own state.
+/// The state of the writer's thread.
 pub(crate) struct Writer {
     engine: Arc<dyn Engine>,
     shared: Arc<LogShared>,
@@ -60,12 +61,12 @@ pub(crate) struct Writer {
     deferred_purge: Option<LogId>,
     /// The last entry that is on disk.
     last: Option<LogId>,
-    /// The committed mark that is on disk.
+    /// The committed marker that is on disk.
     committed: Option<LogId>,
 }
 
-/// Turns requests into one batch behind the last entry on disk. A purge that the flushed state
-/// doesn't cover is deferred but answered, because readers no longer see its entries.
+/// Turns requests into one batch for a log that ends at `last`. A purge that the flushed state does
+/// not cover is deferred but answered, because readers no longer see its entries.
 fn plan(
     requests: Vec<Request>,
     last: Option<LogId>,
@@ -124,6 +125,7 @@ fn purge_if_flushed(plan: &mut Plan, deferred_purge: &mut Option<LogId>, flushed
     let is_safe =
         |upto: &mut LogId| flushed >= Some(upto.index) || Planted::PurgeBeforeFlush.is_active();
     if let Some(upto) = deferred_purge.take_if(is_safe) {
+        // The deletion and the marker are in one batch, so the next start finds both or neither.
         plan.batch.delete_range(
             Space::Log,
             keys::log::key(0),
@@ -147,19 +149,19 @@ impl Writer {
         Self { engine, shared, flush_tracker, health, deferred_purge: None, last, committed }
     }
 
-    /// The committed mark for a log that ends at `last`. Other nodes may have committed entries
-    /// that are not on this disk yet, and a mark beyond the log's end would count as corruption
-    /// after a crash. A lower mark is safe, because all entries before a committed one are
+    /// The committed marker for a log that ends at `last`. Other nodes may have committed entries
+    /// that are not on this disk yet, and a marker beyond the log's end would count as corruption
+    /// after a crash. A lower marker is safe, because all entries before a committed one are
     /// committed.
-    fn committed_mark(&self, last: Option<LogId>) -> Option<LogId> {
+    fn committed_marker(&self, last: Option<LogId>) -> Option<LogId> {
         let index = |id: Option<LogId>| id.map(|id| id.index);
         let committed = self.shared.committed();
         if index(committed) > index(last) { last } else { committed }
     }
 
-    /// Writes the committed mark if it has moved since the last batch.
-    fn write_committed_mark(&mut self, sync: bool) -> Result<(), Fault> {
-        let committed = self.committed_mark(self.last);
+    /// Writes the committed marker if it has moved since the last batch.
+    fn write_committed_marker(&mut self, sync: bool) -> Result<(), Fault> {
+        let committed = self.committed_marker(self.last);
         if committed == self.committed {
             return Ok(());
         }
@@ -177,11 +179,12 @@ impl Writer {
                 .write(batch, false)
                 .map_err(|fault| fault.while_doing("writing the log"))?;
         }
-        // The commit survives a killed process, even if nothing is logged after it.
-        self.write_committed_mark(false)
+        // Without a sync, the marker survives a killed process but perhaps not a power loss. The
+        // next start then finds an earlier marker, which is safe.
+        self.write_committed_marker(false)
     }
 
-    /// Writes a batch together with the committed mark, and syncs it. `has_vote` and `has_purge`
+    /// Writes a batch together with the committed marker, and syncs it. `has_vote` and `has_purge`
     /// only select the failpoints and planted bugs.
     fn write(
         &mut self,
@@ -192,7 +195,7 @@ impl Writer {
     ) -> Result<(), Fault> {
         self.health.check()?;
 
-        let committed = self.committed_mark(last);
+        let committed = self.committed_marker(last);
         if committed != self.committed {
             batch.put(Space::Marks, keys::mark::COMMITTED, keys::mark::value(committed));
         }
@@ -202,6 +205,9 @@ impl Writer {
             (false, true) => ("purge.before", "purge.after"),
             (false, false) => ("append_sync.before", "append_sync.after"),
         };
+
+        // The batch is atomic: after a crash during the write, the next start finds all or none of
+        // it. Either is safe, because none of its requests has been answered yet.
         failpoint::at(before);
         let sync =
             !(Planted::SkipLogSync.is_active() || has_vote && Planted::SkipVoteSync.is_active());
@@ -223,7 +229,7 @@ impl Step for Writer {
             plan(requests, self.last, &mut self.deferred_purge, self.flush_tracker.flushed());
         let needs_sync = batch.ops.len() > unsynced;
 
-        self.shared.write_begins_or_ends();
+        self.shared.toggle_write_in_progress();
         let began = Instant::now();
         let result = if needs_sync {
             self.write(batch, last, has_vote, purged.is_some())
@@ -231,10 +237,11 @@ impl Step for Writer {
             self.write_unsynced(batch)
         };
         if needs_sync {
-            self.shared.note_sync(began.elapsed());
+            self.shared.record_sync(began.elapsed());
         }
-        self.shared.write_begins_or_ends();
+        self.shared.toggle_write_in_progress();
 
+        // Only now may the entries be applied, acknowledged, or evicted from the tail.
         match &result {
             Ok(()) => {
                 if let Some(seq) = seq {
@@ -254,7 +261,7 @@ impl Step for Writer {
 
     fn close(&mut self) {
         if self.health.fault().is_none()
-            && let Err(fault) = self.write_committed_mark(true)
+            && let Err(fault) = self.write_committed_marker(true)
         {
             self.health.fail(&fault);
         }
