@@ -1,5 +1,5 @@
-//! Writes a view into a file, on a thread of its own. First the state on disk catches up with the
-//! view: a snapshot lets the log be purged, so what it stands for must not live in memory alone.
+//! Writes a view to a snapshot or a backup, on a separate thread. The state is first flushed up to
+//! that view, so a snapshot that is built here is never ahead of the state on disk.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -20,23 +20,25 @@ use crate::{disk_space, failpoint};
 // limits.md: node
 pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 30 };
 
-/// Bytes written at once.
+/// The size of the write buffer.
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// Builds a snapshot of a view and publishes it, unless a newer one is there.
+/// Builds a snapshot of a view and makes it the current one, unless that is at least as new.
 pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snapshot, Fault> {
     if let Some(current) = shared.snapshots.current()
         && current.meta.last_log_id >= view.applied
     {
         return Ok(current);
     }
-    // Before the state is flushed, which takes room too.
+
+    // Check the free space before the flush, which needs space too.
     let directory = shared.snapshots.directory();
     disk_space::ensure_space(directory, shared.snapshots.expected_bytes())
         .map_err(|e| Fault::io(directory.display().to_string(), &e))?;
     flush(shared, &view).await?;
-    let task = shared.clone();
-    let build = move || task.snapshots.adopt(write(&task, &view, Kind::Snapshot)?);
+
+    let job_shared = shared.clone();
+    let build = move || job_shared.snapshots.adopt(write(&job_shared, &view, Kind::Snapshot)?);
     let file = shared.driver.run("snapshot builder", build).await?;
     tracing::info!(path = %file.path().display(), bytes = file.len(), "snapshot written");
     Ok(Snapshot { meta: file.meta().clone(), snapshot: file })
@@ -48,8 +50,11 @@ pub(crate) async fn backup(shared: &Arc<Shared>) -> Result<SnapshotFile, Fault> 
     loop {
         let view = shared.views.load();
         flush(shared, &view).await?;
-        let (task, of) = (shared.clone(), view.clone());
-        match shared.driver.run("backup writer", move || write(&task, &of, Kind::Backup)).await {
+
+        let job_shared = shared.clone();
+        let job_view = view.clone();
+        let job = move || write(&job_shared, &job_view, Kind::Backup);
+        match shared.driver.run("backup writer", job).await {
             Err(_) if is_outdated(shared, &view) => {}
             result => return Ok(SnapshotFile { _temporary: None, ..result? }),
         }
@@ -62,6 +67,7 @@ pub(crate) fn is_outdated(shared: &Shared, view: &View) -> bool {
         || view.state.oldest_retained() < shared.views.load().state.oldest_retained()
 }
 
+/// Waits until the state is durable up to the view.
 async fn flush(shared: &Shared, view: &View) -> Result<(), Fault> {
     let Some(index) = view.applied_index() else { return Ok(()) };
     shared.flush_tracker.request_flush(index);
@@ -79,7 +85,7 @@ enum Kind {
     Backup,
 }
 
-/// A file that grows only while the device has room to spare.
+/// A file whose writes fail before they use the space reserved for the log and the state.
 struct SpaceCheckedFile<'a> {
     file: File,
     kind: Kind,
@@ -103,12 +109,15 @@ impl Write for SpaceCheckedFile<'_> {
     }
 }
 
+/// Writes a view to a temporary file, and syncs it. After a crash, the next start deletes the file.
 fn write(shared: &Shared, view: &View, kind: Kind) -> Result<SnapshotFile, Fault> {
     failpoint::at("snapshot_write.before");
     let store = &*shared.snapshots;
     let (temporary, file) = TemporaryFile::create(store.directory(), "building")?;
     let place = temporary.0.display().to_string();
     let fault = |e| Fault::io(&place, &e);
+
+    // Write the state.
     let applied = match view.applied {
         Some(id) if planted_bugs::has(Planted::SnapshotAhead) => {
             Some(LogId { index: id.index.saturating_add(1), ..id })
@@ -118,26 +127,31 @@ fn write(shared: &Shared, view: &View, kind: Kind) -> Result<SnapshotFile, Fault
     let mark = watermark_of(&view.state, applied, &view.membership);
     let out =
         BufWriter::with_capacity(BUFFER_BYTES, SpaceCheckedFile { file, kind, written: 0, store });
-    let (mut writer, digest) = Writer::state(&place, out, &view.state, &mark)?;
+    let (mut writer, digest) = Writer::write_state(&place, out, &view.state, &mark)?;
 
+    // Write the audit log. A concurrent pruning may delete rows before they are read.
     let (floor, head) = match kind {
         Kind::Snapshot => shared.audit.newest(view.revision, AUDIT_BYTES_MAX)?,
         Kind::Backup => shared.audit.start()?,
     };
-    writer.audit(floor, head)?;
-    let mut rows = 0;
+    writer.begin_audit(floor, head)?;
+    let mut rows = 0u64;
     shared.audit.values((floor, head), view.revision, view.revision, &mut |revision, value| {
         rows += 1;
-        writer.row(revision, value)
+        writer.write_row(revision, value)
     })?;
-    if rows + floor.0.max(1) != view.revision.0 + 1 && is_outdated(shared, view) {
+    let has_all_rows = rows + floor.0.max(1) == view.revision.0 + 1;
+    if !has_all_rows && is_outdated(shared, view) {
         return Err(Fault::new(FaultKind::Missing, place, "audit log entries have been pruned"));
     }
-    let file = writer.end(rows)?.into_inner().map_err(|e| Fault::io(&place, e.error()))?.file;
+
+    // The content must be durable before the file gets its final name.
+    let file = writer.finish(rows)?.into_inner().map_err(|e| Fault::io(&place, e.error()))?.file;
     file.sync_all().map_err(fault)?;
     let len = file.metadata().map_err(fault)?.len();
     let meta = SnapshotMeta { last_log_id: applied, last_membership: view.membership.clone() };
     failpoint::at("snapshot_write.after");
+
     let path = temporary.0.clone();
     Ok(SnapshotFile {
         path,

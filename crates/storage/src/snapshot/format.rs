@@ -1,5 +1,5 @@
-//! A snapshot's file: `magic[8] [format u8] [version u16]`, then blocks
-//! `[kind u8][length u32][crc32c u32][payload]`.
+//! The snapshot file format: `magic[8] [format u8] [version u16]`, followed by blocks of `[kind
+//! u8][length u32][crc32c u32][payload]`.
 //!
 //! ```text
 //! head        watermark, content hash, numbers of records        ┐
@@ -7,13 +7,13 @@
 //! requests*   records in key order                               ┘
 //! digest      SHA-256 over every byte before this block
 //! audit head  first revision kept, head of the chain before it   ┐ outside the digest,
-//! audit*      rows in order                                      ┘ judged by the chain
+//! audit*      rows in order                                      ┘ verified by the chain
 //! end         number of audit rows; then the file ends
 //! ```
 //!
-//! A record is `[length u16][key][length u32][value]`, key and value as in their key family. What
-//! doesn't fit into a block goes on in the next of the same kind. (Version 1 had whole records
-//! only, and none of 32 MiB; it is read by the same rules.)
+//! A record is `[length u16][key][length u32][value]`, with the key and value encoded as in `keys`.
+//! A record that does not fit into its block continues in the next one of the same kind. Version 1
+//! never split records, and is read by the same rules.
 
 use std::io::{BufReader, Read, Write};
 use std::sync::Arc;
@@ -36,9 +36,10 @@ const MAGIC: &[u8; 8] = b"BAILSNAP";
 const FORMAT: u8 = 1;
 const VERSION: u16 = 2;
 
-/// Bytes of a block that is full.
+/// The size of a full block.
 const BLOCK_BYTES: usize = 1 << 20;
-/// Bytes of a block that is read at most: those of version 1 had whole records.
+/// The largest block that is accepted. Blocks of version 1 held whole records, so they can exceed
+/// `BLOCK_BYTES`.
 const BLOCK_BYTES_MAX: u32 = 64 << 20;
 
 const HEAD: u8 = 1;
@@ -68,20 +69,20 @@ struct EndRecord {
     audit_rows: u64,
 }
 
-/// What a file says of itself, once it has been judged.
+/// The watermark and digest of a verified file.
 pub(crate) struct Summary {
     pub(crate) mark: Watermark,
     pub(crate) digest: [u8; 32],
 }
 
-/// A file's state.
+/// The contents of a verified file.
 pub(crate) struct Contents {
     pub(crate) state: State,
     pub(crate) summary: Summary,
     pub(crate) audit: ChainVerdict,
 }
 
-/// Receives audit rows: key and value as on disk.
+/// Receives the key and value of each audit row, as stored.
 pub(crate) type OnRow<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
 
 /// Writes a file, block by block.
@@ -94,8 +95,8 @@ pub(crate) struct Writer<W: Write> {
 }
 
 impl<W: Write> Writer<W> {
-    /// Writes the state, and ends what is under the digest.
-    pub(crate) fn state(
+    /// Starts a file with the state and its digest. Returns the writer and that digest.
+    pub(crate) fn write_state(
         place: &str,
         out: W,
         state: &State,
@@ -109,7 +110,8 @@ impl<W: Write> Writer<W> {
             block: Vec::with_capacity(BLOCK_BYTES),
         };
         let [v0, v1] = VERSION.to_be_bytes();
-        writer.raw(&[MAGIC.as_slice(), &[FORMAT, v0, v1]].concat())?;
+        writer.write_raw(&[MAGIC.as_slice(), &[FORMAT, v0, v1]].concat())?;
+
         let objects: u64 = state.objects().map(|_| 1).sum();
         let head = HeadRecord {
             watermark: watermark::value(mark).into(),
@@ -118,48 +120,49 @@ impl<W: Write> Writer<W> {
             requests: state.requests.len() as u64,
         };
         writer.write_block(HEAD, &strict::to_named(&head))?;
+
         for object in state.objects() {
-            writer.record(
-                OBJECTS,
-                &keys::object::key(&object.id()),
-                &keys::object::value(&object),
-            )?;
+            let key = keys::object::key(&object.id());
+            writer.write_record(OBJECTS, &key, &keys::object::value(&object))?;
         }
         for (id, recorded) in &state.requests {
-            writer.record(REQUESTS, &keys::request::key(*id), &keys::request::value(recorded))?;
+            let key = keys::request::key(*id);
+            writer.write_record(REQUESTS, &key, &keys::request::value(recorded))?;
         }
         writer.end_block()?;
+
         let digest: [u8; 32] = writer.hash.clone().finalize().into();
         writer.write_block(DIGEST, &digest)?;
         Ok((writer, digest))
     }
 
-    /// Begins the audit rows: from which revision on, and the head of the chain before it.
-    pub(crate) fn audit(&mut self, floor: Revision, head: [u8; 32]) -> Result<(), Fault> {
+    /// Begins the audit rows, given their first revision and the chain's head before it.
+    pub(crate) fn begin_audit(&mut self, floor: Revision, head: [u8; 32]) -> Result<(), Fault> {
         self.write_block(
             AUDIT_HEAD,
             &strict::to_named(&AuditHeadRecord { floor, head: head.to_vec().into() }),
         )
     }
 
-    /// Adds an audit row as it lies on disk.
-    pub(crate) fn row(&mut self, revision: Revision, value: &[u8]) -> Result<(), Fault> {
-        self.record(AUDIT, &keys::audit::key(revision), value)
+    /// Adds an audit row in its stored encoding.
+    pub(crate) fn write_row(&mut self, revision: Revision, value: &[u8]) -> Result<(), Fault> {
+        self.write_record(AUDIT, &keys::audit::key(revision), value)
     }
 
-    /// Ends the file.
-    pub(crate) fn end(mut self, audit_rows: u64) -> Result<W, Fault> {
+    /// Writes the last block, and flushes the output without syncing it.
+    pub(crate) fn finish(mut self, audit_rows: u64) -> Result<W, Fault> {
         self.end_block()?;
         self.write_block(END, &strict::to_named(&EndRecord { audit_rows }))?;
         self.out.flush().map_err(|e| Fault::io(&self.place, &e))?;
         Ok(self.out)
     }
 
-    fn record(&mut self, kind: u8, key: &[u8], value: &[u8]) -> Result<(), Fault> {
+    fn write_record(&mut self, kind: u8, key: &[u8], value: &[u8]) -> Result<(), Fault> {
         if self.kind != kind {
             self.end_block()?;
             self.kind = kind;
         }
+
         let lengths = u16::try_from(key.len()).ok().zip(u32::try_from(value.len()).ok());
         let Some((key_len, value_len)) = lengths else {
             return Err(Fault::new(
@@ -168,14 +171,15 @@ impl<W: Write> Writer<W> {
                 "a record is too large for a snapshot",
             ));
         };
+
         for part in [key_len.to_be_bytes().as_slice(), key, &value_len.to_be_bytes(), value] {
-            self.bytes(part)?;
+            self.append(part)?;
         }
         Ok(())
     }
 
-    /// Adds bytes to the present block, and closes each that they fill.
-    fn bytes(&mut self, mut bytes: &[u8]) -> Result<(), Fault> {
+    /// Appends bytes to the current block, and writes each block that they fill.
+    fn append(&mut self, mut bytes: &[u8]) -> Result<(), Fault> {
         while let Some((fits, rest)) =
             bytes.split_at_checked(BLOCK_BYTES.saturating_sub(self.block.len()))
         {
@@ -203,11 +207,11 @@ impl<W: Write> Writer<W> {
         let mut head = vec![kind];
         head.extend_from_slice(&length.to_be_bytes());
         head.extend_from_slice(&checksum(kind, length, payload).to_be_bytes());
-        self.raw(&head)?;
-        self.raw(payload)
+        self.write_raw(&head)?;
+        self.write_raw(payload)
     }
 
-    fn raw(&mut self, bytes: &[u8]) -> Result<(), Fault> {
+    fn write_raw(&mut self, bytes: &[u8]) -> Result<(), Fault> {
         self.hash.update(bytes);
         self.out.write_all(bytes).map_err(|e| Fault::io(&self.place, &e))
     }
@@ -218,25 +222,28 @@ fn checksum(kind: u8, length: u32, payload: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&[kind, l0, l1, l2, l3]), payload)
 }
 
-/// Judges the blocks, the digest and the chain without making a state.
+/// Verifies the blocks, the digest and the hash chain, without building the state.
 pub(crate) fn verify(place: &str, source: impl Read) -> Result<Summary, Fault> {
     scan(place, source, &mut |_, _, _| Ok(())).map(|(summary, ..)| summary)
 }
 
-/// Judges every block, and the digest, but not the chain of the audit, which takes by far the
-/// longest. The summary doesn't know where the audit begins.
+/// Verifies the blocks and the digest, but not the hash chain, which takes by far the longest. The
+/// summary lacks the audit floor.
 pub(crate) fn verify_blocks(place: &str, source: impl Read) -> Result<Summary, Fault> {
     let mut blocks = Blocks::open(place, source)?;
     let (summary, _) = scan_state(&mut blocks, &mut |_, _, _| Ok(()))?;
-    while blocks.next()?.0 != END {}
-    blocks.at_end()?;
+
+    while blocks.next()?.kind != END {}
+    blocks.expect_eof()?;
     Ok(summary)
 }
 
-/// Reads and judges everything: blocks, digest, records, chain, numbers and the content hash.
+/// Reads the state, and verifies everything: blocks, digest, records, hash chain, record counts and
+/// content hash.
 pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<Contents, Fault> {
     let mut state = State::default();
-    let (mut objects, mut requests) = (0, 0);
+    let mut objects = 0u64;
+    let mut requests = 0u64;
     let (summary, head, audit) = scan(place, source, &mut |kind, key, value| {
         match kind {
             OBJECTS => {
@@ -252,15 +259,16 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
         }
         Ok(())
     })?;
-    if (objects, requests) != (head.objects, head.requests) {
-        let cause = format_args!(
+
+    if objects != head.objects || requests != head.requests {
+        let cause = format!(
             "record count mismatch (found {objects} objects and {requests} requests, expected {} \
              and {})",
             head.objects, head.requests
-        )
-        .to_string();
+        );
         return Err(Fault::corrupt(place, cause));
     }
+
     let state = with_mark(state, &summary.mark);
     if content_hash(&state).as_slice() != head.content.as_slice() {
         return Err(Fault::corrupt(place, "content hash mismatch"));
@@ -268,18 +276,41 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
     Ok(Contents { state, summary, audit })
 }
 
-/// Receives records: kind of block, key, value.
+/// Receives the block kind, key and value of each record.
 type OnRecord<'a> = &'a mut dyn FnMut(u8, &[u8], &[u8]) -> Result<(), Fault>;
 
+/// Reads a whole file, and passes each record to `on_record`.
+fn scan(
+    place: &str,
+    source: impl Read,
+    on_record: OnRecord<'_>,
+) -> Result<(Summary, HeadRecord, ChainVerdict), Fault> {
+    let mut blocks = Blocks::open(place, source)?;
+    let (mut summary, head) = scan_state(&mut blocks, on_record)?;
+
+    let (floor, floor_head) = read_audit_head(&mut blocks)?;
+    summary.mark.audit_floor = (floor, floor_head);
+
+    // The chain must end in the head that the watermark records, which the digest covers.
+    let mut verifier = Verifier::new(floor, floor_head);
+    scan_audit(&mut blocks, &mut verifier, on_record)?;
+    let audit = verifier
+        .finish(&summary.mark.history)
+        .map_err(|fault| Fault::corrupt(place, fault.cause))?;
+
+    blocks.expect_eof()?;
+    Ok((summary, head, audit))
+}
+
+/// Reads the blocks from the header up to the digest, and verifies the digest.
 fn scan_state(
     blocks: &mut Blocks<'_, impl Read>,
     on_record: OnRecord<'_>,
 ) -> Result<(Summary, HeadRecord), Fault> {
     let place = blocks.place;
-    let corrupt = |cause: &str| Fault::corrupt(place, cause);
-    let (kind, payload, _) = blocks.next()?;
+    let Block { kind, payload, .. } = blocks.next()?;
     if kind != HEAD {
-        return Err(corrupt("the snapshot header is missing"));
+        return Err(Fault::corrupt(place, "the snapshot header is missing"));
     }
     let head: HeadRecord = strict::from_slice(place, &payload)?;
     let mark = watermark::decode(&head.watermark)?;
@@ -287,114 +318,134 @@ fn scan_state(
     let mut last_kind = HEAD;
     let mut records = Records { place, kind: HEAD, bytes: Vec::new() };
     let digest = loop {
-        let (kind, payload, digest_before) = blocks.next()?;
+        let Block { kind, payload, digest_before } = blocks.next()?;
         match kind {
-            OBJECTS | REQUESTS if kind >= last_kind => records.take(kind, &payload, on_record)?,
+            OBJECTS | REQUESTS if kind >= last_kind => records.feed(kind, &payload, on_record)?,
             DIGEST if payload.as_slice() == digest_before.as_slice() => break digest_before,
-            DIGEST => {
-                return Err(corrupt("digest mismatch"));
-            }
-            _other => return Err(corrupt("a block is out of order")),
+            DIGEST => return Err(Fault::corrupt(place, "digest mismatch")),
+            _other => return Err(Fault::corrupt(place, "a block is out of order")),
         }
         last_kind = kind;
     };
-    records.end()?;
+
+    records.ensure_complete()?;
     Ok((Summary { mark, digest }, head))
 }
 
-fn scan(
-    place: &str,
-    source: impl Read,
-    on_record: OnRecord<'_>,
-) -> Result<(Summary, HeadRecord, ChainVerdict), Fault> {
-    let corrupt = |cause: &str| Fault::corrupt(place, cause);
-    let mut blocks = Blocks::open(place, source)?;
-    let (mut summary, head) = scan_state(&mut blocks, on_record)?;
-
-    let (kind, payload, _) = blocks.next()?;
+/// Reads the first revision of the audit rows, and the chain's head before it.
+fn read_audit_head(blocks: &mut Blocks<'_, impl Read>) -> Result<(Revision, [u8; 32]), Fault> {
+    let place = blocks.place;
+    let Block { kind, payload, .. } = blocks.next()?;
     if kind != AUDIT_HEAD {
-        return Err(corrupt("the audit log header is missing"));
+        return Err(Fault::corrupt(place, "the audit log header is missing"));
     }
-    let audit_head: AuditHeadRecord = strict::from_slice(place, &payload)?;
-    let chain: [u8; 32] = audit_head
-        .head
-        .as_slice()
-        .try_into()
-        .map_err(|_length| corrupt("the initial hash of the audit log is truncated"))?;
-    summary.mark.audit_floor = (audit_head.floor, chain);
-    let mut verifier = Verifier::new(audit_head.floor, chain);
+
+    let record: AuditHeadRecord = strict::from_slice(place, &payload)?;
+    let Ok(head) = <[u8; 32]>::try_from(record.head.as_slice()) else {
+        return Err(Fault::corrupt(place, "the initial hash of the audit log is truncated"));
+    };
+    Ok((record.floor, head))
+}
+
+/// Reads the audit rows and the end block, and verifies each link of the chain.
+fn scan_audit(
+    blocks: &mut Blocks<'_, impl Read>,
+    verifier: &mut Verifier,
+    on_record: OnRecord<'_>,
+) -> Result<(), Fault> {
+    let place = blocks.place;
     let mut records = Records { place, kind: AUDIT_HEAD, bytes: Vec::new() };
     let mut rows = 0u64;
-    loop {
-        let (kind, payload, _) = blocks.next()?;
+    let end = loop {
+        let Block { kind, payload, .. } = blocks.next()?;
         match kind {
-            AUDIT => records.take(kind, &payload, &mut |kind, key, value| {
+            AUDIT => records.feed(kind, &payload, &mut |kind, key, value| {
                 verifier.link(key, value)?;
                 rows += 1;
                 on_record(kind, key, value)
             })?,
-            END => {
-                let end: EndRecord = strict::from_slice(place, &payload)?;
-                if end.audit_rows != rows {
-                    return Err(corrupt("audit log entries are missing"));
-                }
-                break;
-            }
-            _other => return Err(corrupt("a block is out of order")),
+            END => break strict::from_slice::<EndRecord>(place, &payload)?,
+            _other => return Err(Fault::corrupt(place, "a block is out of order")),
         }
+    };
+
+    if end.audit_rows != rows {
+        return Err(Fault::corrupt(place, "audit log entries are missing"));
     }
-    records.end()?;
-    let audit = verifier.finish(&summary.mark.history).map_err(|fault| corrupt(&fault.cause))?;
-    blocks.at_end()?;
-    Ok((summary, head, audit))
+    records.ensure_complete()
 }
 
+/// A block whose checksum is verified.
+struct Block {
+    kind: u8,
+    payload: Vec<u8>,
+    /// For the digest block, the computed digest of all bytes before it. Otherwise zeros.
+    digest_before: [u8; 32],
+}
+
+/// Reads a file block by block.
 struct Blocks<'a, R: Read> {
     place: &'a str,
     source: BufReader<R>,
-    /// Of all up to the digest.
+    /// The running hash, until the digest block is reached.
     hash: Option<Sha256>,
 }
 
 impl<'a, R: Read> Blocks<'a, R> {
-    /// Reads the opening of a file.
+    /// Reads and checks the magic number and the version.
     fn open(place: &'a str, source: R) -> Result<Self, Fault> {
         let mut blocks = Self {
             place,
             source: BufReader::with_capacity(BLOCK_BYTES, source),
             hash: Some(Sha256::new()),
         };
-        let opening: [u8; 11] = blocks.exact()?;
-        blocks.hashed(&opening);
-        let Some((magic, [format, v0, v1])) = opening.split_first_chunk::<8>() else {
+        let preamble: [u8; 11] = blocks.read_array()?;
+        blocks.update_hash(&preamble);
+
+        let Some((magic, [format, v0, v1])) = preamble.split_first_chunk::<8>() else {
             return Err(Fault::corrupt(place, "the file is truncated"));
         };
         if magic != MAGIC {
             return Err(Fault::corrupt(place, "not a snapshot file"));
         }
+
         let version = u16::from_be_bytes([*v0, *v1]);
         if *format != FORMAT || !(1..=VERSION).contains(&version) {
-            let cause = format_args!(
+            let cause = format!(
                 "unsupported format {format}, version {version} (supported: format {FORMAT}, up \
                  to version {VERSION})"
-            )
-            .to_string();
+            );
             return Err(Fault::new(FaultKind::Newer, place, cause));
         }
         Ok(blocks)
     }
 
-    /// The next block; with that of the digest, the digest of everything before it.
-    fn next(&mut self) -> Result<(u8, Vec<u8>, [u8; 32]), Fault> {
-        let head: [u8; 9] = self.exact()?;
+    fn next(&mut self) -> Result<Block, Fault> {
+        let head: [u8; 9] = self.read_array()?;
         let [kind, l0, l1, l2, l3, c0, c1, c2, c3] = head;
         let length = u32::from_be_bytes([l0, l1, l2, l3]);
+        let payload = self.read_payload(length)?;
+
+        if checksum(kind, length, &payload) != u32::from_be_bytes([c0, c1, c2, c3]) {
+            return Err(Fault::corrupt(self.place, "block checksum mismatch"));
+        }
+
+        let digest_before: [u8; 32] =
+            self.hash.take_if(|_| kind == DIGEST).map_or([0; 32], |hash| hash.finalize().into());
+        self.update_hash(&head);
+        self.update_hash(&payload);
+        Ok(Block { kind, payload, digest_before })
+    }
+
+    /// Reads a payload. Its length is not verified yet, so no memory is allocated in advance.
+    fn read_payload(&mut self, length: u32) -> Result<Vec<u8>, Fault> {
         if length > BLOCK_BYTES_MAX {
             return Err(Fault::corrupt(
                 self.place,
                 format_args!("block too large ({length} bytes)"),
             ));
         }
+
         let mut payload = Vec::new();
         let source = &mut self.source;
         source
@@ -407,23 +458,16 @@ impl<'a, R: Read> Blocks<'a, R> {
                 "the file is truncated in the middle of a block",
             ));
         }
-        if checksum(kind, length, &payload) != u32::from_be_bytes([c0, c1, c2, c3]) {
-            return Err(Fault::corrupt(self.place, "block checksum mismatch"));
-        }
-        let digest =
-            self.hash.take_if(|_| kind == DIGEST).map_or([0; 32], |hash| hash.finalize().into());
-        self.hashed(&head);
-        self.hashed(&payload);
-        Ok((kind, payload, digest))
+        Ok(payload)
     }
 
-    fn hashed(&mut self, bytes: &[u8]) {
+    fn update_hash(&mut self, bytes: &[u8]) {
         if let Some(hash) = &mut self.hash {
             hash.update(bytes);
         }
     }
 
-    fn at_end(&mut self) -> Result<(), Fault> {
+    fn expect_eof(&mut self) -> Result<(), Fault> {
         let mut more = [0u8; 1];
         match self.source.read(&mut more) {
             Ok(0) => Ok(()),
@@ -434,7 +478,7 @@ impl<'a, R: Read> Blocks<'a, R> {
         }
     }
 
-    fn exact<const N: usize>(&mut self) -> Result<[u8; N], Fault> {
+    fn read_array<const N: usize>(&mut self) -> Result<[u8; N], Fault> {
         let mut bytes = [0; N];
         self.source.read_exact(&mut bytes).map_err(|e| match e.kind() {
             std::io::ErrorKind::UnexpectedEof => {
@@ -446,36 +490,39 @@ impl<'a, R: Read> Blocks<'a, R> {
     }
 }
 
-/// Puts records together from the blocks of a kind.
+/// Reassembles the records that span consecutive blocks of one kind.
 struct Records<'a> {
     place: &'a str,
     kind: u8,
-    /// The beginning of a record that goes on in the next block.
+    /// The start of a record that continues in the next block.
     bytes: Vec<u8>,
 }
 
 impl Records<'_> {
-    fn take(&mut self, kind: u8, payload: &[u8], on_record: OnRecord<'_>) -> Result<(), Fault> {
+    /// Adds a block's payload, and passes each complete record to `on_record`.
+    fn feed(&mut self, kind: u8, payload: &[u8], on_record: OnRecord<'_>) -> Result<(), Fault> {
         if kind != self.kind {
-            self.end()?;
+            self.ensure_complete()?;
             self.kind = kind;
         }
+
         self.bytes.extend_from_slice(payload);
         let mut rest = self.bytes.as_slice();
-        while let Some((key, value, after)) = record(rest) {
+        while let Some((key, value, after)) = split_record(rest) {
             on_record(kind, key, value).map_err(|fault| Fault {
                 place: format!("{} {}", self.place, fault.place),
                 ..fault
             })?;
             rest = after;
         }
-        let done = self.bytes.len() - rest.len();
-        self.bytes.drain(..done);
+
+        let consumed = self.bytes.len() - rest.len();
+        self.bytes.drain(..consumed);
         Ok(())
     }
 
-    /// No more of this kind comes.
-    fn end(&self) -> Result<(), Fault> {
+    /// Checks that the last block of this kind did not end inside a record.
+    fn ensure_complete(&self) -> Result<(), Fault> {
         if self.bytes.is_empty() {
             Ok(())
         } else {
@@ -484,7 +531,8 @@ impl Records<'_> {
     }
 }
 
-fn record(bytes: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
+/// Splits off the first record, if it is complete. Returns its key, its value and the rest.
+fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
     let (length, rest) = bytes.split_first_chunk::<2>()?;
     let (key, rest) = rest.split_at_checked(usize::from(u16::from_be_bytes(*length)))?;
     let (length, rest) = rest.split_first_chunk::<4>()?;
@@ -521,12 +569,12 @@ mod tests {
         let membership = sample::stored_membership(2);
         let mark =
             crate::state::persist::watermark_of(&state, Some(sample::log_id(3, 1, 9)), &membership);
-        let (mut writer, _) = Writer::state("here", Vec::new(), &state, &mark).unwrap();
-        writer.audit(Revision(0), [0; 32]).unwrap();
+        let (mut writer, _) = Writer::write_state("here", Vec::new(), &state, &mark).unwrap();
+        writer.begin_audit(Revision(0), [0; 32]).unwrap();
         for row in &rows {
-            writer.row(row.row.revision, &row.value).unwrap();
+            writer.write_row(row.row.revision, &row.value).unwrap();
         }
-        (writer.end(3).unwrap(), state)
+        (writer.finish(3).unwrap(), state)
     }
 
     #[test]
@@ -572,12 +620,12 @@ mod tests {
         let last = keys::audit::chain(&large.head, sample::audit_row(2));
         (state.history, state.audit_rows, state.revision) = (last.head, 2, Revision(2));
         let mark = crate::state::persist::watermark_of(&state, None, &sample::stored_membership(2));
-        let (mut writer, _) = Writer::state("here", Vec::new(), &state, &mark).unwrap();
-        writer.audit(Revision(0), [0; 32]).unwrap();
+        let (mut writer, _) = Writer::write_state("here", Vec::new(), &state, &mark).unwrap();
+        writer.begin_audit(Revision(0), [0; 32]).unwrap();
         for row in [&large, &last] {
-            writer.row(row.row.revision, &row.value).unwrap();
+            writer.write_row(row.row.revision, &row.value).unwrap();
         }
-        let bytes = writer.end(2).unwrap();
+        let bytes = writer.finish(2).unwrap();
         let mut rows = Vec::new();
         read("here", bytes.as_slice(), &mut |_, value| {
             rows.push(value.to_vec());

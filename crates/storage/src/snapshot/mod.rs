@@ -1,6 +1,8 @@
-//! Snapshots: one view in one file. Written to a temporary name, synced, renamed, the directory
-//! synced; never over a newer one. Installed whole or not at all. A file that is neither finished
-//! nor still wanted goes by itself.
+//! Snapshot files, and the directory that holds the latest one. A snapshot is written under a
+//! temporary name, synced and then renamed, and never replaces a newer one.
+//!
+//! `build` writes a snapshot, `receive` accepts one from the leader, `install` turns it into the
+//! state, and `format` defines the bytes.
 
 mod build;
 pub(crate) mod format;
@@ -8,6 +10,7 @@ mod install;
 mod receive;
 
 use std::fs::{self, File, OpenOptions};
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,8 +31,8 @@ pub(crate) use build::{backup, build, is_outdated};
 pub(crate) use install::{Installed, install};
 pub use receive::Receiving;
 
-/// A finished file: read-only, verified when it was written or received. The handle keeps it
-/// readable even when a newer snapshot has taken its place.
+/// A complete, read-only snapshot file. The open handle keeps it readable after a newer snapshot
+/// has replaced it.
 #[derive(Clone, Debug)]
 pub struct SnapshotFile {
     path: PathBuf,
@@ -37,37 +40,37 @@ pub struct SnapshotFile {
     len: u64,
     digest: [u8; 32],
     meta: SnapshotMeta,
-    /// Until it is the present one.
+    /// Deletes the file with the last clone, unless it has become the current snapshot.
     _temporary: Option<Arc<TemporaryFile>>,
 }
 
 impl SnapshotFile {
-    /// Where it lies.
+    /// The file's path, which may since have been deleted.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Bytes of it.
+    /// The size in bytes.
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// Always false: a snapshot has a head at least.
+    /// Always `false`, because a snapshot has at least a header.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// SHA-256 over all but the audit rows, which have their chain.
+    /// The SHA-256 of the state. The audit rows are covered by their hash chain instead.
     pub fn digest(&self) -> [u8; 32] {
         self.digest
     }
 
-    /// The last entry and the membership in it.
+    /// The last entry and the membership that the snapshot includes.
     pub fn meta(&self) -> &SnapshotMeta {
         &self.meta
     }
 
-    /// Bytes from an offset, at most so many; fewer only at the end. Blocks on the disk.
+    /// Reads `max` bytes at `offset`, or fewer at the end of the file. Blocks on the disk.
     pub fn read_at(&self, offset: u64, max: usize) -> Result<Bytes, Fault> {
         let left = usize::try_from(self.len.saturating_sub(offset)).unwrap_or(usize::MAX);
         let mut bytes = vec![0; left.min(max)];
@@ -77,7 +80,7 @@ impl SnapshotFile {
         Ok(bytes.into())
     }
 
-    /// Opens a file, and judges it by one of the functions of `format`.
+    /// Opens a file, and verifies it with one of the functions of `format`.
     pub(crate) fn open(
         path: &Path,
         verify: impl FnOnce(&str, &File) -> Result<format::Summary, Fault>,
@@ -85,6 +88,7 @@ impl SnapshotFile {
         let place = path.display().to_string();
         let file = File::open(path).map_err(|e| Fault::io(&place, &e))?;
         let len = file.metadata().map_err(|e| Fault::io(&place, &e))?.len();
+
         let summary = verify(&place, &file)?;
         let meta = SnapshotMeta {
             last_log_id: summary.mark.applied,
@@ -101,63 +105,58 @@ impl SnapshotFile {
     }
 }
 
-/// Judges the bytes of a snapshot, all of them, and says what they hold. For operators, and for
-/// fuzzing.
-pub fn verify(place: &str, source: impl std::io::Read) -> Result<SnapshotMeta, Fault> {
+/// Verifies a whole snapshot, and returns its metadata.
+pub fn verify(place: &str, source: impl io::Read) -> Result<SnapshotMeta, Fault> {
     let mark = format::read(place, source, &mut |_, _| Ok(()))?.summary.mark;
     Ok(SnapshotMeta { last_log_id: mark.applied, last_membership: mark.membership })
 }
 
-/// Judges the bytes of a snapshot, all of them, and gives the state in it, and what its audit log
-/// holds.
-pub fn state_of(place: &str, source: impl std::io::Read) -> Result<(State, ChainVerdict), Fault> {
+/// Verifies a whole snapshot, and returns its state and a summary of its audit log.
+pub fn state_of(place: &str, source: impl io::Read) -> Result<(State, ChainVerdict), Fault> {
     let contents = format::read(place, source, &mut |_, _| Ok(()))?;
     Ok((contents.state, contents.audit))
 }
 
-/// Judges the blocks of a snapshot, its digest and the chain of its audit, and says which revision
-/// it is of. No state is made.
-pub fn revision_of(place: &str, source: impl std::io::Read) -> Result<Revision, Fault> {
+/// Verifies a snapshot's blocks, digest and hash chain without building its state, and returns its
+/// revision.
+pub fn revision_of(place: &str, source: impl io::Read) -> Result<Revision, Fault> {
     Ok(format::verify(place, source)?.mark.revision)
 }
 
 const FINISHED: &str = "snap";
 const UNFINISHED: &str = "tmp";
 
-/// How long trouble is told that isn't met again: what is tried again is tried more often.
+/// How long a failure is reported unless it recurs. Retries are more frequent than this, so a
+/// lasting failure is reported continuously.
 const FAILURE_REPORTED_FOR: Duration = Duration::from_secs(180);
 
-/// The directory of snapshots: one finished file, and what is on its way.
+/// The snapshot directory, which holds the current snapshot and any temporary files.
 pub(crate) struct SnapshotStore {
     directory: PathBuf,
-    /// What is wrong with the newest file, if it was damaged or unreadable when the directory was
-    /// opened, and the index of the last entry in it. The file stays there until the next is
-    /// finished, and counts as none.
+    /// The last index and the fault of the newest file, if it was corrupt or unreadable at startup.
+    /// That file is ignored, and deleted when the next snapshot is adopted.
     pub(crate) damaged: Option<(Option<u64>, Fault)>,
-    /// Read on Raft's threads, so without a lock.
+    /// Lock-free, because Raft's threads read it.
     current: ArcSwapOption<SnapshotFile>,
-    /// Held while a file takes the place of the present one.
+    /// Serialises [`Self::adopt`].
     adopting: Mutex<()>,
-    /// Bytes that the next will have at least: those of the last, or as far as one came that didn't
-    /// fit.
+    /// The expected size of the next snapshot: that of the current one, or what a later attempt
+    /// wrote if that is more.
     expected_bytes: AtomicU64,
     last_failure: Mutex<Option<(Instant, Fault)>>,
 }
 
-fn newer(a: &SnapshotMeta, b: &SnapshotMeta) -> bool {
-    a.last_log_id > b.last_log_id
-}
-
-/// A file that is on its way. It goes with the last who has it, unless it has got its final name.
+/// Deletes a temporary file when dropped. That has no effect after the file has been renamed.
 #[derive(Debug)]
 struct TemporaryFile(PathBuf);
 
 impl TemporaryFile {
-    /// Makes one, under a name in a directory that nobody else has.
-    fn create(directory: &Path, what: &str) -> Result<(Self, File), Fault> {
+    /// Creates a file with a unique name.
+    fn create(directory: &Path, prefix: &str) -> Result<(Self, File), Fault> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let n = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path = directory.join(format!("{what}-{}-{n}.{UNFINISHED}", std::process::id()));
+        let path = directory.join(format!("{prefix}-{}-{n}.{UNFINISHED}", std::process::id()));
+
         let file = OpenOptions::new().read(true).write(true).create_new(true).open(&path);
         let file = file.map_err(|e| Fault::io(path.display().to_string(), &e))?;
         Ok((Self(path), file))
@@ -171,46 +170,34 @@ impl Drop for TemporaryFile {
 }
 
 impl SnapshotStore {
-    /// Opens the directory: removes what was not finished, judges the newest of what was, removes the
-    /// rest. Whoever receives the file judges also the chain of the audit in it.
+    /// Opens the directory, and cleans up after a crash. It verifies the newest snapshot except for
+    /// its hash chain, which takes long and which any receiver of the file verifies.
     pub(crate) fn open(directory: &Path) -> Result<Self, Fault> {
         disk::make_folder(directory)?;
-        let fault = |e| Fault::io(directory.display().to_string(), &e);
-        let mut finished = Vec::new();
-        for entry in fs::read_dir(directory).map_err(fault)? {
-            let path = entry.map_err(fault)?.path();
-            match path.extension().and_then(|e| e.to_str()) {
-                Some(UNFINISHED) => fs::remove_file(&path).map_err(fault)?,
-                Some(FINISHED) => finished.push(path),
-                Some(_) | None => {}
-            }
-        }
+        let io_fault = |e: io::Error| Fault::io(directory.display().to_string(), &e);
+
+        let mut finished = remove_unfinished(directory).map_err(io_fault)?;
         finished.sort_by_key(|path| last_index(path));
-        let (mut found, mut damaged) = (None, None);
+
+        let mut current = None;
+        let mut damaged = None;
         if let Some(newest) = finished.pop() {
             match SnapshotFile::open(&newest, |place, file| format::verify_blocks(place, file)) {
                 Ok(file) => {
-                    finished.iter().try_for_each(fs::remove_file).map_err(fault)?;
-                    found = Some(file);
+                    // A crash in `adopt` can leave the previous snapshot behind.
+                    finished.iter().try_for_each(fs::remove_file).map_err(io_fault)?;
+                    current = Some(file);
                 }
-                // The disk may also fail to read it, and what is damaged may look like a newer
-                // version's.
-                Err(fault)
-                    if matches!(
-                        fault.kind,
-                        FaultKind::Corrupt | FaultKind::Io | FaultKind::Newer
-                    ) =>
-                {
-                    damaged = Some((last_index(&newest), fault))
-                }
+                Err(fault) if is_damage(&fault) => damaged = Some((last_index(&newest), fault)),
                 Err(fault) => return Err(fault),
             }
         }
+
         Ok(Self {
             directory: directory.to_owned(),
             damaged,
-            expected_bytes: AtomicU64::new(found.as_ref().map_or(0, SnapshotFile::len)),
-            current: ArcSwapOption::from_pointee(found),
+            expected_bytes: AtomicU64::new(current.as_ref().map_or(0, SnapshotFile::len)),
+            current: ArcSwapOption::from_pointee(current),
             adopting: Mutex::default(),
             last_failure: Mutex::default(),
         })
@@ -236,13 +223,13 @@ impl SnapshotStore {
         self.expected_bytes.fetch_max(bytes, Ordering::Relaxed);
     }
 
-    /// Notes that a snapshot couldn't be written or received, and will be tried again.
+    /// Records that a snapshot could not be written or received, and will be retried.
     pub(crate) fn record_failure(&self, fault: &Fault) {
         tracing::warn!(place = fault.place, cause = fault.cause, "snapshot failed, will retry");
         *self.last_failure.lock() = Some((Instant::now(), fault.clone()));
     }
 
-    /// What was noted lately, unless a snapshot was adopted since.
+    /// The last failure, if it is recent and no snapshot has been adopted since.
     pub(crate) fn recent_failure(&self) -> Option<Fault> {
         let last_failure = self.last_failure.lock();
         last_failure
@@ -251,46 +238,61 @@ impl SnapshotStore {
             .map(|(_, fault)| fault.clone())
     }
 
-    /// Makes a finished file the present one, unless one is that is as new; the present one
-    /// afterwards.
+    /// Makes a synced file the current snapshot, unless the current one is at least as new. Returns
+    /// the snapshot that is current afterwards.
     pub(crate) fn adopt(&self, file: SnapshotFile) -> Result<SnapshotFile, Fault> {
-        let _turn = self.adopting.lock();
+        let _guard = self.adopting.lock();
         let current = self.current_file();
         if let Some(current) = &current
-            && !newer(&file.meta, &current.meta)
+            && file.meta.last_log_id <= current.meta.last_log_id
         {
             return Ok(current.clone());
         }
+
+        // A rename is atomic only within one file system.
         let file = if file.path.parent() == Some(self.directory.as_path()) {
             file
         } else {
             self.copy(&file)?
         };
-        let to = self.directory.join(name(file.meta.last_log_id));
+
+        // After a crash before the rename, the next start deletes the temporary file and keeps the
+        // previous snapshot. After a later crash, it keeps this one and deletes the previous one.
+        let path = self.directory.join(file_name(file.meta.last_log_id));
         failpoint::at("rename.before");
-        if let Err(fault) = disk::publish(file.path(), &to) {
-            remove(&to);
+        if let Err(fault) = disk::publish(file.path(), &path) {
+            remove(&path);
             return Err(fault);
         }
         failpoint::at("rename.after");
-        let file = SnapshotFile { path: to, _temporary: None, ..file };
+
+        let file = SnapshotFile { path, _temporary: None, ..file };
         self.expected_bytes.store(file.len, Ordering::Relaxed);
         self.current.store(Some(Arc::new(file.clone())));
         *self.last_failure.lock() = None;
-        // The one before, and one that was damaged. Whoever still sends it holds it open.
-        let others =
-            fs::read_dir(&self.directory).into_iter().flatten().flatten().map(|entry| entry.path());
-        others
-            .filter(|path| *path != file.path && path.extension().is_some_and(|e| e == FINISHED))
-            .for_each(|path| remove(&path));
+
+        self.remove_snapshots_except(&file.path);
         Ok(file)
     }
 
+    /// Deletes the previous snapshot and any corrupt one. A transfer that is in progress continues
+    /// through its open handle.
+    fn remove_snapshots_except(&self, keep: &Path) {
+        let Ok(entries) = fs::read_dir(&self.directory) else { return };
+        for path in entries.flatten().map(|entry| entry.path()) {
+            if path.as_path() != keep && path.extension().is_some_and(|e| e == FINISHED) {
+                remove(&path);
+            }
+        }
+    }
+
+    /// Copies a file into this directory under a temporary name, and syncs and verifies the copy.
     fn copy(&self, file: &SnapshotFile) -> Result<SnapshotFile, Fault> {
         let (temporary, mut to) = TemporaryFile::create(&self.directory, "copy")?;
         let fault = |e| Fault::io(temporary.0.display().to_string(), &e);
         let mut from = File::open(file.path()).map_err(fault)?;
-        std::io::copy(&mut from, &mut to).and_then(|_| to.sync_all()).map_err(fault)?;
+        io::copy(&mut from, &mut to).and_then(|_| to.sync_all()).map_err(fault)?;
+
         let copied = SnapshotFile::open(&temporary.0, |place, file| format::verify(place, file))?;
         if copied.digest != file.digest {
             return Err(Fault::new(
@@ -303,7 +305,27 @@ impl SnapshotStore {
     }
 }
 
-fn name(id: Option<LogId>) -> String {
+/// Deletes the temporary files that a previous process left. Returns the finished snapshots.
+fn remove_unfinished(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut finished = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        match path.extension().and_then(|e| e.to_str()) {
+            Some(UNFINISHED) => fs::remove_file(&path)?,
+            Some(FINISHED) => finished.push(path),
+            Some(_) | None => {}
+        }
+    }
+    Ok(finished)
+}
+
+/// Whether a fault in reading a snapshot may be due to damage. A bad sector is an I/O error, and a
+/// corrupt version number looks like a newer format.
+fn is_damage(fault: &Fault) -> bool {
+    matches!(fault.kind, FaultKind::Corrupt | FaultKind::Io | FaultKind::Newer)
+}
+
+fn file_name(id: Option<LogId>) -> String {
     match id {
         Some(id) => {
             format!(
@@ -315,16 +337,16 @@ fn name(id: Option<LogId>) -> String {
     }
 }
 
-/// The index in a name: that of the last entry in the file.
+/// Parses the index of a snapshot's last entry from its file name.
 fn last_index(path: &Path) -> Option<u64> {
     path.file_name()?.to_str()?.split('-').next()?.parse().ok()
 }
 
 fn remove(path: &Path) {
     if let Err(error) = fs::remove_file(path)
-        && error.kind() != std::io::ErrorKind::NotFound
+        && error.kind() != io::ErrorKind::NotFound
     {
-        // Removed at the next start.
+        // The next start removes it.
         tracing::warn!(path = %path.display(), %error, "cannot remove an obsolete snapshot");
     }
 }
@@ -337,12 +359,12 @@ mod tests {
     use super::*;
     use crate::sample;
 
-    /// Raft's threads ask for it, and adopting takes as long as the disk does.
+    /// Raft's threads read the current snapshot, so they must not wait for the disk.
     #[test]
     fn the_present_snapshot_is_had_while_the_next_is_adopted() {
         let directory = tempfile::tempdir().unwrap();
         let store = Arc::new(SnapshotStore::open(&directory.path().join("snapshots")).unwrap());
-        // Who reads this file waits until somebody writes to it.
+        // Opening a FIFO blocks until the other end is opened.
         let path = directory.path().join("slow");
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
         let meta =

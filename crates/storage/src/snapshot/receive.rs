@@ -1,5 +1,5 @@
-//! A snapshot on its way in: chunks in order into a temporary file, judged whole before anybody may
-//! install it.
+//! Receives a snapshot in chunks into a temporary file, and verifies it before it can be installed.
+//! After a crash, the next start deletes that file.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -10,8 +10,8 @@ use super::{SnapshotFile, TemporaryFile, format};
 use crate::fault::{Fault, FaultKind};
 use crate::{disk, disk_space};
 
-/// A file that is being received. Dropped before it is installed, it leaves nothing behind. Its
-/// calls block on the disk, and leave room there for the log and the state.
+/// A snapshot that is being received. Dropping it deletes the file. Its methods block on the disk,
+/// and never use the space that is reserved for the log and the state.
 #[derive(Debug)]
 pub struct Receiving {
     temporary: TemporaryFile,
@@ -20,15 +20,15 @@ pub struct Receiving {
 }
 
 impl Receiving {
-    /// Begins a file in the directory of snapshots ([`crate::Storage::snapshot_folder`]).
+    /// Creates a temporary file in [`crate::Storage::snapshot_folder`].
     pub fn create(directory: &Path) -> Result<Self, Fault> {
         disk::make_folder(directory)?;
         let (temporary, file) = TemporaryFile::create(directory, "receiving")?;
         Ok(Self { temporary, file, len: 0 })
     }
 
-    /// Refuses what will have so many bytes in all, if there is no room for it and for the state
-    /// that it becomes.
+    /// Fails unless the disk has room for the rest of a snapshot of this total size, and for the
+    /// state that is built from it.
     pub fn expect(&self, bytes: u64) -> Result<(), Fault> {
         self.ensure_space(bytes.saturating_sub(self.len).saturating_add(bytes))
     }
@@ -38,7 +38,7 @@ impl Receiving {
         disk_space::ensure_space(directory, bytes).map_err(|e| Fault::io(self.place(), &e))
     }
 
-    /// Bytes received so far: where the next chunk begins.
+    /// The number of bytes received, which is the offset of the next chunk.
     pub fn len(&self) -> u64 {
         self.len
     }
@@ -48,8 +48,8 @@ impl Receiving {
         self.len == 0
     }
 
-    /// Takes a chunk. One that was sent again takes the place of the first and of all after it; a
-    /// gap is refused.
+    /// Writes a chunk. A repeated chunk discards everything from its offset on, and a gap is an
+    /// error.
     pub fn write_chunk(&mut self, offset: u64, chunk: &[u8]) -> Result<(), Fault> {
         if offset > self.len {
             return Err(Fault::new(
@@ -58,19 +58,21 @@ impl Receiving {
                 format_args!("received a chunk at offset {offset}, expected offset {}", self.len),
             ));
         }
+
         self.ensure_space(chunk.len() as u64)?;
         self.file.write_all_at(chunk, offset).map_err(|e| Fault::io(self.place(), &e))?;
         self.len = offset + chunk.len() as u64;
         Ok(())
     }
 
-    /// Ends the file, syncs it and judges all of it. What comes back may be installed.
+    /// Syncs and verifies the whole file, which can then be installed.
     pub fn finish(self) -> Result<SnapshotFile, Fault> {
         self.expect(self.len)?;
         self.file
             .set_len(self.len)
             .and_then(|()| self.file.sync_all())
             .map_err(|e| Fault::io(self.place(), &e))?;
+
         let file = SnapshotFile::open(&self.temporary.0, |place, file| {
             Ok(format::read(place, file, &mut |_, _| Ok(()))?.summary)
         })?;

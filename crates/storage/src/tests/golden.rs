@@ -258,12 +258,12 @@ fn the_content_hash() {
 const SNAPSHOTS: [&str; 2] = ["snapshot-v1", "snapshot-v2"];
 
 fn snapshot(state: &State, mark: &Watermark, rows: &[keys::audit::Chained]) -> Vec<u8> {
-    let (mut writer, _) = format::Writer::state("golden", Vec::new(), state, mark).unwrap();
-    writer.audit(Revision(0), [0; 32]).unwrap();
+    let (mut writer, _) = format::Writer::write_state("golden", Vec::new(), state, mark).unwrap();
+    writer.begin_audit(Revision(0), [0; 32]).unwrap();
     for row in rows {
-        writer.row(row.row.revision, &row.value).unwrap();
+        writer.write_row(row.row.revision, &row.value).unwrap();
     }
-    writer.end(rows.len() as u64).unwrap()
+    writer.finish(rows.len() as u64).unwrap()
 }
 
 #[test]
