@@ -1,5 +1,5 @@
-//! The job file of an import: what is to be done and how much is done. It is written before the
-//! first batch and after each one, so that `--resume` can continue.
+//! The job file, which records an import's options and progress for `--resume`. It is written
+//! before the first batch and after each one.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,12 +16,12 @@ use crate::output::new_file::NewFile;
 /// An import in progress.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Job {
-    /// Its id.
+    /// The base from which the request IDs of the batches are derived.
     pub job: RequestId,
-    /// The cluster that the rows go to.
+    /// The cluster on which the job was started.
     #[serde(default)]
     pub cluster: Option<String>,
-    /// The flags that led there.
+    /// The connection flags that the command to resume the job must repeat.
     #[serde(default)]
     pub flags: Vec<String>,
     /// Whether the changes are proposed instead of made.
@@ -32,13 +32,11 @@ pub struct Job {
     pub due: Option<Tick>,
     /// The kind of rows in the file.
     pub kind: String,
-    /// The org that they are imported into.
     pub org: OrgCode,
-    /// The file.
     pub file: PathBuf,
-    /// SHA-256 of the file, in hex. Another content would make other batches.
+    /// The SHA-256 of the file, in hex. A changed file would split into different batches.
     pub sha256: String,
-    /// Columns with other headings, as `COLUMN=HEADER`.
+    /// Columns with other headers, as `COLUMN=HEADER`.
     pub maps: Vec<String>,
     /// The headers and columns that are not read.
     #[serde(default)]
@@ -46,7 +44,6 @@ pub struct Job {
     /// The values of blank cells, as `COLUMN=VALUE`.
     #[serde(default)]
     pub defaults: Vec<String>,
-    /// The options of a user import.
     #[serde(default)]
     pub users: UserOptions,
     /// The columns that a store import keeps as labels.
@@ -55,29 +52,26 @@ pub struct Job {
     /// Whether a store import reads a column of hours for each day.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub daily_hours: bool,
-    /// The separator of the columns, if it was given.
+    /// Absent unless the user specified it, as are `encoding` and `sheet`.
     pub delimiter: Option<char>,
-    /// The encoding of the text, if it was given.
     #[serde(default)]
     pub encoding: Option<String>,
-    /// The sheet of a workbook, if it was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
-    /// The options of an OpenAPI import.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub openapi: Option<openapi::Options>,
-    /// The reason, for the audit.
+    /// The reason, for the audit log.
     #[serde(default)]
     pub reason: Option<String>,
     /// The number of batches.
     pub batches: usize,
-    /// The number of batches that are applied, from the first.
+    /// The number of leading batches that are known to be committed. Later ones may be too.
     pub applied: usize,
     /// The number of batches in earlier plans of this job, whose request IDs are not used again.
     #[serde(default)]
     pub replaced: usize,
-    /// The attempt. It is raised when a batch was refused, so that the next try isn't the same
-    /// request.
+    /// Counts the rejections of the next batch. It is part of the request ID, because the cluster
+    /// would answer a repeated ID with the recorded rejection.
     #[serde(default)]
     pub attempt: u8,
 }
@@ -88,29 +82,25 @@ impl Job {
         super::is_stdin(&self.file)
     }
 
-    /// The command that goes on with the job.
+    /// The command line that resumes the job.
     pub fn resume(&self) -> String {
         let wrapper = match (self.due, self.proposing) {
             (Some(due), true) => Some(format!("schedule --when {} --propose", moment(due))),
             (Some(due), false) => Some(format!("schedule --when {}", moment(due))),
             (None, proposing) => proposing.then(|| "propose".to_owned()),
         };
-        let words = self.flags.iter().chain(&wrapper);
-        format!(
-            "bailiwick {}import {}{} --resume {}",
-            words.map(|word| format!("{word} ")).collect::<String>(),
-            self.kind,
-            if self.read_stdin() { " -" } else { "" },
-            self.job
-        )
+        let prefix: String =
+            self.flags.iter().chain(&wrapper).map(|word| format!("{word} ")).collect();
+        let stdin = if self.read_stdin() { " -" } else { "" };
+
+        format!("bailiwick {prefix}import {}{stdin} --resume {}", self.kind, self.job)
     }
 
-    /// The path of a job's file.
     pub fn path(directory: &Path, job: RequestId) -> PathBuf {
         directory.join(format!("{job}.json"))
     }
 
-    /// All jobs that were begun, the latest first. Files that aren't jobs are ignored.
+    /// Loads all jobs, newest first. Files that aren't jobs are ignored.
     pub fn all(directory: &Path) -> Vec<Self> {
         let files = fs::read_dir(directory).into_iter().flatten().flatten();
         let read = |entry: fs::DirEntry| {
@@ -121,7 +111,6 @@ impl Job {
         jobs
     }
 
-    /// Reads a job.
     pub fn load(directory: &Path, job: RequestId) -> Result<Self, CliError> {
         let path = Self::path(directory, job);
         let text = fs::read_to_string(&path).map_err(|error| {
@@ -135,20 +124,21 @@ impl Job {
             .map_err(|error| CliError::Local(format!("{}: {error}", path.display())))
     }
 
-    /// Writes the file, readable by its owner only. It is replaced as a whole or not at all.
+    /// Writes the file, readable by its owner only. It is replaced atomically where possible.
     pub fn save(&self, directory: &Path) -> Result<(), CliError> {
         let path = Self::path(directory, self.job);
         let failed =
             |error: std::io::Error| CliError::Local(format!("{}: {error}", path.display()));
+
         fs::create_dir_all(directory).map_err(failed)?;
         let text = serde_json::to_vec_pretty(self).map_err(|error| failed(error.into()))?;
+
         let mut file = NewFile::with_mode(&path, 0o600)?;
         file.write(&text)?;
         file.finish()
     }
 }
 
-/// The directory of job files.
 pub fn directory(api: &dyn Api) -> Result<PathBuf, CliError> {
     api.jobs_directory().ok_or_else(|| {
         CliError::Local(

@@ -37,21 +37,21 @@ use crate::output::new_file::NewFile;
 use crate::output::out::Out;
 use crate::write::{PreviewResult, Refusal, confirm};
 
-/// What the trial of an import, or of a change of the cluster's members, has shown.
+/// The findings of a dry run of an import, or of a change to the cluster's membership.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Tried {
     /// The SHA-256 of the file, in hex.
     pub sha256: String,
-    /// The digest of its preview; none if the file is too large to be previewed.
+    /// The digest of the preview; `None` if the file is too large to be previewed.
     pub digest: Option<String>,
-    /// Whether somebody may lose access by it.
+    /// Whether the change may remove somebody's access.
     pub takes_access: bool,
-    /// The text that must be typed to confirm it: a node ID or a cluster version.
+    /// The text that must be typed to confirm the change: a node ID or a cluster version.
     pub typed: Option<String>,
 }
 
-/// Imports a file, previews that, or resumes an import. Only notes on the file, the impact, the
-/// prompt and the progress are written to `out`.
+/// Starts, previews or resumes an import. Writes notes on the file, the impact, the prompt and the
+/// progress to `out`, and leaves it to the caller to render the result.
 pub(crate) async fn import(
     context: &Context<'_>,
     args: &Import,
@@ -60,11 +60,13 @@ pub(crate) async fn import(
 ) -> Result<(ImportResult, Tried), CliError> {
     let dry_run = dry_run || args.dry_run;
     let mut tried = Tried { takes_access: true, ..Tried::default() };
+
     let result = match args.resume {
         Some(_) if dry_run => {
-            let message = "--resume cannot be combined with a preview or dry run: preview the \
-                           whole file instead";
-            return Err(CliError::Usage(message.to_owned()));
+            return Err(usage(
+                "--resume cannot be combined with a preview or dry run: preview the whole file \
+                 instead",
+            ));
         }
         Some(id) => resume::resume(context, args, id, out).await?,
         None => {
@@ -73,6 +75,7 @@ pub(crate) async fn import(
             start(context, args, &mut source, dry_run, out).await?
         }
     };
+
     if let ImportResult::Previewed(previewed) = &result {
         let reply = &previewed.preview.0;
         tried.takes_access = reply.impact.takes_access();
@@ -92,7 +95,6 @@ struct Source<'a> {
 impl<'a> Source<'a> {
     /// Checks the flags and reads the file.
     fn open(context: &Context<'_>, args: &'a Import, dry_run: bool) -> Result<Self, CliError> {
-        let usage = |message: &str| CliError::Usage(message.to_owned());
         if context.common.request_id.is_some() {
             return Err(usage(
                 "--request-id cannot be used with `import`: use --resume to continue an \
@@ -103,47 +105,20 @@ impl<'a> Source<'a> {
             context.writable()?;
         }
         let path = args.file.as_deref().ok_or_else(|| usage("no file specified"))?;
-        if args.kind != ImportKind::OpenApi && args.openapi != OpenApiFlags::default() {
-            return Err(usage(
-                "--base-path, --read-prefix, --resource-prefix, --open-anonymous and --prune apply \
-                 only to `import openapi`",
-            ));
-        }
-        let layout = Layout {
-            openapi: (&args.openapi).into(),
-            users: (&args.users).into(),
-            daily_hours: args.daily_hours,
-            deferral: deferral(context),
-            labels: (&args.labels).into(),
-            syntax: if args.corrections.is_some() {
-                OptionSyntax::Form
-            } else {
-                OptionSyntax::Flags
-            },
-            ..Layout::from(&args.layout)
-        };
-        if args.kind == ImportKind::OpenApi
-            && (!layout.maps.is_empty() || layout.delimiter.is_some())
-        {
-            return Err(usage("--map and --delimiter do not apply to `import openapi`"));
-        }
-        if args.kind == ImportKind::OpenApi
-            && !(layout.ignored.is_empty() && layout.defaults.is_empty())
-        {
-            return Err(usage("--ignore and --default do not apply to `import openapi`"));
-        }
-        if args.kind == ImportKind::OpenApi && layout.sheet.is_some() {
-            return Err(usage("--sheet does not apply to `import openapi`"));
-        }
+
+        let layout = layout_from_flags(context, args);
+        check_format_flags(args, &layout)?;
         layout
             .check(args.kind.columns(), args.kind.name())
             .map_err(|error| csv_error(path, error))?;
+
         let bytes = read_source(args.kind, path)?;
         if args.errors.as_ref().is_some_and(|errors| is_same_file(errors, path)) {
             return Err(usage(
                 "--errors would overwrite the file being imported: specify a different file",
             ));
         }
+
         let sha256 = digest(&bytes);
         if args.sha256.as_ref().is_some_and(|expected| *expected != sha256) {
             return Err(file_error(
@@ -153,6 +128,46 @@ impl<'a> Source<'a> {
         }
         Ok(Self { path, bytes, sha256, layout })
     }
+}
+
+fn layout_from_flags(context: &Context<'_>, args: &Import) -> Layout {
+    Layout {
+        openapi: (&args.openapi).into(),
+        users: (&args.users).into(),
+        daily_hours: args.daily_hours,
+        deferral: deferral(context),
+        labels: (&args.labels).into(),
+        syntax: if args.corrections.is_some() { OptionSyntax::Form } else { OptionSyntax::Flags },
+        ..Layout::from(&args.layout)
+    }
+}
+
+/// Refuses the flags for OpenAPI documents on a table, and those for tables on a document.
+fn check_format_flags(args: &Import, layout: &Layout) -> Result<(), CliError> {
+    if args.kind != ImportKind::OpenApi {
+        if args.openapi != OpenApiFlags::default() {
+            return Err(usage(
+                "--base-path, --read-prefix, --resource-prefix, --open-anonymous and --prune apply \
+                 only to `import openapi`",
+            ));
+        }
+        return Ok(());
+    }
+
+    if !layout.maps.is_empty() || layout.delimiter.is_some() {
+        return Err(usage("--map and --delimiter do not apply to `import openapi`"));
+    }
+    if !layout.ignored.is_empty() || !layout.defaults.is_empty() {
+        return Err(usage("--ignore and --default do not apply to `import openapi`"));
+    }
+    if layout.sheet.is_some() {
+        return Err(usage("--sheet does not apply to `import openapi`"));
+    }
+    Ok(())
+}
+
+fn usage(message: &str) -> CliError {
+    CliError::Usage(message.to_owned())
 }
 
 fn deferral(context: &Context<'_>) -> Option<Deferral> {
@@ -169,6 +184,8 @@ fn read_source(kind: ImportKind, path: &Path) -> Result<Vec<u8>, CliError> {
     }
 }
 
+/// Validates, previews, confirms and submits a new import. No batch is sent and no job file is
+/// written before the last step, so an import that is interrupted earlier is simply started again.
 async fn start(
     context: &Context<'_>,
     args: &Import,
@@ -192,6 +209,7 @@ async fn start(
     if !errors.is_empty() {
         return Ok(ImportResult::Invalid(InvalidFile::new(errors, &file.notes)));
     }
+
     let batches = file.batches(&org).map_err(|error| csv_error(source.path, error))?;
     if batches.is_empty() && file.notes.rows == 0 && !dry_run {
         return Ok(ImportResult::Empty(EmptyFile::new(source.path)));
@@ -220,22 +238,34 @@ async fn start(
     if let Some((_, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref()) {
         return Ok(ImportResult::Refused(Refusal(body.clone())));
     }
-    match &preview {
-        Some(preview) if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) => {
-            let message = "the change or its impact differs from the dry run: repeat the dry run";
-            return Err(CliError::Local(message.to_owned()));
-        }
-        Some(preview) => confirm::review(context, &commands, preview, true, out).await?,
-        None => {
-            if confirm::is_interactive(context) {
-                confirm::note_warnings(&file.notes.warnings, out)?;
-            }
-            confirm::without_preview(context, &commands, out).await?;
-        }
-    }
+    confirm_import(context, args, &commands, preview.as_ref(), &file.notes, out).await?;
+
     let job = new_job(context, &file, org, source, &batches).await?;
     let impact = preview.map(|preview| ImpactReport::from(&preview.impact));
     send::submit_remaining(context, job, &batches, file, impact, out).await
+}
+
+/// Fails if the preview is not the one that `--expect` names, or if the user declines.
+async fn confirm_import(
+    context: &Context<'_>,
+    args: &Import,
+    commands: &[Command],
+    preview: Option<&PreviewReply>,
+    notes: &Notes,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    let Some(preview) = preview else {
+        if confirm::is_interactive(context) {
+            confirm::note_warnings(&notes.warnings, out)?;
+        }
+        return confirm::without_preview(context, commands, out).await;
+    };
+
+    if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) {
+        let message = "the change or its impact differs from the dry run: repeat the dry run";
+        return Err(CliError::Local(message.to_owned()));
+    }
+    confirm::review(context, commands, preview, true, out).await
 }
 
 /// Returns `None` if the import is too large for one preview.
@@ -280,6 +310,7 @@ async fn new_job(
 ) -> Result<Job, CliError> {
     let layout = &source.layout;
     let absolute = fs::canonicalize(source.path).ok().filter(|_| !is_stdin(source.path));
+
     Ok(Job {
         job: context.new_id().await?,
         cluster: Some(context.api.call(WhoAmIRequest::new()).await?.cluster),

@@ -98,15 +98,13 @@ impl std::fmt::Display for LocatedError {
 
 impl InvalidFile {
     pub(super) fn new(errors: Vec<LocatedError>, notes: &Notes) -> Self {
-        let (count, unused_columns) = (errors.len(), notes.describe_unused_columns());
-        let assumed = notes.describe_header();
         Self {
             code: "import_faulty",
             message: NOTHING_APPLIED,
-            count,
+            count: errors.len(),
             errors,
-            assumed,
-            unused_columns,
+            assumed: notes.describe_header(),
+            unused_columns: notes.describe_unused_columns(),
         }
     }
 }
@@ -123,6 +121,7 @@ impl Render for InvalidFile {
             ));
         }
         text.note(format!("{}: {NOTHING_APPLIED}", counted(self.count as u64, "validation error")));
+
         for line in &self.assumed {
             text.note(line.clone());
         }
@@ -207,7 +206,7 @@ pub(crate) struct Completed {
     pub job: RequestId,
     pub batches: usize,
     pub applied: usize,
-    /// Of the last batch; absent if a resumed job had none left.
+    /// The revision of the last batch; absent if a resumed job had none left.
     pub revision: Option<Revision>,
     pub receipt: Option<Receipt>,
     pub changed: bool,
@@ -267,6 +266,7 @@ impl Render for Stopped {
             SubmitOutcome::Failed(error) => text.note(format!("batch {batch}: not sent: {error}")),
             SubmitOutcome::Committed { .. } => {}
         }
+
         let applied = match self.applied {
             0 => "no batches were applied".to_owned(),
             1 => format!("batch 1 of {batches} was applied"),

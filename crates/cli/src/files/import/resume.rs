@@ -2,7 +2,7 @@
 //! planned again instead, because its batches depend on what is already applied.
 
 use bailiwick_admin::import::limits::Limits;
-use bailiwick_admin::import::{self, ImportKind, Layout, OptionSyntax};
+use bailiwick_admin::import::{self, ImportError, ImportKind, Layout, OptionSyntax, ParsedFile};
 use bailiwick_admin::parse::{ParseError, parse_default, parse_encoding, parse_map};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::limits::REQUEST_KEPT_MS;
@@ -26,6 +26,7 @@ pub(super) async fn resume(
     context.writable()?;
     let mut job = Job::load(&jobs_directory(context.api)?, id)?;
     check_resumable(context, &job, args.kind.name()).await?;
+
     if args.file.is_none() && job.read_stdin() {
         return Err(CliError::Usage(format!(
             "job {id} read standard input: pipe the same file into `{}`",
@@ -40,8 +41,9 @@ pub(super) async fn resume(
             format!("the file has changed since job {id} started: {}", restart_advice(&job)),
         ));
     }
-    let layout = layout(&job).map_err(|error| CliError::Local(error.to_string()))?;
-    let mut layout = Layout { deferral: deferral(context), ..layout };
+
+    let mut layout = layout_from_job(&job).map_err(|error| CliError::Local(error.to_string()))?;
+    layout.deferral = deferral(context);
     if layout.openapi.prune {
         return Err(CliError::Usage(format!(
             "cannot resume job {id}, because --prune could now remove other endpoints: import the \
@@ -49,33 +51,29 @@ pub(super) async fn resume(
         )));
     }
 
-    let in_file = |error| csv_error(path, error);
     let is_replanned =
         args.kind == ImportKind::Users && job.applied < job.batches && layout.deferral.is_none();
     let file = if is_replanned {
-        let read = import::read_and_validate(context, &job.org, args.kind, &bytes, &mut layout);
-        let (mut file, validation) = read.await.map_err(in_file)?;
-        file.errors = validation.errors;
-        file
+        replan_users(context, &job, &bytes, &mut layout).await
     } else {
-        import::read(context, &job.org, args.kind, &bytes, &layout).await.map_err(in_file)?
+        import::read(context, &job.org, args.kind, &bytes, &layout).await
     };
-    let mut batches = file.batches(&job.org).map_err(in_file)?;
-
+    let file = file.map_err(|error| csv_error(path, error))?;
+    let mut batches = file.batches(&job.org).map_err(|error| csv_error(path, error))?;
     if let Some(error) = file.errors.first() {
         return Err(file_error(
             path,
             format!("line {error}; cannot resume job {id}: {}", restart_advice(&job)),
         ));
     }
+
     if is_replanned {
-        job = Job {
-            replaced: job.replaced + job.batches,
-            batches: batches.len(),
-            applied: 0,
-            attempt: 0,
-            ..job
-        };
+        // The new plan skips all request IDs of the old one. The cluster would answer a used ID
+        // with its earlier outcome, and not apply the new batch.
+        job.replaced += job.batches;
+        job.batches = batches.len();
+        job.applied = 0;
+        job.attempt = 0;
     } else if job.applied == job.batches {
         batches.clear();
     } else if batches.len() != job.batches {
@@ -85,7 +83,22 @@ pub(super) async fn resume(
             restart_advice(&job)
         )));
     }
+
     send::submit_remaining(context, job, &batches, file, None, out).await
+}
+
+/// Compares a list of users with the current state, which includes every committed batch, whether
+/// or not the job file records it.
+async fn replan_users(
+    context: &Context<'_>,
+    job: &Job,
+    bytes: &[u8],
+    layout: &mut Layout,
+) -> Result<ParsedFile, ImportError> {
+    let (mut file, validation) =
+        import::read_and_validate(context, &job.org, ImportKind::Users, bytes, layout).await?;
+    file.errors = validation.errors;
+    Ok(file)
 }
 
 /// Checks that the job was started in the same way, and that its outcomes are still recorded.
@@ -94,6 +107,7 @@ async fn check_resumable(context: &Context<'_>, job: &Job, kind: &str) -> Result
     if job.kind != kind {
         return Err(CliError::Usage(format!("job {id} imports {}, not {kind}", job.kind)));
     }
+
     let who = context.api.call(WhoAmIRequest::new()).await?;
     if let Some(cluster) = job.cluster.as_ref().filter(|cluster| **cluster != who.cluster) {
         return Err(CliError::Usage(format!(
@@ -101,6 +115,7 @@ async fn check_resumable(context: &Context<'_>, job: &Job, kind: &str) -> Result
              or `--nodes`"
         )));
     }
+
     if job.proposing != context.proposing.is_some()
         || job.due != context.scheduling.map(|due| due.at)
     {
@@ -109,6 +124,7 @@ async fn check_resumable(context: &Context<'_>, job: &Job, kind: &str) -> Result
             "job {id} was started by a different command: resume it with `{command}`"
         )));
     }
+
     if who.now.is_some_and(|now| now.0.saturating_sub(id.made_at().0) >= REQUEST_KEPT_MS) {
         return Err(CliError::Local(format!(
             "job {id} has expired, because it started more than a day ago: start a new import of \
@@ -125,7 +141,7 @@ fn restart_advice(job: &Job) -> String {
     format!("import it again without --resume{flag} (unchanged rows have no effect)")
 }
 
-fn layout(job: &Job) -> Result<Layout, ParseError> {
+fn layout_from_job(job: &Job) -> Result<Layout, ParseError> {
     Ok(Layout {
         maps: job.maps.iter().map(|text| parse_map(text)).collect::<Result<_, _>>()?,
         ignored: job.ignored.clone(),

@@ -1,6 +1,8 @@
 //! Submits an import's batches in order, and records each in the job file once it is applied.
+//!
+//! Each batch is atomic, but the import is not: if it stops, the earlier batches stay committed.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use bailiwick_admin::backend::SubmitOutcome;
@@ -41,24 +43,10 @@ pub(super) async fn submit_remaining(
     impact: Option<ImpactReport>,
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
-    // Only `--resume` needs the job file, so the import runs without one too.
-    let saved = jobs_directory(context.api).and_then(|path| job.save(&path).map(|()| path));
-    let directory = match saved {
-        Ok(path) => Some(path),
-        Err(error) => {
-            out.note(&format!("this import cannot be resumed if it is interrupted: {error}"))?;
-            None
-        }
-    };
+    let directory = write_job_file(context, &job, out)?;
+    out.note(&describe_job(&job, file.notes.rows))?;
+
     let total = job.batches;
-    out.note(&format!(
-        "job {}: {} {} into organisation `{}` in {total} {}",
-        job.job,
-        if job.applied == 0 { "importing" } else { "resuming the import of" },
-        counted(file.notes.rows, "row"),
-        job.org,
-        if total == 1 { "batch" } else { "batches" }
-    ))?;
     let started = Instant::now();
     let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
     let progress = Progress::new(rows_done as u64, file.rows.len() as u64, "rows", out);
@@ -67,17 +55,20 @@ pub(super) async fn submit_remaining(
 
     let mut any_changed = false;
     let mut all_warnings = file.notes.warnings.clone();
-    let mut last = None;
+    let mut last_commit = None;
     for (number, batch) in (1..).zip(batches).skip(job.applied) {
         let id = request_id::for_import_batch(job.job, job.replaced + number, job.attempt);
         let context = if number <= suspensions { &unproposed } else { context };
         let outcome =
             write::submit(context, &batch.command, id, Some(job.job), job.reason.clone()).await?;
+
         let SubmitOutcome::Committed { receipt, revision, changed, warnings } = outcome else {
             progress.end();
+            // Only a rejection changes the request ID. After an unknown outcome the batch may be
+            // committed, and the same ID prevents it from being applied twice.
             if let SubmitOutcome::Rejected(_) = outcome {
                 job.attempt = job.attempt.wrapping_add(1);
-                save(&job, directory.as_deref(), out)?;
+                update_job_file(&job, directory.as_deref(), out)?;
             }
             return Ok(ImportResult::Stopped(Stopped {
                 outcome,
@@ -91,25 +82,26 @@ pub(super) async fn submit_remaining(
 
         any_changed |= changed;
         all_warnings.extend(warnings);
-        (job.applied, job.attempt) = (number, 0);
-        save(&job, directory.as_deref(), out)?;
+
+        // If the process dies here, the batch is committed but not recorded. `--resume` sends it
+        // again under the same request ID, and gets the earlier outcome. If the batches depend on
+        // the state, it instead replans them (users), or refuses once their number has changed.
+        job.applied = number;
+        job.attempt = 0;
+        update_job_file(&job, directory.as_deref(), out)?;
 
         let rows = batch.rows.len() as u64;
-        let content = match rows {
-            _ if number <= suspensions => "suspensions".to_owned(),
-            0 => "related changes".to_owned(),
-            _ => counted(rows, "row"),
-        };
+        let content = describe_batch(rows, number <= suspensions);
         let line = format!("batch {number} of {total}: {content}, revision {revision}");
         progress.batch(&line, rows, out)?;
         if let Some(on_batch) = out.on_batch {
             on_batch(number);
         }
-        last = Some((receipt, revision));
+        last_commit = Some((receipt, revision));
     }
     progress.end();
 
-    let (receipt, mut revision) = last.unzip();
+    let (receipt, mut revision) = last_commit.unzip();
     if total == 0 {
         revision = Some(context.newest().await);
     }
@@ -127,11 +119,47 @@ pub(super) async fn submit_remaining(
     })))
 }
 
-/// Updates the job file, if there is one. A failure isn't fatal: `--resume` sends an unrecorded
-/// batch again under the same ID, so it is still applied once.
-fn save(job: &Job, directory: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
+/// Writes the job file before any batch is sent, and returns its directory. Only `--resume` needs
+/// the file, so a failure is a note, and returns `None`.
+fn write_job_file(
+    context: &Context<'_>,
+    job: &Job,
+    out: &mut Out<'_>,
+) -> Result<Option<PathBuf>, CliError> {
+    match jobs_directory(context.api).and_then(|path| job.save(&path).map(|()| path)) {
+        Ok(path) => Ok(Some(path)),
+        Err(error) => {
+            out.note(&format!("this import cannot be resumed if it is interrupted: {error}"))?;
+            Ok(None)
+        }
+    }
+}
+
+/// Updates the job file, if there is one. A failure isn't fatal, because `--resume` copes with
+/// batches that are committed but not recorded.
+fn update_job_file(job: &Job, directory: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
     match directory.map(|directory| job.save(directory)) {
         Some(Err(error)) => out.note(&format!("could not update the job file: {error}")),
         Some(Ok(())) | None => Ok(()),
+    }
+}
+
+fn describe_job(job: &Job, rows: u64) -> String {
+    format!(
+        "job {}: {} {} into organisation `{}` in {} {}",
+        job.job,
+        if job.applied == 0 { "importing" } else { "resuming the import of" },
+        counted(rows, "row"),
+        job.org,
+        job.batches,
+        if job.batches == 1 { "batch" } else { "batches" }
+    )
+}
+
+fn describe_batch(rows: u64, has_suspensions: bool) -> String {
+    match rows {
+        _ if has_suspensions => "suspensions".to_owned(),
+        0 => "related changes".to_owned(),
+        _ => counted(rows, "row"),
     }
 }
