@@ -25,15 +25,17 @@ pub(super) fn is_password(header: &str) -> bool {
 /// The known name of which `text` is most likely a misspelling.
 pub(super) fn closest<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let text = letters(text);
-    let typos_max = match text.chars().count() {
+    let length = text.chars().count();
+    let typos_max = match length {
         4..=6 => 1,
         7..=NAME_CHARS_MAX => 2,
         _ => return None,
     };
+
     let distances = known.into_iter().filter_map(|name| {
         let other = letters(name);
         // The distance is at least the difference in length, which is much cheaper to compute.
-        let is_near = other.chars().count().abs_diff(text.chars().count()) <= typos_max;
+        let is_near = other.chars().count().abs_diff(length) <= typos_max;
         is_near.then(|| (strsim::osa_distance(&text, &other), name))
     });
     distances.filter(|(typos, _)| *typos <= typos_max).min().map(|(_, name)| name)

@@ -76,26 +76,26 @@ pub(crate) struct Header {
 
 impl Header {
     pub fn new(line: u64, names: Vec<String>, columns: &[Column], layout: &Layout) -> Self {
-        let provider = is_user_file(columns)
-            .then(|| layout.users.provider.or_else(|| Provider::detect(&names)))
-            .flatten()
-            .filter(|provider| *provider != Provider::None);
+        let provider = find_provider(&names, columns, layout);
         let mut header = Self { line, names, provider, ..Self::default() };
         let ignored = header.ignored_indexes(columns, layout);
+
         let found: Vec<Vec<usize>> =
             columns.iter().map(|column| header.find(column, layout, &ignored)).collect();
-        let has = |name: &str| {
+        let is_found = |name: &str| {
             columns.iter().zip(&found).any(|(column, at)| column.name == name && !at.is_empty())
         };
         for (column, found) in columns.iter().zip(&found) {
             let is_optional = !column.required
-                || column.alternative.is_some_and(has)
+                || column.alternative.is_some_and(is_found)
                 || layout.default_of(column.name).is_some();
             header.add(column.name, found, is_optional, layout);
         }
+
+        // A provider's sign-in name is the fallback for a blank email address.
         if layout.mapping("email").is_none()
             && let Some(email) = header.index_of("email")
-            && let [index] = header.find_theirs(SIGN_IN_NAME, &ignored).as_slice()
+            && let [index] = header.find_by_provider(SIGN_IN_NAME, &ignored).as_slice()
             && *index != email
         {
             header.indexes.push((SIGN_IN_NAME, *index));
@@ -105,6 +105,15 @@ impl Header {
 
     pub fn index_of(&self, column: &str) -> Option<usize> {
         self.indexes.iter().find(|(name, _)| *name == column).map(|(_, index)| *index)
+    }
+
+    /// Bailiwick's name for the column at an index, if that column is read.
+    pub fn column_at(&self, index: usize) -> Option<&'static str> {
+        self.indexes.iter().find(|(_, read)| *read == index).map(|(name, _)| *name)
+    }
+
+    pub fn reads(&self, index: usize) -> bool {
+        self.column_at(index).is_some()
     }
 
     /// The file's name for one of Bailiwick's columns.
@@ -149,75 +158,82 @@ impl Header {
             return Vec::new();
         }
 
-        let is_about_end = |name: &&String| {
-            let letters = letters(name);
-            let is_status = layout.users.is_staff_list() && STATUS_HEADERS.contains(&&*letters);
-            is_status
-                || (END_WORDS.iter().any(|word| letters.contains(word))
-                    && !letters.contains("reason"))
-        };
-        let warn = |name: &String| {
-            let is_date = ["date", "end"].iter().any(|word| letters(name).contains(word));
-            let column = if is_date { END_DATE } else { ACTIVE };
-            format!(
-                "`{}` is not read, so it ends nobody's access: add {} to read it, or {}",
-                abbreviate(name),
-                layout.syntax.option("map", &format!("{column}={name}")),
-                layout.syntax.option("ignore", name)
-            )
-        };
-        self.unused().filter(|name| !layout.ignores(name)).filter(is_about_end).map(warn).collect()
+        self.unused()
+            .filter(|name| !layout.ignores(name) && is_leaver_header(name, layout))
+            .map(|name| unread_end_warning(name, layout.syntax))
+            .collect()
     }
 
     /// The named columns that are not read.
     pub fn unused(&self) -> impl Iterator<Item = &String> {
-        let is_read = |index: usize| self.indexes.iter().any(|(_, read)| *read == index);
-        let names = self.names.iter().enumerate();
-        names
-            .filter(move |(index, name)| !name.is_empty() && !is_read(*index))
+        self.names
+            .iter()
+            .enumerate()
+            .filter(move |(index, name)| !name.is_empty() && !self.reads(*index))
             .map(|(_, name)| name)
     }
 
     /// Advice about unused columns that were probably meant to be read.
     pub fn hints(&self, columns: &[Column], layout: &Layout) -> Vec<String> {
-        let missing: Vec<&str> = columns
+        let staff_headers = self.unread_staff_headers(columns, layout);
+        let mut hints = Vec::new();
+        hints.extend(self.staff_list_hint(&staff_headers, layout));
+        hints.extend(self.daily_hours_hint(columns, layout));
+
+        let mappable = self.mappable_columns(columns, layout);
+        for name in self.unused() {
+            if staff_headers.contains(&name) || layout.ignores(name) {
+                continue;
+            }
+            if is_user_file(columns) && SET_COLUMNS.contains(&name.as_str()) {
+                hints.extend(self.permission_sets_hint(name));
+            } else {
+                hints.extend(self.mapping_hint(name, &mappable, layout.syntax));
+            }
+        }
+        hints
+    }
+
+    /// The absent columns to which a hint may suggest mapping a header.
+    fn mappable_columns(&self, columns: &[Column], layout: &Layout) -> Vec<&'static str> {
+        columns
             .iter()
             .map(|column| column.name)
             .filter(|name| self.index_of(name).is_none() && !layout.ignores(name))
             .filter(|name| self.provider.is_none() || !FOREIGN.contains(name))
             .filter(|name| !DAILY_HOURS.contains(name))
             .filter(|name| *name != ACCESS_GROUP || !lists_inherited_groups(&self.names))
-            .collect();
-        let hint = |name: &String| {
-            if is_user_file(columns) && SET_COLUMNS.contains(&name.as_str()) {
-                return (name == SET_COLUMNS[0] && !layout.ignores(name)).then(|| {
-                    format!(
-                        "line {}: an import neither assigns nor removes the permission sets in \
-                         `{name}`: use `user sets` or a policy file",
-                        self.line
-                    )
-                });
-            }
-            let is_object_id = OBJECT_ID.iter().any(|id| providers::is_named(name, id));
-            let column = if self.provider.is_some() && is_object_id {
-                EXTERNAL_ID
-            } else if STATUS_HEADERS.contains(&letters(name).as_str()) {
-                ACTIVE
-            } else if HOURS_HEADERS.contains(&letters(name).as_str()) {
-                WEEKLY_HOURS
-            } else {
-                closest(name, missing.iter().copied())?
-            };
-            let map = layout.syntax.option("map", &format!("{column}={name}"));
-            (missing.contains(&column) && !layout.ignores(name)).then(|| {
-                format!("line {}: to read `{}` as {column}, add {map}", self.line, abbreviate(name))
-            })
+            .collect()
+    }
+
+    fn mapping_hint(&self, name: &str, mappable: &[&str], syntax: OptionSyntax) -> Option<String> {
+        let is_object_id = OBJECT_ID.iter().any(|id| providers::is_named(name, id));
+        let column = if self.provider.is_some() && is_object_id {
+            EXTERNAL_ID
+        } else if STATUS_HEADERS.contains(&letters(name).as_str()) {
+            ACTIVE
+        } else if HOURS_HEADERS.contains(&letters(name).as_str()) {
+            WEEKLY_HOURS
+        } else {
+            closest(name, mappable.iter().copied())?
         };
-        let staff_headers = self.unread_staff_headers(columns, layout);
-        let others = self.unused().filter(|name| !staff_headers.contains(name)).filter_map(hint);
-        let switches =
-            [self.staff_list_hint(&staff_headers, layout), self.daily_hours_hint(columns, layout)];
-        switches.into_iter().flatten().chain(others).collect()
+        if !mappable.contains(&column) {
+            return None;
+        }
+
+        let map = syntax.option("map", &format!("{column}={name}"));
+        Some(format!("line {}: to read `{}` as {column}, add {map}", self.line, abbreviate(name)))
+    }
+
+    /// Only the first of an export's columns of permission sets gets a hint.
+    fn permission_sets_hint(&self, name: &str) -> Option<String> {
+        (name == SET_COLUMNS[0]).then(|| {
+            format!(
+                "line {}: an import neither assigns nor removes the permission sets in `{name}`: \
+                 use `user sets` or a policy file",
+                self.line
+            )
+        })
     }
 
     fn daily_hours_hint(&self, columns: &[Column], layout: &Layout) -> Option<String> {
@@ -267,19 +283,21 @@ impl Header {
     /// The indexes that hold a column: by the caller's mapping, else by the provider's headers,
     /// else by its own name.
     fn find(&self, column: &Column, layout: &Layout, ignored: &[usize]) -> Vec<usize> {
-        if let Some(theirs) = layout.mapping(column.name) {
-            return find_column(&self.names, theirs);
+        if let Some(mapped) = layout.mapping(column.name) {
+            return find_column(&self.names, mapped);
         }
         if layout.ignores(column.name) {
             return Vec::new();
         }
-        let theirs = self.find_theirs(column.name, ignored);
+
+        let by_provider = self.find_by_provider(column.name, ignored);
         let is_foreign = self.provider.is_some() && FOREIGN.contains(&column.name);
         let is_external_id = column.name == "id"
             && layout.mapping(EXTERNAL_ID).is_some_and(|header| letters(header) == "id");
-        if !theirs.is_empty() || is_foreign || is_external_id {
-            return theirs;
+        if !by_provider.is_empty() || is_foreign || is_external_id {
+            return by_provider;
         }
+
         if DAILY_HOURS.contains(&column.name) && (layout.daily_hours || layout.survey.is_some()) {
             let found = positions(&self.names, |name| is_day_header(column.name, name));
             return first_readable([found].into_iter(), ignored);
@@ -289,6 +307,7 @@ impl Header {
         let usual = if is_staff_list { staff_list_headers(column.name) } else { &[] };
         // A sync must not miss the leavers. Other imports have always ignored this header.
         let status = (column.name == ACTIVE && layout.users.sync.is_some()).then_some("Status");
+
         let names = [column.name].into_iter().chain(column.alias).filter(|_| !column.needs_mapping);
         let names = names.chain(status).chain(usual.iter().copied());
         let guess =
@@ -296,12 +315,13 @@ impl Header {
         first_readable(names.map(|name| find_column(&self.names, name)).chain(guess), ignored)
     }
 
-    fn find_theirs(&self, column: &str, ignored: &[usize]) -> Vec<usize> {
+    fn find_by_provider(&self, column: &str, ignored: &[usize]) -> Vec<usize> {
         let headers = self.provider.map(|provider| provider.headers(column)).unwrap_or_default();
         let find = |wanted: &&str| positions(&self.names, |name| providers::is_named(name, wanted));
         first_readable(headers.iter().map(find), ignored)
     }
 
+    /// Records the index of a column, or an error if the column is missing or repeated.
     fn add(&mut self, column: &'static str, found: &[usize], is_optional: bool, layout: &Layout) {
         let syntax = layout.syntax;
         let message = match (found, layout.mapping(column)) {
@@ -316,11 +336,11 @@ impl Header {
                 syntax.option("map", &format!("{column}=HEADER")),
                 self.describe(column, syntax)
             ),
-            ([], Some(theirs)) => {
+            ([], Some(mapped)) => {
                 format!(
                     "column `{}` not found; {}",
-                    abbreviate(theirs),
-                    self.describe(theirs, syntax)
+                    abbreviate(mapped),
+                    self.describe(mapped, syntax)
                 )
             }
             ([first, ..], _) => format!(
@@ -341,6 +361,7 @@ impl Header {
         if self.names.iter().any(|name| is_data(name)) {
             return "the file seems to have no header: add a first row with column names".into();
         }
+
         let names: Vec<String> =
             self.names.iter().take(20).map(|name| format!("`{}`", abbreviate(name))).collect();
         let text = format!("the header contains {}", names.join(", "));
@@ -354,6 +375,34 @@ impl Header {
             names => text + &did_you_mean(wanted, names.iter().map(String::as_str)),
         }
     }
+}
+
+/// The provider of a list of users: the specified one, or else the one whose headers it has.
+fn find_provider(names: &[String], columns: &[Column], layout: &Layout) -> Option<Provider> {
+    if !is_user_file(columns) {
+        return None;
+    }
+    let provider = layout.users.provider.or_else(|| Provider::detect(names));
+    provider.filter(|provider| *provider != Provider::None)
+}
+
+/// Whether a column seems to say who has left, or when.
+fn is_leaver_header(name: &str, layout: &Layout) -> bool {
+    let letters = letters(name);
+    let is_status = layout.users.is_staff_list() && STATUS_HEADERS.contains(&letters.as_str());
+    let is_end = END_WORDS.iter().any(|word| letters.contains(word)) && !letters.contains("reason");
+    is_status || is_end
+}
+
+fn unread_end_warning(name: &str, syntax: OptionSyntax) -> String {
+    let is_date = ["date", "end"].iter().any(|word| letters(name).contains(word));
+    let column = if is_date { END_DATE } else { ACTIVE };
+    format!(
+        "`{}` is not read, so it ends nobody's access: add {} to read it, or {}",
+        abbreviate(name),
+        syntax.option("map", &format!("{column}={name}")),
+        syntax.option("ignore", name)
+    )
 }
 
 fn staff_list_headers(column: &str) -> &'static [&'static str] {

@@ -71,7 +71,7 @@ pub struct UserOptions {
     /// The time zone of dates that name none. By default it is `local` for a sync, and else UTC.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<Zone>,
-    /// Makes the file the truth about the people in it.
+    /// Makes the file authoritative for the people in it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sync: Option<SyncOptions>,
 }
@@ -199,7 +199,7 @@ fn invalid(option: &'static str, message: String) -> Result<(), ImportError> {
     Err(ImportError::InvalidOption { option, message })
 }
 
-/// Everything else calls a user's `accessibleEntities` places, so a default may too.
+/// The column of a default. It accepts `places`, the usual name for `accessibleEntities`.
 fn default_column(default: &ColumnDefault) -> &str {
     if matches!(letters(&default.column).as_str(), "place" | "places") {
         PLACES
@@ -217,21 +217,21 @@ fn check_columns<'a>(
     repeated: &str,
 ) -> Result<(), ImportError> {
     let known: Vec<&str> = columns.iter().map(|column| column.name).collect();
+
     let mut seen = Vec::new();
     for (column, text) in values {
-        let message = match known.iter().find(|name| have_same_letters(name, column)) {
-            None => format!(
+        let Some(name) = known.iter().find(|name| have_same_letters(name, column)) else {
+            let message = format!(
                 "{column}={text}: unknown column; the columns for {noun} are {}{}",
                 known.join(", "),
                 did_you_mean(column, known.iter().copied())
-            ),
-            Some(name) if seen.contains(name) => format!("{column}=…: the column {repeated}"),
-            Some(name) => {
-                seen.push(*name);
-                continue;
-            }
+            );
+            return invalid(option, message);
         };
-        return Err(ImportError::InvalidOption { option, message });
+        if seen.contains(name) {
+            return invalid(option, format!("{column}=…: the column {repeated}"));
+        }
+        seen.push(*name);
     }
     Ok(())
 }

@@ -27,6 +27,15 @@ struct Signature {
     none: &'static [&'static str],
 }
 
+impl Signature {
+    fn matches(&self, header: &[String]) -> bool {
+        let has = |wanted: &&str| header.iter().any(|name| is_named(name, wanted));
+        self.all.iter().all(has)
+            && (self.any.is_empty() || self.any.iter().any(has))
+            && !self.none.iter().any(has)
+    }
+}
+
 const SIGNATURES: &[Signature] = &[
     // The user download.
     Signature {
@@ -141,13 +150,8 @@ impl Provider {
     }
 
     pub(crate) fn detect(header: &[String]) -> Option<Self> {
-        let has = |name: &&str| header.iter().any(|it| is_named(it, name));
-        let matches = |it: &&Signature| {
-            it.all.iter().all(has)
-                && (it.any.is_empty() || it.any.iter().any(has))
-                && !it.none.iter().any(has)
-        };
-        SIGNATURES.iter().find(matches).map(|signature| signature.provider)
+        let signature = SIGNATURES.iter().find(|signature| signature.matches(header))?;
+        Some(signature.provider)
     }
 
     /// The provider's headers for one of Bailiwick's columns.
