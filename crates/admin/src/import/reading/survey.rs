@@ -2,7 +2,7 @@
 
 use bailiwick_policy::labels::LABEL_PREFIX;
 
-use super::table::{self, Table};
+use super::table::{self, Record, Table};
 use crate::import::error::RowError;
 use crate::import::recognising::header::Header;
 use crate::import::recognising::kind::ImportKind;
@@ -37,59 +37,35 @@ impl Survey {
         layout: &Layout,
         corrections: &[(String, ColumnUse)],
     ) -> Result<Self, Vec<RowError>> {
-        let table =
-            table::read(bytes, kind.columns(), &Layout { survey: Some(kind), ..layout.clone() })?;
-        let header = |layout| {
-            Header::new(table.header.line, table.header.names.clone(), kind.columns(), layout)
-        };
+        let guessing = Layout { survey: Some(kind), ..layout.clone() };
+        let table = table::read(bytes, kind.columns(), &guessing)?;
+
         let mut columns = uses(kind, &table.header);
-        for (corrected, wanted) in corrections {
-            for (name, column_use) in &mut columns {
-                if name == corrected {
-                    *column_use = *wanted;
-                } else if column_use == wanted && matches!(wanted, ColumnUse::Field(_)) {
-                    *column_use = ColumnUse::Skip;
-                }
-            }
+        for (header, column_use) in corrections {
+            correct(&mut columns, header, *column_use);
         }
 
-        let mut explicit = layout.clone();
-        for ((name, wanted), (_, usual)) in columns.iter().zip(uses(kind, &header(layout))) {
-            match *wanted {
-                ColumnUse::Skip if name.is_empty() => continue,
-                ColumnUse::Skip => {}
-                _ if *wanted == usual => continue,
-                ColumnUse::Field(field) => explicit
-                    .maps
-                    .push(ColumnMapping { ours: field.to_owned(), theirs: name.clone() }),
-                ColumnUse::Label => explicit.labels.named.push(name.clone()),
-            }
-            explicit.ignored.push(name.clone());
-        }
-        let result = header(&explicit);
-        let is_missing = |field: &&str| {
-            result.index_of(field).is_none() && result.errors.iter().any(|it| it.column == *field)
-        };
-        let is_unused =
-            |field: &&'static str| columns.iter().all(|(_, it)| *it != ColumnUse::Field(field));
-        let missing =
-            kind.columns().iter().map(|it| it.name).filter(is_missing).filter(is_unused).collect();
-        Ok(Self { columns, layout: explicit, missing, table })
+        let layout = explicit_layout(kind, &table, &columns, layout);
+        let missing = missing_fields(kind, &reread_header(kind, &table, &layout), &columns);
+        Ok(Self { columns, layout, missing, table })
     }
 
     /// The line and the cells of each row. Passwords are hidden.
     pub fn rows(&self) -> impl Iterator<Item = (u64, Vec<&str>)> {
-        self.table.records.iter().map(|record| {
-            let cell =
-                |(index, (header, _)): (usize, &(String, ColumnUse))| match record.cells.get(index)
-                {
-                    Some(_) if is_password(header) || self.table.may_expose_password(record) => {
-                        "(hidden)"
-                    }
-                    text => text.unwrap_or_default(),
-                };
-            (record.line, self.columns.iter().enumerate().map(cell).collect())
-        })
+        self.table.records.iter().map(|record| (record.line, self.displayed_cells(record)))
+    }
+
+    fn displayed_cells<'a>(&self, record: &'a Record) -> Vec<&'a str> {
+        let hides_all = self.table.may_expose_password(record);
+
+        let mut cells = Vec::new();
+        for (index, (header, _)) in self.columns.iter().enumerate() {
+            cells.push(match record.cells.get(index) {
+                Some(_) if hides_all || is_password(header) => "(hidden)",
+                text => text.unwrap_or_default(),
+            });
+        }
+        cells
     }
 
     /// The index of the column that an error is about.
@@ -102,17 +78,75 @@ impl Survey {
     }
 }
 
+/// Changes the use of a column. Any other column that provided the same field is then skipped.
+fn correct(columns: &mut [(String, ColumnUse)], header: &str, wanted: ColumnUse) {
+    for (name, column_use) in columns {
+        if name.as_str() == header {
+            *column_use = wanted;
+        } else if *column_use == wanted && matches!(wanted, ColumnUse::Field(_)) {
+            *column_use = ColumnUse::Skip;
+        }
+    }
+}
+
+/// Adds the options with which an import, which does not guess, uses the columns in this way.
+fn explicit_layout(
+    kind: ImportKind,
+    table: &Table,
+    columns: &[(String, ColumnUse)],
+    layout: &Layout,
+) -> Layout {
+    let usual_uses = uses(kind, &reread_header(kind, table, layout));
+
+    let mut explicit = layout.clone();
+    for ((name, wanted), (_, usual)) in columns.iter().zip(usual_uses) {
+        match *wanted {
+            ColumnUse::Skip if name.is_empty() => continue,
+            ColumnUse::Skip => {}
+            _ if *wanted == usual => continue,
+            ColumnUse::Field(field) => {
+                explicit.maps.push(ColumnMapping { ours: field.to_owned(), theirs: name.clone() });
+            }
+            ColumnUse::Label => explicit.labels.named.push(name.clone()),
+        }
+        explicit.ignored.push(name.clone());
+    }
+    explicit
+}
+
+fn reread_header(kind: ImportKind, table: &Table, layout: &Layout) -> Header {
+    Header::new(table.header.line, table.header.names.clone(), kind.columns(), layout)
+}
+
+fn missing_fields(
+    kind: ImportKind,
+    header: &Header,
+    columns: &[(String, ColumnUse)],
+) -> Vec<&'static str> {
+    let mut missing = Vec::new();
+    for field in kind.columns().iter().map(|column| column.name) {
+        let has_error = header.errors.iter().any(|error| error.column == field);
+        let is_assigned = columns.iter().any(|(_, it)| *it == ColumnUse::Field(field));
+        if header.index_of(field).is_none() && has_error && !is_assigned {
+            missing.push(field);
+        }
+    }
+    missing
+}
+
 fn uses(kind: ImportKind, header: &Header) -> Vec<(String, ColumnUse)> {
-    let column_use = |(index, name): (usize, &String)| {
-        let field = header
-            .indexes
-            .iter()
-            .find(|(_, read)| *read == index)
-            .map(|(field, _)| ColumnUse::Field(field));
-        let is_label = kind == ImportKind::Stores && name.starts_with(LABEL_PREFIX);
-        (name.clone(), field.unwrap_or(if is_label { ColumnUse::Label } else { ColumnUse::Skip }))
-    };
-    header.names.iter().enumerate().map(column_use).collect()
+    let mut columns = Vec::new();
+    for (index, name) in header.names.iter().enumerate() {
+        let column_use = match header.column_at(index) {
+            Some(field) => ColumnUse::Field(field),
+            None if kind == ImportKind::Stores && name.starts_with(LABEL_PREFIX) => {
+                ColumnUse::Label
+            }
+            None => ColumnUse::Skip,
+        };
+        columns.push((name.clone(), column_use));
+    }
+    columns
 }
 
 #[cfg(test)]

@@ -67,6 +67,7 @@ impl Table {
         if !header.errors.is_empty() && layout.survey.is_none() {
             return Err(header.errors);
         }
+
         let default =
             |column: &Column| Some((column.name, layout.default_of(column.name)?.to_owned()));
         Ok(Self {
@@ -115,12 +116,10 @@ impl Table {
 
     /// Bailiwick's name for the column at an index, or else the file's.
     pub fn column_name(&self, index: usize) -> String {
-        match self.header.indexes.iter().find(|(_, p)| *p == index) {
-            Some((name, _)) => (*name).to_owned(),
-            None => {
-                let name = self.header.names.get(index).map(|name| abbreviate(name));
-                name.unwrap_or_else(|| format!("column {}", index + 1))
-            }
+        match (self.header.column_at(index), self.header.names.get(index)) {
+            (Some(column), _) => column.to_owned(),
+            (None, Some(name)) => abbreviate(name),
+            (None, None) => format!("column {}", index + 1),
         }
     }
 
@@ -144,35 +143,29 @@ impl Table {
         columns.filter_map(|column| self.index_of(column.name)).collect()
     }
 
-    /// Adds a row, unless it is blank in every column that is read, or repeats the header. `judge`
-    /// gets the index and the text of each cell of `text_columns`, with the damage that the text
-    /// suggests, and decides on it.
+    /// Adds a row, unless it is blank in every column that is read, or repeats the header.
+    ///
+    /// `find_damage` decides whether a cell of `text_columns` is damaged. It gets the cell's index,
+    /// its text, and the damage that the text suggests.
     fn push_row(
         &mut self,
         line: u64,
         row: &StringRecord,
         text_columns: &[usize],
-        judge: impl Fn(usize, &str, Option<DamagedCell>) -> Option<DamagedCell>,
+        find_damage: impl Fn(usize, &str, Option<DamagedCell>) -> Option<DamagedCell>,
     ) {
         if row.as_slice().trim().is_empty() {
             return;
         }
-        let names = &self.header.names;
-        let texts = row.iter().map(|cell| cell.trim().trim_start_matches('\u{feff}'));
-        if names.len() > 1 && texts.take(names.len()).eq(names.iter().map(String::as_str)) {
+        if self.repeats_header(row) {
             self.repeated_headers += 1;
             return;
         }
-        // A formula may have been filled down below the data.
-        let is_blank = |index: usize| row.get(index).is_none_or(|cell| cell.trim().is_empty());
-        let read = &self.header.indexes;
-        if row.len() >= names.len()
-            && !read.is_empty()
-            && read.iter().all(|(_, index)| is_blank(*index))
-        {
+        if self.is_blank_where_read(row) {
             self.blank_rows += 1;
             return;
         }
+
         let mut damaged = Vec::new();
         let mut cells = StringRecord::new();
         for (index, cell) in row.iter().enumerate() {
@@ -180,12 +173,14 @@ impl Table {
                 cells.push_field(cell.trim());
                 continue;
             }
+
             let decoded = cell::decode(cell);
-            if let Some(damage) = judge(index, cell.trim(), decoded.as_ref().err().cloned()) {
+            if let Some(damage) = find_damage(index, cell.trim(), decoded.as_ref().err().cloned()) {
                 damaged.push((index, damage));
                 cells.push_field("");
                 continue;
             }
+
             match decoded {
                 // Line endings depend on the program that wrote the file, so normalise them.
                 Ok(Some(text)) if text.contains('\r') => {
@@ -199,7 +194,23 @@ impl Table {
                 Err(_) => cells.push_field(cell.trim()),
             }
         }
+
         self.records.push(Record { line, cells, damaged, failed_formulas: Vec::new() });
+    }
+
+    fn repeats_header(&self, row: &StringRecord) -> bool {
+        let names = &self.header.names;
+        let texts = row.iter().map(|cell| cell.trim().trim_start_matches('\u{feff}'));
+        names.len() > 1 && texts.take(names.len()).eq(names.iter().map(String::as_str))
+    }
+
+    /// Whether only unread columns have values, as when a formula was filled down below the data.
+    fn is_blank_where_read(&self, row: &StringRecord) -> bool {
+        let Header { names, indexes, .. } = &self.header;
+        let is_blank = |index: usize| row.get(index).is_none_or(|cell| cell.trim().is_empty());
+        row.len() >= names.len()
+            && !indexes.is_empty()
+            && indexes.iter().all(|(_, index)| is_blank(*index))
     }
 }
 
@@ -213,6 +224,7 @@ pub fn read_table(
 ) -> Result<Table, ImportError> {
     layout.check(columns, noun)?;
     let table = read(bytes, columns, layout).map_err(ImportError::InvalidRows)?;
+
     let errors: Vec<RowError> =
         table.records.iter().flat_map(|record| table.damaged_cells(record)).collect();
     if errors.is_empty() { Ok(table) } else { Err(ImportError::InvalidRows(table.locate(errors))) }
@@ -228,6 +240,7 @@ pub fn read(
     if workbook::is_container(bytes) {
         return sheets::read(bytes, columns, layout);
     }
+
     let table = delimited::read(bytes, columns, layout)?;
     if let Some(sheet) = &layout.sheet {
         let message = format!(

@@ -21,34 +21,39 @@ pub fn decode<'a>(
     if !has_errors {
         return Ok(text);
     }
+
     let offset = text.find('\u{fffd}').unwrap_or_default();
     let line = LineCounter::new(&text, 1).line_at(offset);
+    let message = explain_encoding_error(bytes, used, syntax);
+    Err(RowError::new(line, "encoding", RowErrorCode::InvalidEncoding, message))
+}
+
+fn explain_encoding_error(bytes: &[u8], used: &'static Encoding, syntax: OptionSyntax) -> String {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     detector.feed(bytes, true);
     let likely = detector.guess(None, Utf8Detection::Deny);
-    let message = if used == UTF_8 && likely != UTF_8 {
-        let (other, _, _) = likely.decode(bytes);
-        let name = likely.name().to_ascii_lowercase();
-        let fix = format!(
-            "if that is correct, add {}; otherwise save the file as `CSV UTF-8`",
-            syntax.option("encoding", &name)
-        );
-        // The sample could be part of a password.
-        if other.to_ascii_lowercase().contains("password") {
-            format!("the file is not valid UTF-8, and looks like {name}: {fix}")
-        } else {
-            let mut words = other.split(|c: char| !c.is_alphanumeric());
-            let word = abbreviate(words.find(|word| !word.is_ascii()).unwrap_or_default());
-            format!("the file is not valid UTF-8; decoded as {name}, it contains `{word}`: {fix}")
-        }
-    } else {
-        format!(
+    if used != UTF_8 || likely == UTF_8 {
+        return format!(
             "the file is not valid {}: pass a different `{}`, or save the file as `CSV UTF-8`",
             used.name(),
             syntax.name("encoding")
-        )
-    };
-    Err(RowError::new(line, "encoding", RowErrorCode::InvalidEncoding, message))
+        );
+    }
+
+    let name = likely.name().to_ascii_lowercase();
+    let fix = format!(
+        "if that is correct, add {}; otherwise save the file as `CSV UTF-8`",
+        syntax.option("encoding", &name)
+    );
+
+    // Quote a word as a sample, unless it could be part of a password.
+    let (decoded, _, _) = likely.decode(bytes);
+    if decoded.to_ascii_lowercase().contains("password") {
+        return format!("the file is not valid UTF-8, and looks like {name}: {fix}");
+    }
+    let mut words = decoded.split(|c: char| !c.is_alphanumeric());
+    let word = abbreviate(words.find(|word| !word.is_ascii()).unwrap_or_default());
+    format!("the file is not valid UTF-8; decoded as {name}, it contains `{word}`: {fix}")
 }
 
 /// Detects UTF-16 without a byte order mark: a file begins with two ASCII characters.
@@ -63,9 +68,10 @@ pub fn unmarked_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
 /// Reads the line `sep=;`, with which spreadsheets declare the delimiter. Returns the delimiter and
 /// the remaining text.
 pub fn declared_delimiter(text: &str) -> (Option<u8>, &str) {
-    let named =
+    let is_declared =
         text.trim_start_matches('"').get(..4).is_some_and(|word| word.eq_ignore_ascii_case("sep="));
-    let Some(end) = text.find(['\r', '\n']).filter(|_| named) else { return (None, text) };
+    let Some(end) = text.find(['\r', '\n']).filter(|_| is_declared) else { return (None, text) };
+
     let (line, rest) = text.split_at(end);
     let rest =
         rest.strip_prefix("\r\n").or_else(|| rest.strip_prefix(['\r', '\n'])).unwrap_or(rest);
@@ -78,34 +84,24 @@ pub fn declared_delimiter(text: &str) -> (Option<u8>, &str) {
 /// Validates quoting, and drops spaces before an opening quote. A quote that would swallow other
 /// cells is reported at the line where it opens.
 pub fn check_quotes(text: &str, delimiter: u8, first_line: u64) -> Result<Cow<'_, str>, RowError> {
-    enum QuoteState {
-        Start,
-        Text,
-        Quoted(usize),
-        Closed(usize),
-    }
     let error = |opened: usize, message: &str| {
-        RowError::new(
-            LineCounter::new(text, first_line).line_at(opened),
-            "quote",
-            RowErrorCode::InvalidQuote,
-            message,
-        )
+        let line = LineCounter::new(text, first_line).line_at(opened);
+        RowError::new(line, "quote", RowErrorCode::InvalidQuote, message)
     };
-    let (mut at, mut cell_start, mut copied, mut cleaned) =
-        (QuoteState::Start, 0, 0, String::new());
+
+    let mut state = QuoteState::Start;
+    let mut cell_start = 0;
+    // The text before the offset `copied`, without the dropped spaces.
+    let mut cleaned = String::new();
+    let mut copied = 0;
+
     for (offset, byte) in text.bytes().enumerate() {
-        let ends = byte == delimiter || matches!(byte, b'\n' | b'\r');
-        at = match at {
-            QuoteState::Quoted(opened) => {
-                if byte == b'"' {
-                    QuoteState::Closed(opened)
-                } else {
-                    QuoteState::Quoted(opened)
-                }
-            }
+        let ends_cell = byte == delimiter || matches!(byte, b'\n' | b'\r');
+        state = match state {
+            QuoteState::Quoted(opened) if byte == b'"' => QuoteState::Closed(opened),
+            QuoteState::Quoted(opened) => QuoteState::Quoted(opened),
             QuoteState::Closed(opened) if byte == b'"' => QuoteState::Quoted(opened),
-            _ if ends => {
+            _ if ends_cell => {
                 cell_start = offset + 1;
                 QuoteState::Start
             }
@@ -128,31 +124,41 @@ pub fn check_quotes(text: &str, delimiter: u8, first_line: u64) -> Result<Cow<'_
             QuoteState::Start | QuoteState::Text => QuoteState::Text,
         };
     }
-    match at {
-        QuoteState::Quoted(opened) => Err(error(
+
+    if let QuoteState::Quoted(opened) = state {
+        return Err(error(
             opened,
             "unterminated quote: add the closing quote, or the rest of the file is read as one \
              cell",
-        )),
-        QuoteState::Start | QuoteState::Text | QuoteState::Closed(_) if copied == 0 => {
-            Ok(Cow::Borrowed(text))
-        }
-        QuoteState::Start | QuoteState::Text | QuoteState::Closed(_) => {
-            Ok(Cow::Owned(cleaned + text.get(copied..).unwrap_or_default()))
-        }
+        ));
     }
+    if copied == 0 {
+        return Ok(Cow::Borrowed(text));
+    }
+    Ok(Cow::Owned(cleaned + text.get(copied..).unwrap_or_default()))
+}
+
+/// The position within a cell. The number is the offset of the opening quote.
+enum QuoteState {
+    /// The cell has had only spaces so far.
+    Start,
+    /// Inside a cell without quotes.
+    Text,
+    Quoted(usize),
+    /// After a quote that closes the cell, unless it is doubled.
+    Closed(usize),
 }
 
 /// Maps byte offsets, in ascending order, to line numbers. `\n`, `\r\n` and `\r` each end a line.
 pub struct LineCounter<'a> {
     text: &'a [u8],
-    at: usize,
+    offset: usize,
     line: u64,
 }
 
 impl<'a> LineCounter<'a> {
     pub fn new(text: &'a str, first: u64) -> Self {
-        Self { text: text.as_bytes(), at: 0, line: first }
+        Self { text: text.as_bytes(), offset: 0, line: first }
     }
 
     /// The line of the row that starts at this offset. Skips blank lines, because the CSV reader
@@ -160,11 +166,12 @@ impl<'a> LineCounter<'a> {
     pub fn line_at(&mut self, start: usize) -> u64 {
         let is_end = |byte: &&u8| matches!(**byte, b'\n' | b'\r');
         let blank = self.text.get(start..).unwrap_or_default().iter().take_while(is_end).count();
-        let until = start.saturating_add(blank).max(self.at);
-        let passed = self.text.get(self.at..until).unwrap_or_default();
+        let until = start.saturating_add(blank).max(self.offset);
+
+        let passed = self.text.get(self.offset..until).unwrap_or_default();
         let crlf_pairs = passed.windows(2).filter(|pair| *pair == b"\r\n").count();
         self.line += (passed.iter().filter(is_end).count() - crlf_pairs) as u64;
-        self.at = until;
+        self.offset = until;
         self.line
     }
 }

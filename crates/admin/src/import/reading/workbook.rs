@@ -30,7 +30,7 @@ const CELL_BYTES: usize = 80;
 
 type Archive<'a> = ZipArchive<Cursor<&'a [u8]>>;
 
-/// Says from its name, and whether it is hidden, if the cells of a sheet are needed.
+/// Decides whether to read a sheet's cells, given its name and whether it is hidden.
 type SheetFilter<'a> = &'a dyn Fn(&str, bool) -> bool;
 
 /// Why a workbook can't be read.
@@ -146,7 +146,8 @@ impl Sheet {
 
 /// A cell's name as a spreadsheet shows it: `B7`.
 pub(super) fn cell_name(line: u64, column: usize) -> String {
-    let (mut letters, mut rest) = (String::new(), column + 1);
+    let mut letters = String::new();
+    let mut rest = column + 1;
     while rest > 0 {
         letters.insert(0, ('A'..='Z').nth((rest - 1) % 26).unwrap_or('?'));
         rest = (rest - 1) / 26;
@@ -182,16 +183,15 @@ fn read_zip(
     budget: &mut Budget,
 ) -> Result<Vec<Sheet>, WorkbookError> {
     let mut archive = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
-    let has = |ending: &str| {
-        archive.file_names_raw().any(|name| name.to_ascii_lowercase().ends_with(ending.as_bytes()))
-    };
-    let (is_xlsx, is_binary) = (has("workbook.xml"), has("workbook.bin"));
-    if is_binary && !is_xlsx {
+
+    let is_xlsx = has_member(&archive, "workbook.xml");
+    if !is_xlsx && has_member(&archive, "workbook.bin") {
         return Err(WorkbookError::Binary);
     }
     if !is_xlsx && !ods::is_spreadsheet(&mut archive) {
         return Err(WorkbookError::OtherArchive);
     }
+
     check_unpacked_size(&mut archive, budget.limit)?;
     if is_xlsx {
         xlsx::check_styles(&mut archive, budget)?;
@@ -201,18 +201,25 @@ fn read_zip(
     }
 }
 
-/// Refuses a zip bomb: at once by the sizes that it declares, and else by unpacking it.
+/// Refuses a zip bomb, first by the sizes that it declares and then by unpacking it.
 fn check_unpacked_size(archive: &mut Archive<'_>, limit: usize) -> Result<(), WorkbookError> {
-    let (mut declared, mut actual) = (Budget::new(limit), Budget::new(limit));
     let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
+
+    let mut declared = Budget::new(limit);
     for index in 0..archive.len() {
         declared.spend(size(archive.by_index(index).map_err(damaged)?.size()))?;
     }
+
+    let mut actual = Budget::new(limit);
     for index in 0..archive.len() {
         let mut member = archive.by_index(index).map_err(damaged)?.take(limit as u64 + 1);
         actual.spend(size(io::copy(&mut member, &mut io::sink()).map_err(damaged)?))?;
     }
     Ok(())
+}
+
+fn has_member(archive: &Archive<'_>, suffix: &str) -> bool {
+    archive.file_names_raw().any(|name| name.to_ascii_lowercase().ends_with(suffix.as_bytes()))
 }
 
 /// The line and column of one of calamine's positions.

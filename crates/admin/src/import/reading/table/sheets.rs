@@ -1,4 +1,4 @@
-//! Reads a table from a workbook: chooses the sheet, and judges its cells by their types.
+//! Reads a table from a workbook: chooses the sheet, and detects damaged cells by their types.
 
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::name::{abbreviate, fold};
@@ -40,8 +40,8 @@ impl Origin {
         for error in errors {
             let column = self.columns.iter().find(|(name, _)| *name == error.column);
             let cell = column.map(|(_, index)| format!(", cell {}", cell_name(error.line, *index)));
-            let (sheet, cell) = (abbreviate(&self.sheet), cell.unwrap_or_default());
-            error.message.push_str(&format!(" (sheet `{sheet}`{cell})"));
+            let sheet = abbreviate(&self.sheet);
+            error.message.push_str(&format!(" (sheet `{sheet}`{})", cell.unwrap_or_default()));
         }
     }
 }
@@ -57,30 +57,47 @@ pub(super) fn read(
         None => !is_hidden,
     };
     let mut budget = Budget::new(layout.limits.unpacked_bytes);
-    let sheets = workbook::read(bytes, &is_wanted, &mut budget).map_err(|error| {
-        let is_other = matches!(error, WorkbookError::OtherArchive);
-        let recognised = if is_other { wrong_file::content(bytes) } else { None };
-        vec![recognised.unwrap_or_else(|| file_error(&error))]
-    })?;
+    let sheets = workbook::read(bytes, &is_wanted, &mut budget)
+        .map_err(|error| vec![unreadable(bytes, &error)])?;
+
     let (sheet, candidate) = choose(&sheets, columns, layout).map_err(|error| vec![error])?;
     let mut origin = Origin { sheet: sheet.name.clone(), columns: Vec::new() };
-    let mut table =
-        read_sheet(sheet, candidate, columns, layout, budget).map_err(|mut errors| {
+    let mut table = match read_sheet(sheet, candidate, columns, layout, budget) {
+        Ok(table) => table,
+        Err(mut errors) => {
             origin.locate(&mut errors);
-            if let Some(last) = errors.last_mut().filter(|_| sheets.len() > 1 && wanted.is_none()) {
-                let (option, all) = (layout.syntax.name("sheet"), list(&sheets));
-                last.message.push_str(&format!("; choose another sheet with `{option}`: {all}"));
-            }
-            errors
-        })?;
+            suggest_other_sheets(&mut errors, &sheets, layout);
+            return Err(errors);
+        }
+    };
+
     let read = table.header.indexes.iter().map(|(_, index)| *index);
     let indexes = read.chain(0..table.header.names.len());
     origin.columns = indexes.map(|index| (table.column_name(index), index)).collect();
+
     if sheets.len() > 1 {
         let others = list(sheets.iter().filter(|other| other.name != sheet.name));
         table.assumed.insert(0, format!("read sheet `{}`, not {others}", abbreviate(&sheet.name)));
     }
     Ok(Table { origin: Some(origin), ..table })
+}
+
+/// The error for a file that cannot be read as a workbook. Names its real format, if that is known.
+fn unreadable(bytes: &[u8], error: &WorkbookError) -> RowError {
+    let is_other_archive = matches!(error, WorkbookError::OtherArchive);
+    let recognised = if is_other_archive { wrong_file::content(bytes) } else { None };
+    recognised.unwrap_or_else(|| file_error(error))
+}
+
+/// Lists the sheets in the last error, unless the caller has chosen one or there is no other.
+fn suggest_other_sheets(errors: &mut [RowError], sheets: &[Sheet], layout: &Layout) {
+    if let Some(last) = errors.last_mut()
+        && sheets.len() > 1
+        && layout.sheet.is_none()
+    {
+        let option = layout.syntax.name("sheet");
+        last.message.push_str(&format!("; choose another sheet with `{option}`: {}", list(sheets)));
+    }
 }
 
 fn file_error(error: &WorkbookError) -> RowError {
@@ -102,37 +119,52 @@ fn choose<'a>(
     columns: &'static [Column],
     layout: &Layout,
 ) -> Result<(&'a Sheet, Candidate), RowError> {
-    let error = |message: String| RowError::new(1, "sheet", RowErrorCode::InvalidSheet, message);
     let found: Vec<(&Sheet, Candidate)> = sheets
         .iter()
         .filter_map(|sheet| Some((sheet, find_header(sheet, columns, layout)?)))
         .collect();
-    let is_usable = |(sheet, found): &(&Sheet, Candidate)| {
-        found.header.errors.is_empty() && sheet.last_line() > found.header.line
-    };
-    let option = layout.syntax.name("sheet");
-    let usable: Vec<&Sheet> = found.iter().filter(|it| is_usable(it)).map(|it| it.0).collect();
+
+    let usable: Vec<&Sheet> = found
+        .iter()
+        .filter(|(sheet, candidate)| is_usable(sheet, candidate))
+        .map(|(sheet, _)| *sheet)
+        .collect();
     if usable.len() > 1 {
-        return Err(error(format!(
-            "several sheets have the required columns: choose one of {} with `{option}`",
-            list(usable)
+        return Err(sheet_error(format!(
+            "several sheets have the required columns: choose one of {} with `{}`",
+            list(usable),
+            layout.syntax.name("sheet")
         )));
     }
-    let best = found.into_iter().min_by_key(|it| (!is_usable(it), it.1.rank()));
-    best.ok_or_else(|| {
-        let all = list(sheets);
-        error(match layout.sheet.as_deref() {
-            Some(name) if sheets.iter().any(|sheet| fold(&sheet.name) == fold(name)) => {
-                format!("sheet `{}` is empty: the sheets are {all}", abbreviate(name))
-            }
-            Some(name) => format!("sheet `{}` not found: the sheets are {all}", abbreviate(name)),
-            None if sheets.iter().any(|sheet| sheet.is_hidden) => format!(
-                "every visible sheet is empty: to read a hidden one, name it with `{option}`; the \
-                 sheets are {all}"
-            ),
-            None => "the workbook is empty: expected a header row with column names".to_owned(),
-        })
-    })
+
+    found
+        .into_iter()
+        .min_by_key(|(sheet, candidate)| (!is_usable(sheet, candidate), candidate.rank()))
+        .ok_or_else(|| sheet_error(explain_no_header(sheets, layout)))
+}
+
+fn is_usable(sheet: &Sheet, candidate: &Candidate) -> bool {
+    candidate.header.errors.is_empty() && sheet.last_line() > candidate.header.line
+}
+
+fn explain_no_header(sheets: &[Sheet], layout: &Layout) -> String {
+    let all = list(sheets);
+    match layout.sheet.as_deref() {
+        Some(name) if sheets.iter().any(|sheet| fold(&sheet.name) == fold(name)) => {
+            format!("sheet `{}` is empty: the sheets are {all}", abbreviate(name))
+        }
+        Some(name) => format!("sheet `{}` not found: the sheets are {all}", abbreviate(name)),
+        None if sheets.iter().any(|sheet| sheet.is_hidden) => format!(
+            "every visible sheet is empty: to read a hidden one, name it with `{}`; the sheets are \
+             {all}",
+            layout.syntax.name("sheet")
+        ),
+        None => "the workbook is empty: expected a header row with column names".to_owned(),
+    }
+}
+
+fn sheet_error(message: String) -> RowError {
+    RowError::new(1, "sheet", RowErrorCode::InvalidSheet, message)
 }
 
 fn list<'a>(sheets: impl IntoIterator<Item = &'a Sheet>) -> String {
@@ -147,6 +179,7 @@ fn list<'a>(sheets: impl IntoIterator<Item = &'a Sheet>) -> String {
 
 fn find_header(sheet: &Sheet, columns: &'static [Column], layout: &Layout) -> Option<Candidate> {
     let mut search = HeaderSearch::new(columns, layout);
+
     // Rows without a letter or a digit are no candidates, and do not end the search.
     let has_text =
         |line: &u64| sheet.row(*line).any(|(_, cell)| cell.text.contains(char::is_alphanumeric));
@@ -160,6 +193,7 @@ fn find_header(sheet: &Sheet, columns: &'static [Column], layout: &Layout) -> Op
             break;
         }
     }
+
     let mut candidate = search.finish()?;
     wrong_file::check_kind(&mut candidate.header, columns, layout);
     Some(candidate)
@@ -173,16 +207,20 @@ fn read_sheet(
     mut budget: Budget,
 ) -> Result<Table, Vec<RowError>> {
     let mut table = Table::new(candidate, 1, columns, layout)?;
-    let (header_line, width) = (table.header.line, table.header.names.len());
+    let header_line = table.header.line;
+    let width = table.header.names.len();
     let text_columns = table.text_columns(columns);
     let key_columns: Vec<usize> = KEY_COLUMNS.iter().filter_map(|it| table.index_of(it)).collect();
-    let (mut outside, mut dates) = (Sighting::default(), Sighting::default());
+
+    let mut outside = CellTally::default();
+    let mut dates = CellTally::default();
     for line in sheet.lines().filter(|line| *line > header_line) {
         let beyond = sheet.row(line).filter(|(index, _)| *index >= width);
         beyond.for_each(|(index, _)| outside.add(line, index));
         if sheet.row(line).next().is_none_or(|(index, _)| index >= width) {
             continue;
         }
+
         let cells: Vec<Option<&Cell>> =
             (0..width).map(|index| sheet.shown_at(line, index, header_line)).collect();
         let texts = cells.iter().map(|cell| cell.map_or("", |cell| cell.text.as_str()));
@@ -191,21 +229,24 @@ fn read_sheet(
             return Err(vec![limits::row_too_large(line, bytes)]);
         }
         budget.spend(bytes + width * FIELD_BYTES).map_err(|error| vec![file_error(&error)])?;
+
         let type_at = |index: usize| cells.get(index).copied().flatten().map(|cell| cell.kind);
         for index in text_columns.iter().filter(|index| !key_columns.contains(index)) {
             if type_at(*index) == Some(CellType::Date) {
                 dates.add(line, *index);
             }
         }
+
         let row: StringRecord = texts.collect();
         table.push_row(line, &row, &text_columns, |index, text, suggested| {
-            judge(type_at(index)?, text, key_columns.contains(&index), suggested)
+            find_damage(type_at(index)?, text, key_columns.contains(&index), suggested)
         });
         mark_failed_formulas(&mut table, line, &cells, &text_columns);
         if table.records.len() > layout.limits.rows {
             return Err(vec![limits::too_many_rows(line, layout.limits.rows)]);
         }
     }
+
     table.assumed.extend(outside.describe("cell", "skipped right of the header"));
     table.assumed.extend(dates.describe("date", "read as YYYY-MM-DD"));
     Ok(table)
@@ -221,10 +262,12 @@ fn mark_failed_formulas(
     let Some(record) = table.records.last_mut().filter(|record| record.line == line) else {
         return;
     };
+
     for (index, cell) in cells.iter().enumerate() {
         let failed = cell.filter(|it| matches!(it.kind, CellType::Error | CellType::Uncalculated));
-        let damage = failed.and_then(|it| Some((index, judge(it.kind, &it.text, false, None)?)));
-        if table.header.indexes.iter().all(|(_, read)| *read != index) {
+        let damage =
+            failed.and_then(|it| Some((index, find_damage(it.kind, &it.text, false, None)?)));
+        if !table.header.reads(index) {
             record.failed_formulas.extend(damage);
         } else if !text_columns.contains(&index) {
             record.damaged.extend(damage);
@@ -233,7 +276,7 @@ fn mark_failed_formulas(
 }
 
 /// Decides whether a cell is damaged. Its type is better evidence than what its text suggests.
-fn judge(
+fn find_damage(
     kind: CellType,
     text: &str,
     is_key: bool,
@@ -257,12 +300,12 @@ fn judge(
 
 /// Counts cells for a note, and remembers the first.
 #[derive(Default)]
-struct Sighting {
+struct CellTally {
     count: u64,
     first: Option<String>,
 }
 
-impl Sighting {
+impl CellTally {
     fn add(&mut self, line: u64, index: usize) {
         self.count += 1;
         self.first.get_or_insert_with(|| cell_name(line, index));

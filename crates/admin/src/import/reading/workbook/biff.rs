@@ -52,10 +52,11 @@ impl Formats {
         self.texts.get(id).map(String::as_str)
     }
 
-    /// Notes the format of a record's `nth` cell, which is at `offset` in the record.
+    /// Records the format of a record's `nth` cell, which is at `offset` in the record.
     fn add_cell(&mut self, sheet: usize, data: &[u8], nth: usize, offset: usize) -> Option<()> {
         let id = *self.of_cell_format.get(usize::from(word(data, offset)?))?;
-        let (line, column) = (u64::from(word(data, 0)?) + 1, usize::from(word(data, 2)?) + nth);
+        let line = u64::from(word(data, 0)?) + 1;
+        let column = usize::from(word(data, 2)?) + nth;
         if self.texts.contains_key(&id) {
             self.of_cell.insert((sheet, line, column), id);
         }
@@ -63,7 +64,8 @@ impl Formats {
     }
 
     fn add_text(&mut self, data: &[u8]) -> Option<()> {
-        let (length, chars) = (usize::from(word(data, 2)?), data.get(5..)?);
+        let length = usize::from(word(data, 2)?);
+        let chars = data.get(5..)?;
         let text = if data.get(4)? & 1 == 0 {
             chars.iter().take(length).map(|byte| char::from(*byte)).collect()
         } else {
@@ -75,11 +77,17 @@ impl Formats {
     }
 }
 
-/// Charges the copies of shared strings that calamine will make, and erases the expressions of
-/// formulas, which it would expand to text. Their results stay.
+/// Charges the budget for the copies of shared strings that calamine will make, and erases the
+/// expressions of formulas, which it would expand to text. Their results stay.
 pub(super) fn prepare(stream: &mut [u8], budget: &mut Budget) -> Result<Formats, WorkbookError> {
-    let (mut formats, mut lengths) = (Formats::default(), Vec::new());
-    let (mut starts, mut sheet, mut depth, mut offset) = (HashSet::new(), 0, 0_usize, 0);
+    let mut formats = Formats::default();
+    let mut lengths = Vec::new();
+    // The offsets of the top-level substreams, and of the current one.
+    let mut starts = HashSet::new();
+    let mut sheet = 0;
+    let mut depth = 0_usize;
+
+    let mut offset = 0;
     while let Some((kind, range)) = record_at(stream, offset) {
         let data = stream.get(range.clone()).unwrap_or_default();
         match kind {
@@ -111,9 +119,11 @@ pub(super) fn prepare(stream: &mut [u8], budget: &mut Budget) -> Result<Formats,
             }
             _ => {}
         }
+
         erase_expression(stream, kind, &range);
         offset = range.end;
     }
+
     check_sheet_count(formats.sheet_offsets.len())?;
     // Sheets that overlap would be read once each, but charged only once in all.
     if !formats.sheet_offsets.iter().all(|offset| starts.remove(offset)) {
@@ -147,7 +157,7 @@ fn string_lengths(stream: &[u8], first: &Range<usize>) -> Vec<u16> {
     std::iter::from_fn(|| table.skip_string()).collect()
 }
 
-/// A position in a record that may go on in further records.
+/// A position in a record that may continue in further records.
 struct Continued<'a> {
     stream: &'a [u8],
     at: usize,
@@ -158,10 +168,13 @@ struct Continued<'a> {
 impl Continued<'_> {
     /// Skips a string, and returns its length.
     fn skip_string(&mut self) -> Option<u16> {
-        let (length, flags) = (self.number(2)?, self.number(1)?);
+        let length = self.number(2)?;
+        let flags = self.number(1)?;
         let runs = if flags & 8 == 0 { 0 } else { self.number(2)? };
         let phonetic_bytes = if flags & 4 == 0 { 0 } else { self.number(4)? };
-        let (mut left, mut width) = (length, 1 + (flags & 1));
+
+        let mut left = length;
+        let mut width = 1 + (flags & 1);
         loop {
             let here = left.min((self.end - self.at) / width);
             self.at += here * width;
@@ -169,10 +182,11 @@ impl Continued<'_> {
             if left == 0 {
                 break;
             }
-            // Each further record says again how wide the characters are.
+            // Each continuation record repeats the width of the characters.
             self.at = self.end;
             width = 1 + (self.number(1)? & 1);
         }
+
         for _ in 0..4 * runs + phonetic_bytes {
             self.number(1)?;
         }
@@ -185,7 +199,8 @@ impl Continued<'_> {
         for index in 0..bytes {
             while self.at == self.end {
                 let (_, next) = record_at(self.stream, self.end).filter(|it| it.0 == CONTINUE)?;
-                (self.at, self.end) = (next.start, next.end);
+                self.at = next.start;
+                self.end = next.end;
             }
             number |= usize::from(*self.stream.get(self.at)?) << (8 * index);
             self.at += 1;

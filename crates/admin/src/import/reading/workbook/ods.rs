@@ -28,16 +28,21 @@ pub(super) fn read(
     if is_encrypted(archive) {
         return Err(WorkbookError::Encrypted);
     }
+
     let member = archive.by_name("content.xml").map_err(damaged)?;
     let mut xml = Xml { reader: Reader::from_reader(BufReader::new(member)), buffer: Vec::new() };
     xml.reader.config_mut().expand_empty_elements = true;
-    let (mut sheets, mut style, mut hidden_styles) = (Vec::new(), None, HashSet::new());
+
+    let mut sheets = Vec::new();
+    let mut style = None;
+    let mut hidden_styles = HashSet::new();
     loop {
         let tag = match xml.next_event()? {
             Event::Start(tag) => tag,
             Event::Eof => return Ok(sheets),
             _ => continue,
         };
+
         match (tag.name().0, attribute(&tag, "table:name")) {
             ("style:style", _) => style = attribute(&tag, "style:name"),
             ("style:table-properties", _)
@@ -74,17 +79,22 @@ fn read_rows(
     sheet: &mut Sheet,
     budget: &mut Budget,
 ) -> Result<(), WorkbookError> {
-    let (mut lines, mut column) = (1_u64..1, 0_usize);
+    // One element can stand for many equal rows or cells.
+    let mut lines = 1_u64..1;
+    let mut column = 0_usize;
+
     loop {
         let tag = match xml.next_inner_event()? {
             Event::Start(tag) => tag,
             Event::End(tag) if tag.name().0 == "table:table" => return Ok(()),
             _ => continue,
         };
+
         match tag.name().0 {
             "table:table-row" => {
                 let repeats = count(&tag, "table:number-rows-repeated");
-                (lines, column) = (lines.end..lines.end.saturating_add(repeats.into()), 0);
+                lines = lines.end..lines.end.saturating_add(repeats.into());
+                column = 0;
             }
             "table:table-cell" | "table:covered-table-cell" => {
                 let repeats = count(&tag, "table:number-columns-repeated") as usize;
@@ -94,6 +104,7 @@ fn read_rows(
                     sheet.merge(column, lines.start, lines.start + spanned - 1, budget)?;
                 }
                 column = columns.end;
+
                 let Some(cell) = to_cell(&tag, xml.cell_text(budget)?) else { continue };
                 for line in lines.clone() {
                     for column in columns.clone() {
@@ -114,15 +125,13 @@ fn to_cell(tag: &BytesStart<'_>, shown: Option<String>) -> Option<Cell> {
     if shown.is_none() && types.iter().all(Option::is_none) {
         return attribute(tag, "table:formula").map(|_| Cell::uncalculated());
     }
+
     let shown = shown.unwrap_or_default();
     if types.iter().flatten().any(|name| name == "error") {
         return Cell::new(shown, CellType::Error);
     }
     if let Some(number) = attribute(tag, "office:value").and_then(|text| text.parse::<f64>().ok()) {
-        let cell = Cell::number(number, None)?;
-        let digits: String = shown.chars().filter(char::is_ascii_digit).collect();
-        let is_padded = digits != cell.text && digits.trim_start_matches('0') == cell.text;
-        return Some(if is_padded { Cell { text: shown, ..cell } } else { cell });
+        return number_cell(number, shown);
     }
     if let Some(date) = attribute(tag, "office:date-value") {
         return Cell::iso_date(&date);
@@ -130,9 +139,18 @@ fn to_cell(tag: &BytesStart<'_>, shown: Option<String>) -> Option<Cell> {
     if let Some(boolean) = attribute(tag, "office:boolean-value") {
         return Cell::new(boolean.to_ascii_lowercase(), CellType::Exact);
     }
+
     let is_time = attribute(tag, "office:time-value").is_some();
     let text = attribute(tag, "office:string-value").filter(|text| !text.is_empty());
     Cell::new(text.unwrap_or(shown), if is_time { CellType::Date } else { CellType::Text })
+}
+
+/// A number that is shown with leading zeros is a code, and keeps the text that is shown.
+fn number_cell(number: f64, shown: String) -> Option<Cell> {
+    let cell = Cell::number(number, None)?;
+    let digits: String = shown.chars().filter(char::is_ascii_digit).collect();
+    let is_padded = digits != cell.text && digits.trim_start_matches('0') == cell.text;
+    Some(if is_padded { Cell { text: shown, ..cell } } else { cell })
 }
 
 fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
@@ -179,7 +197,10 @@ impl<R: BufRead> Xml<R> {
 
     /// Reads the rest of a cell, and returns the text of its paragraphs, if it has any.
     fn cell_text(&mut self, budget: &mut Budget) -> Result<Option<String>, WorkbookError> {
-        let (mut text, mut depth, mut has_text) = (String::new(), 0_usize, false);
+        let mut text = String::new();
+        let mut has_text = false;
+        let mut depth = 0_usize;
+
         loop {
             match self.next_inner_event()? {
                 Event::Start(tag) if !tag.name().0.starts_with("text:") => self.skip_element()?,

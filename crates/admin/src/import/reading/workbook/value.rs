@@ -83,6 +83,7 @@ fn date_text(value: &ExcelDateTime) -> String {
         let seconds = (days * 86_400.0).round() as u64;
         return format!("{:02}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60);
     }
+
     let (year, month, day, hour, minute, second, _) = value.to_ymd_hms_milli();
     let date = format!("{year:04}-{month:02}-{day:02}");
     if (hour, minute, second) == (0, 0, 0) {
@@ -97,14 +98,17 @@ fn pad(digits: &str, format: &str) -> Option<String> {
     if format.len() > FORMAT_BYTES_MAX || !format.contains("00") {
         return None;
     }
+
     let parts = parse_section(section_for(digits.parse().ok()?, format)?)?;
     let places = parts.iter().filter(|part| part.is_none()).count();
     if places < 2 {
         return None;
     }
+
     let padded = format!("{digits:0>places$}");
     // The first place takes the digits for which the format has no room.
-    let (mut rest, mut width) = (padded.chars(), padded.len() - places + 1);
+    let mut width = padded.len() - places + 1;
+    let mut rest = padded.chars();
     let mut text = String::new();
     for part in parts {
         match part {
@@ -127,7 +131,8 @@ fn section_for(number: u64, format: &str) -> Option<&str> {
 
 /// The literal characters of a section, and `None` for each `0`. Fails on any other placeholder.
 fn parse_section(section: &str) -> Option<Vec<Option<char>>> {
-    let (mut parts, mut chars) = (Vec::new(), section.chars());
+    let mut parts = Vec::new();
+    let mut chars = section.chars();
     while let Some(c) = chars.next() {
         match c {
             '0' => parts.push(None),

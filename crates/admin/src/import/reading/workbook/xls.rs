@@ -14,6 +14,7 @@ pub(super) fn read(
 ) -> Result<Vec<Sheet>, WorkbookError> {
     let mut stream = workbook_stream(bytes)?;
     let formats = biff::prepare(&mut stream, budget)?;
+
     let mut options = XlsOptions::default();
     options.max_cells = budget.limit / CELL_BYTES;
     let file = container(&stream).map_err(damaged)?;
@@ -21,29 +22,45 @@ pub(super) fn read(
         XlsError::CellLimitExceeded { .. } => WorkbookError::TooLarge(budget.limit),
         other => damaged(other),
     })?;
-    let (mut sheets, listed) = (Vec::new(), workbook.sheets_metadata().to_vec());
-    for (index, it) in listed.into_iter().enumerate() {
-        if it.typ != SheetType::WorkSheet {
+
+    let mut sheets = Vec::new();
+    let listed = workbook.sheets_metadata().to_vec();
+    for (index, metadata) in listed.into_iter().enumerate() {
+        if metadata.typ != SheetType::WorkSheet {
             continue;
         }
-        let mut sheet = Sheet::new(it.name, it.visible != SheetVisible::Visible);
+        let mut sheet = Sheet::new(metadata.name, metadata.visible != SheetVisible::Visible);
         if is_wanted(&sheet.name, sheet.is_hidden) {
-            let range = workbook.worksheet_range(&sheet.name).map_err(damaged)?;
-            let (top, left) = position(range.start().unwrap_or_default());
-            for (row, column, data) in range.used_cells() {
-                let (line, column) = (top + row as u64, left + column);
-                if let Some(cell) = Cell::from_data(data, formats.get(index, line, column)) {
-                    sheet.insert(line, column, cell, budget)?;
-                }
-            }
-            for region in workbook.merge_cells_by_sheet_name(&sheet.name).map_err(damaged)? {
-                let (first_line, column) = position(region.start);
-                sheet.merge(column, first_line, position(region.end).0, budget)?;
-            }
+            read_cells(&mut workbook, &mut sheet, index, &formats, budget)?;
         }
         sheets.push(sheet);
     }
     Ok(sheets)
+}
+
+/// Reads the cells and the merged regions of the sheet with this index.
+fn read_cells(
+    workbook: &mut Xls<Cursor<Vec<u8>>>,
+    sheet: &mut Sheet,
+    index: usize,
+    formats: &biff::Formats,
+    budget: &mut Budget,
+) -> Result<(), WorkbookError> {
+    let range = workbook.worksheet_range(&sheet.name).map_err(damaged)?;
+    let (top, left) = position(range.start().unwrap_or_default());
+    for (row, column, data) in range.used_cells() {
+        let line = top + row as u64;
+        let column = left + column;
+        if let Some(cell) = Cell::from_data(data, formats.get(index, line, column)) {
+            sheet.insert(line, column, cell, budget)?;
+        }
+    }
+
+    for region in workbook.merge_cells_by_sheet_name(&sheet.name).map_err(damaged)? {
+        let (first_line, column) = position(region.start);
+        sheet.merge(column, first_line, position(region.end).0, budget)?;
+    }
+    Ok(())
 }
 
 /// The records of the workbook. An encrypted xlsx file has the same container as an xls file.
@@ -52,6 +69,7 @@ fn workbook_stream(bytes: &[u8]) -> Result<Vec<u8>, WorkbookError> {
     if file.exists("EncryptedPackage") {
         return Err(WorkbookError::Encrypted);
     }
+
     let name = ["Workbook", "Book"].into_iter().find(|name| file.exists(name));
     let stream = file.open_stream(name.ok_or(WorkbookError::OtherDocument)?).map_err(damaged)?;
     let mut records = Vec::new();

@@ -1,6 +1,6 @@
 //! Reads xlsx and xlsm workbooks cell by cell, so that the gaps in a sheet take no memory.
 
-use std::io::{BufReader, Cursor};
+use std::io::{BufReader, Cursor, Read};
 
 use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Xlsx};
 use quick_xml::events::Event;
@@ -21,10 +21,12 @@ pub(super) fn read(
 ) -> Result<Vec<Sheet>, WorkbookError> {
     let mut workbook: Workbook<'_> = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
     check_sheet_count(workbook.sheets_metadata().len())?;
+
     let worksheets = workbook.sheets_metadata().iter().filter(|it| it.typ == SheetType::WorkSheet);
     let mut sheets: Vec<Sheet> = worksheets
         .map(|it| Sheet::new(it.name.clone(), it.visible != SheetVisible::Visible))
         .collect();
+
     for sheet in sheets.iter_mut().filter(|sheet| is_wanted(&sheet.name, sheet.is_hidden)) {
         if read_values(&mut workbook, sheet, budget)? {
             mark_uncalculated(&mut workbook, sheet, budget)?;
@@ -49,6 +51,7 @@ fn read_values(
         let format = reader.styles().get(style).and_then(|style| style.number_format.as_ref());
         let data = Data::from(cell.get_value().clone());
         has_empty |= data == Data::Empty;
+
         let (line, column) = position(cell.get_position());
         match (Cell::from_data(&data, format.map(|it| it.format_code.as_str())), &data) {
             (Some(cell), _) => sheet.insert(line, column, cell, budget)?,
@@ -76,36 +79,44 @@ fn mark_uncalculated(
     Ok(())
 }
 
-/// Charges the styles before calamine reads them: it copies a font's name and a number format into
-/// every cell format (`xf`) that refers to them.
+/// Charges the budget for the styles before calamine reads them.
 pub(super) fn check_styles(
     archive: &mut Archive<'_>,
     budget: &mut Budget,
 ) -> Result<(), WorkbookError> {
     for index in 0..archive.len() {
         let member = archive.by_index(index).map_err(damaged)?;
-        if !member.name().is_ok_and(|name| name.to_ascii_lowercase().ends_with("styles.xml")) {
-            continue;
+        if member.name().is_ok_and(|name| name.to_ascii_lowercase().ends_with("styles.xml")) {
+            charge_style_sheet(member, budget)?;
         }
-        let mut xml = quick_xml::Reader::from_reader(BufReader::new(member));
-        let (mut buffer, mut formats, mut longest) = (Vec::new(), 0_usize, 0_usize);
-        loop {
-            match xml.read_event_into(&mut buffer).map_err(damaged)? {
-                Event::Start(tag) | Event::Empty(tag) => {
-                    match tag.name().0.rsplit(':').next().unwrap_or_default() {
-                        "xf" => formats += 1,
-                        "font" | "fill" | "border" => budget.spend(STYLE_BYTES)?,
-                        "styleSheet" => {}
-                        _ => longest = longest.max(tag.len()),
-                    }
-                }
-                Event::Text(text) => longest = longest.max(text.len()),
-                Event::Eof => break,
-                _ => {}
-            }
-            buffer.clear();
-        }
-        budget.spend(formats.saturating_mul(STYLE_BYTES + 2 * longest))?;
     }
     Ok(())
+}
+
+/// calamine copies a font's name and a number format into every cell format (`xf`) that refers to
+/// them, so each cell format is charged for the longest text twice.
+fn charge_style_sheet(member: impl Read, budget: &mut Budget) -> Result<(), WorkbookError> {
+    let mut xml = quick_xml::Reader::from_reader(BufReader::new(member));
+    let mut buffer = Vec::new();
+    let mut formats = 0_usize;
+    let mut longest = 0_usize;
+
+    loop {
+        match xml.read_event_into(&mut buffer).map_err(damaged)? {
+            Event::Start(tag) | Event::Empty(tag) => {
+                match tag.name().0.rsplit(':').next().unwrap_or_default() {
+                    "xf" => formats += 1,
+                    "font" | "fill" | "border" => budget.spend(STYLE_BYTES)?,
+                    "styleSheet" => {}
+                    _ => longest = longest.max(tag.len()),
+                }
+            }
+            Event::Text(text) => longest = longest.max(text.len()),
+            Event::Eof => break,
+            _ => {}
+        }
+        buffer.clear();
+    }
+
+    budget.spend(formats.saturating_mul(STYLE_BYTES + 2 * longest))
 }
