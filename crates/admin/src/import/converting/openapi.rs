@@ -69,7 +69,37 @@ pub fn parse_prefix(text: &str) -> Result<String, &'static str> {
 
 /// Parses a document without consulting the state.
 pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
-    let empty = || ParsedFile {
+    let converted = read_document(bytes, layout)
+        .and_then(|document| convert::convert(&document, &layout.openapi, empty_file(layout)));
+
+    converted.unwrap_or_else(|problem| {
+        let problem = wrong_content(bytes).unwrap_or(problem);
+        ParsedFile { errors: vec![problem.at("document")], ..empty_file(layout) }
+    })
+}
+
+fn read_document(bytes: &[u8], layout: &Layout) -> Result<Document, Problem> {
+    let root = tree::parse(bytes, layout.encoding).map_err(|mut problem| {
+        // The management API has no such option for a document.
+        if problem.code == RowErrorCode::InvalidEncoding && layout.syntax == OptionSyntax::Flags {
+            problem.message.push_str(", or pass its `--encoding`");
+        }
+        problem
+    })?;
+    Document::new(root)
+}
+
+/// The error for an unreadable file that is recognisably something else.
+fn wrong_content(bytes: &[u8]) -> Option<Problem> {
+    match sniff(bytes)? {
+        Content::Empty | Content::Json => None,
+        _ if bytes.len() > DOCUMENT_BYTES_MAX => None,
+        content => Some(Problem::new(1, content.refusal("an OpenAPI document"))),
+    }
+}
+
+fn empty_file(layout: &Layout) -> ParsedFile {
+    ParsedFile {
         labels: Vec::new(),
         openings: Vec::new(),
         hours: super::hours::StoreHours::default(),
@@ -85,26 +115,7 @@ pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
         defaulted: HashSet::new(),
         syntax: layout.syntax,
         origin: None,
-    };
-    tree::parse(bytes, layout.encoding)
-        .map_err(|mut problem| {
-            // The management API has no such option for a document.
-            if problem.code == RowErrorCode::InvalidEncoding && layout.syntax == OptionSyntax::Flags
-            {
-                problem.message.push_str(", or pass its `--encoding`");
-            }
-            problem
-        })
-        .and_then(Document::new)
-        .and_then(|document| convert::convert(&document, &layout.openapi, empty()))
-        .unwrap_or_else(|mut problem| {
-            match sniff(bytes) {
-                None | Some(Content::Empty | Content::Json) => {}
-                Some(_) if bytes.len() > DOCUMENT_BYTES_MAX => {}
-                Some(content) => problem = Problem::new(1, content.refusal("an OpenAPI document")),
-            }
-            ParsedFile { errors: vec![problem.at("document")], ..empty() }
-        })
+    }
 }
 
 /// An error whose place in the document the caller adds.

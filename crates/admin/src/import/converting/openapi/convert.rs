@@ -62,18 +62,15 @@ pub(super) fn convert(
         output_bytes: 0,
         file,
     };
-    converter.read_defaults()?;
+
+    converter.read_default_base_path()?;
+    converter.read_default_security()?;
+    converter.note_skipped_sections();
+
     if let Some(paths) = document.root.get("paths") {
         for (path, item) in paths.entries("`paths`")? {
             converter.add_path(path, item);
-            document.check_expansion(item.line)?;
-            if converter.is_too_large() {
-                return Err(Problem::new(item.line, TOO_COMPLEX));
-            }
-            if converter.is_full() {
-                let message = format!("more than {OPERATIONS_MAX} operations: split the document");
-                return Err(Problem::new(item.line, message));
-            }
+            converter.check_limits(item.line)?;
         }
     }
     converter.finish()
@@ -111,6 +108,18 @@ impl<'a> Converter<'a> {
         self.output_bytes > TREE_BYTES_MAX
     }
 
+    fn check_limits(&self, line: u64) -> Result<(), Problem> {
+        self.document.check_expansion(line)?;
+        if self.is_too_large() {
+            return Err(Problem::new(line, TOO_COMPLEX));
+        }
+        if self.is_full() {
+            let message = format!("more than {OPERATIONS_MAX} operations: split the document");
+            return Err(Problem::new(line, message));
+        }
+        Ok(())
+    }
+
     fn note(&mut self, line: u64, place: &str, remarks: Remarks) {
         for (code, detail) in remarks {
             if self.is_too_large() {
@@ -121,38 +130,47 @@ impl<'a> Converter<'a> {
         }
     }
 
-    fn read_defaults(&mut self) -> Result<(), Problem> {
+    fn read_default_base_path(&mut self) -> Result<(), Problem> {
+        if let Some(path) = &self.options.base_path {
+            self.base = BasePath::new(path);
+            return Ok(());
+        }
+
         let document = self.document;
         let root = &document.root;
         let field = if root.get("servers").is_some() { "servers" } else { "basePath" };
-        if let Some(path) = &self.options.base_path {
-            self.base = BasePath::new(path);
-        } else if let Some(node) = root.get(field) {
-            self.base = servers::base_path(root.list("servers")?, self.file.syntax)?
-                .unwrap_or_else(|| BasePath::new(root.get_text("basePath").unwrap_or_default()));
-            if !self.base.path.is_empty() || self.base.ignored.is_some() {
-                self.note(node.line, field, vec![(NoteCode::BasePath, self.base.describe())]);
-            }
+        let Some(node) = root.get(field) else { return Ok(()) };
+
+        self.base = servers::base_path(root.list("servers")?, self.file.syntax)?
+            .unwrap_or_else(|| BasePath::new(root.get_text("basePath").unwrap_or_default()));
+        if !self.base.path.is_empty() || self.base.ignored.is_some() {
+            self.note(node.line, field, vec![(NoteCode::BasePath, self.base.describe())]);
         }
+        Ok(())
+    }
+
+    fn read_default_security(&mut self) -> Result<(), Problem> {
+        let document = self.document;
         // Generators write an empty top-level list for an API whose security they don't know.
-        if let Some(node) = root.get("security")
+        if let Some(node) = document.root.get("security")
             && !node.items("`security`")?.is_empty()
         {
             self.security = security::read(document, node)?;
             let remarks = std::mem::take(&mut self.security.remarks);
             self.note(node.line, "security", remarks);
         }
+        Ok(())
+    }
+
+    fn note_skipped_sections(&mut self) {
+        let document = self.document;
         for field in ["webhooks", "x-webhooks", "x-ms-paths"] {
-            let entries = root.get(field).and_then(|node| node.entries(field).ok());
+            let entries = document.root.get(field).and_then(|node| node.entries(field).ok());
             for (name, node) in entries.unwrap_or_default() {
-                self.note(
-                    node.line,
-                    field,
-                    vec![(NoteCode::Skipped, format!("`{}`", abbreviate(name)))],
-                );
+                let detail = format!("`{}`", abbreviate(name));
+                self.note(node.line, field, vec![(NoteCode::Skipped, detail)]);
             }
         }
-        Ok(())
     }
 
     fn add_path(&mut self, path: &'a str, node: &'a Node) {
@@ -174,18 +192,9 @@ impl<'a> Converter<'a> {
             base: self.base_path(&object, &self.base, &mut remarks)?,
             multi_segment: self.multi_segment_parameters(&object, &mut remarks)?,
         };
-        let mut operations: Vec<&'a (String, Node)> = Vec::new();
-        for entry in object.fields() {
-            let (field, value) = entry;
-            if is_method(field) {
-                operations.push(entry);
-            } else if field == "additionalOperations" {
-                operations.extend(value.entries("`additionalOperations`")?);
-            } else if field == ANY_METHOD || is_unknown(field, &PATH_FIELDS) {
-                remarks.push((NoteCode::Skipped, format!("field `{}`", abbreviate(field))));
-            }
-        }
+        let operations = list_operations(&object, &mut remarks)?;
         self.note(node.line, path, remarks);
+
         for (method, operation) in operations {
             self.file.notes.rows += 1;
             // A row keeps its path three times, and copies the parameters of its path item.
@@ -194,6 +203,7 @@ impl<'a> Converter<'a> {
             if self.is_full() || self.is_too_large() {
                 break;
             }
+
             let method = method.to_ascii_uppercase();
             let place = format!("{} {path}", abbreviate(&method));
             if let Err(problem) = self.add_operation(&item, &method, operation, &place) {
@@ -212,6 +222,7 @@ impl<'a> Converter<'a> {
     ) -> Result<(), Problem> {
         let operation = self.document.resolve(node, "an operation")?;
         let mut remarks = Remarks::new();
+
         let base = self.base_path(&operation, &item.base, &mut remarks)?;
         let mut multi_segment = self.multi_segment_parameters(&operation, &mut remarks)?;
         multi_segment.extend(item.multi_segment.iter().copied());
@@ -221,21 +232,25 @@ impl<'a> Converter<'a> {
             self.note(node.line, place, vec![(NoteCode::Skipped, fatal.text().to_owned())]);
             return Ok(());
         }
+
         // A misspelt `security` would otherwise go unnoticed.
         for (field, _) in operation.fields() {
             if is_unknown(field, &OPERATION_FIELDS) {
                 remarks.push((NoteCode::Skipped, format!("field `{}`", abbreviate(field))));
             }
         }
+
         let mut row = EndpointRow::new(method, template.shown.as_str());
         row.resource = self.resource(&operation, item.path, &mut remarks)?;
         row.name = name(&operation, &mut remarks);
         row.level = self.level(method, item.path, &mut remarks);
         self.set_security(&mut row, &operation, &mut remarks)?;
+
         let key = format!("{method} {}", template.canonical);
         self.add_row(key, row, node.line, place, remarks)
     }
 
+    /// Adds a row, unless an earlier operation is the same endpoint. Fails if the two differ.
     fn add_row(
         &mut self,
         key: String,
@@ -257,10 +272,12 @@ impl<'a> Converter<'a> {
                 );
                 return Err(Problem { line, code: RowErrorCode::ConflictingRows, message });
             }
+
             self.file.notes.repeats += 1;
             self.note(line, place, vec![(NoteCode::Duplicate, format!("`{other}`"))]);
             return Ok(());
         }
+
         if let Some(resource) = row.resource.value() {
             self.file.notes.add_resource(resource);
         }
@@ -323,6 +340,7 @@ impl<'a> Converter<'a> {
     ) -> Result<Field<ResourceId>, Problem> {
         let prefix = self.options.resource_prefix.as_deref().unwrap_or_default();
         let named = |name: &str| format!("{prefix}{name}").parse::<ResourceId>().ok();
+
         let tags = operation.list("tags")?;
         let tag = tags.first().and_then(Node::as_text).map(str::trim).filter(|tag| !tag.is_empty());
         if let Some(resource) = tag.and_then(named) {
@@ -331,6 +349,7 @@ impl<'a> Converter<'a> {
             }
             return Ok(Field::To(resource));
         }
+
         let resource = template::first_noun(path).and_then(named);
         let detail = match &resource {
             Some(resource) => format!("`{resource}`"),
@@ -345,6 +364,7 @@ impl<'a> Converter<'a> {
         if method != "POST" && method != "QUERY" {
             return None;
         }
+
         if self.options.read_prefixes.iter().any(|prefix| template::is_below(path, prefix)) {
             self.unused_prefixes.retain(|prefix| !template::is_below(path, prefix));
             remarks.push((NoteCode::ReadLevel, String::new()));
@@ -367,6 +387,7 @@ impl<'a> Converter<'a> {
             None => self.security.clone(),
         };
         remarks.extend(security.remarks);
+
         if self.options.open_anonymous {
             row.open = security.anonymous;
         }
@@ -376,6 +397,7 @@ impl<'a> Converter<'a> {
         } else if security.scopes.is_empty() {
             remarks.push((NoteCode::NoScopes, String::new()));
         }
+
         if !security.scopes.is_empty() {
             row.scopes = Field::To(security.scopes);
             row.all_scopes = Some(security.all_scopes);
@@ -398,11 +420,31 @@ impl<'a> Converter<'a> {
                 file.errors.push(Problem::new(1, message).at(&file.syntax.name("read-prefix")));
             }
         }
+
         file.notes.keys = rows.len() as u64;
         file.notes.openapi = Some(notes);
         file.rows = Rows::Endpoints(rows);
         Ok(file)
     }
+}
+
+/// The operations of a path item, each with its method. Notes the fields that are not understood.
+fn list_operations<'a>(
+    path_item: &Object<'a>,
+    remarks: &mut Remarks,
+) -> Result<Vec<&'a (String, Node)>, Problem> {
+    let mut operations = Vec::new();
+    for entry in path_item.fields() {
+        let (field, value) = entry;
+        if is_method(field) {
+            operations.push(entry);
+        } else if field == "additionalOperations" {
+            operations.extend(value.entries("`additionalOperations`")?);
+        } else if field == ANY_METHOD || is_unknown(field, &PATH_FIELDS) {
+            remarks.push((NoteCode::Skipped, format!("field `{}`", abbreviate(field))));
+        }
+    }
+    Ok(operations)
 }
 
 fn check_path(path: &str) -> Result<(), &'static str> {

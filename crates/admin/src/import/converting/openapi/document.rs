@@ -44,6 +44,7 @@ impl Document {
                            `swagger` (2.0)";
             return Err(Problem::new(1, message));
         };
+
         let version = node.as_text().unwrap_or_default();
         if version.split('.').next() != Some(major) {
             let message = format!(
@@ -76,6 +77,7 @@ impl Document {
             current.entries(what).map_err(RefError::Invalid)?;
             object.layers.push(current);
             let Some(reference) = current.get("$ref") else { return Ok(object) };
+
             current = self.target(reference)?;
             if object.layers.iter().any(|layer| std::ptr::eq(*layer, current)) {
                 return Err(RefError::Invalid(ref_problem(reference, "is cyclic")));
@@ -84,6 +86,7 @@ impl Document {
                 let why = format!("is in a chain of more than {REFERENCE_CHAIN_MAX} references");
                 return Err(RefError::Invalid(ref_problem(reference, &why)));
             }
+
             self.expanded.set(self.expanded.get().saturating_add(current.bytes));
             self.check_expansion(reference.line).map_err(RefError::Invalid)?;
         }
@@ -96,6 +99,7 @@ impl Document {
                        document into one file";
             return Err(RefError::Unsupported(ref_problem(reference, why)));
         };
+
         let mut node = &self.root;
         for token in percent_decode_str(pointer).decode_utf8_lossy().split('/').skip(1) {
             let child = match &node.value {
@@ -113,6 +117,7 @@ impl Document {
             }
             node = child;
         }
+
         if std::ptr::eq(node, &self.root) {
             let why = "must be a JSON Pointer, such as `#/components/pathItems/Order`";
             return Err(RefError::Invalid(ref_problem(reference, why)));

@@ -1,13 +1,14 @@
 //! Finds the endpoints that an earlier version of a document had, and this one has not.
 //!
 //! An endpoint does not record its document. It counts as this API's if it lies below the base path
-//! and its resource has the `--resource-prefix`. Without either, the document must use its resource.
+//! and its resource has the `--resource-prefix`. Without either, the document must use its
+//! resource.
 
 use std::collections::HashSet;
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Command, EndpointRow};
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{OrgCode, ResourceId};
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::object::{Endpoint, Object};
 use bailiwick_policy::outcome::Change;
@@ -25,26 +26,41 @@ pub(super) fn find<'a>(
     let bases = rows.iter().zip(operations).map(|(row, place)| base_path(&row.path, place));
     let bases: HashSet<String> = bases.filter(|base| base != "/").collect();
     let resources: HashSet<_> = rows.iter().filter_map(|row| row.resource.value()).collect();
-    let belongs = |endpoint: &&Arc<Endpoint>| {
-        let resource = endpoint.resource.as_ref();
-        let is_below = bases.iter().any(|base| endpoint.template.starts_with(base));
-        match &options.resource_prefix {
-            Some(prefix) => {
-                resource.is_some_and(|it| it.as_str().starts_with(prefix))
-                    && (is_below || bases.is_empty())
-            }
-            None if bases.is_empty() => resource.is_some_and(|it| resources.contains(it)),
-            None => is_below,
-        }
-    };
-    let mut found: Vec<_> = others.filter(belongs).cloned().collect();
+
+    let mut found: Vec<_> = others
+        .filter(|endpoint| belongs_to_api(endpoint, &bases, &resources, options))
+        .cloned()
+        .collect();
     found.sort_by(|a, b| a.id.cmp(&b.id));
     found
 }
 
-/// One of the `remaining` endpoint IDs that would get calls of an endpoint if that were removed. Its
-/// grants would then apply to them.
-pub(super) fn heir<'a>(endpoint: &Endpoint, remaining: &'a [String]) -> Option<&'a String> {
+/// `bases` and `resources` are those that the document uses.
+fn belongs_to_api(
+    endpoint: &Endpoint,
+    bases: &HashSet<String>,
+    resources: &HashSet<&ResourceId>,
+    options: &Options,
+) -> bool {
+    let resource = endpoint.resource.as_ref();
+    let is_below = bases.iter().any(|base| endpoint.template.starts_with(base));
+
+    match &options.resource_prefix {
+        Some(prefix) => {
+            resource.is_some_and(|it| it.as_str().starts_with(prefix))
+                && (is_below || bases.is_empty())
+        }
+        None if bases.is_empty() => resource.is_some_and(|it| resources.contains(it)),
+        None => is_below,
+    }
+}
+
+/// The ID among `remaining` that would match an endpoint's requests if the endpoint were removed.
+/// The grants of that fallback would then apply to them.
+pub(super) fn find_fallback<'a>(
+    endpoint: &Endpoint,
+    remaining: &'a [String],
+) -> Option<&'a String> {
     let own = method_and_parts(endpoint.id.as_str());
     remaining.iter().find(|id| takes_calls(&own, &method_and_parts(id)))
 }
@@ -61,9 +77,9 @@ fn base_path(path: &str, operation: &str) -> String {
 pub fn removals(endpoints: &[Arc<Endpoint>], org: &OrgCode) -> Vec<Command> {
     let removal =
         |it: &Arc<Endpoint>| Change { before: Some(Object::Endpoint(it.clone())), after: None };
-    let command = |some: &[_]| Command::Apply {
+    let command = |chunk: &[_]| Command::Apply {
         org: org.clone(),
-        changes: some.iter().map(removal).collect(),
+        changes: chunk.iter().map(removal).collect(),
     };
     endpoints.chunks(IMPORT_ROWS_MAX).map(command).collect()
 }

@@ -31,10 +31,15 @@ pub(super) fn read(document: &Document, field: &Node) -> Result<Security, Proble
     let requirements = field.items("`security`")?;
     let mut anonymous = requirements.is_empty();
     let mut alternatives: Vec<BTreeSet<ScopeId>> = Vec::new();
-    let (mut undeclared, mut unchecked, mut has_unscoped) = (None, None, false);
+    let mut undeclared = None;
+    // A scheme without scopes that is required together with one that has some.
+    let mut unchecked = None;
+    let mut has_unscoped = false;
+
     for requirement in requirements {
         let schemes = requirement.entries("a security requirement")?;
-        let (mut scopes, mut unscoped) = (BTreeSet::new(), None);
+        let mut scopes = BTreeSet::new();
+        let mut unscoped = None;
         for (scheme, list) in schemes {
             let items = list.items(&format!("the scopes of `{}`", abbreviate(scheme)))?;
             for item in items {
@@ -47,6 +52,7 @@ pub(super) fn read(document: &Document, field: &Node) -> Result<Security, Proble
                 undeclared = Some(scheme);
             }
         }
+
         if schemes.is_empty() {
             anonymous = true;
         } else if scopes.is_empty() {
@@ -63,6 +69,7 @@ pub(super) fn read(document: &Document, field: &Node) -> Result<Security, Proble
         return Err(Problem::new(field.line, message));
     }
     let scopes: Vec<ScopeId> = scopes.into_iter().collect();
+
     let mut remarks = Remarks::new();
     if !scopes.is_empty() && (has_unscoped || !is_exact) {
         let detail = format!("imported {}", describe_scopes(&scopes, all_scopes));

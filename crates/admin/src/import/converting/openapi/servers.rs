@@ -55,6 +55,7 @@ fn server_path(server: &Node, syntax: OptionSyntax) -> Result<String, Problem> {
         );
         Problem::new(server.get("url").unwrap_or(server).line, message)
     };
+
     let url = substitute(template, server).ok_or_else(|| unknown("is too long"))?;
     let url = url.split(['?', '#']).next().unwrap_or_default();
     let after_scheme = url.split_once("://").map(|(_, rest)| rest).or(url.strip_prefix("//"));
@@ -63,6 +64,7 @@ fn server_path(server: &Node, syntax: OptionSyntax) -> Result<String, Problem> {
         None if url.is_empty() || url.starts_with('/') => url,
         None => return Err(unknown("has no scheme and does not start with `/`")),
     };
+
     if path.contains('{') {
         return Err(unknown("has a variable without a default"));
     }

@@ -108,6 +108,7 @@ pub(super) fn parse(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result
         let message = format!("the document is larger than {limit} MiB: split it into several");
         return Err(Problem::new(1, message));
     }
+
     let encoding = encoding.or_else(|| unmarked_utf_16(bytes)).unwrap_or(UTF_8);
     let (text, used, has_errors) = encoding.decode(bytes);
     if has_errors {
@@ -115,6 +116,7 @@ pub(super) fn parse(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result
         let message = format!("the file is not valid {}: save it as UTF-8", used.name());
         return Err(Problem { line, code: RowErrorCode::InvalidEncoding, message });
     }
+
     let parsed = match text.trim_start().chars().next() {
         None => Err(Problem::new(1, "the file is empty: expected an OpenAPI document")),
         Some('{' | '[') => parse_json(&text),
@@ -123,6 +125,8 @@ pub(super) fn parse(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result
             None => Err(problem),
         }),
     };
+
+    // If the result is not an OpenAPI document, diagnosing the text may give a better error.
     let line = match &parsed {
         Ok(root) if root.get("openapi").or(root.get("swagger")).is_some() => return parsed,
         Ok(_) => None,
@@ -146,12 +150,14 @@ fn without_empty_documents(text: &str) -> Option<String> {
     let is_content = |line: &str| {
         !is_marker(line) && !line.trim().is_empty() && !line.trim_start().starts_with('#')
     };
+
     let mut lines: Vec<&str> = text.lines().collect();
     let first = lines.iter().position(|line| is_content(line) && !line.starts_with('%'))?;
     let last = lines.iter().rposition(|line| is_content(line))?;
     if !lines.iter().any(|line| is_marker(line)) {
         return None;
     }
+
     lines.truncate(last + 1);
     lines.iter_mut().take(first).for_each(|line| *line = "");
     Some(lines.join("\n"))
@@ -162,6 +168,7 @@ fn parse_json(text: &str) -> Result<Node, Problem> {
     let parser = Parser { format: Format::Json { text, lines }, bytes: Cell::new(0) };
     let mut json = serde_json::Deserializer::from_str(text);
     let root = parser.root().deserialize(&mut json).and_then(|root| json.end().map(|()| root));
+
     root.map_err(|error| {
         let message = if error.is_eof() {
             "the JSON ends unexpectedly: the file is truncated, or lacks a closing bracket".into()
@@ -177,6 +184,7 @@ fn parse_yaml(text: &str) -> Result<Node, Problem> {
         Problem::new(line, format!("the document {excess}: split or simplify it"))
     };
     yaml::check_aliases(text, BUDGET).map_err(|excess| too_complex(1, excess))?;
+
     let parser = Parser { format: Format::Yaml, bytes: Cell::new(0) };
     serde_saphyr::with_deserializer_from_str_with_options(text, BUDGET.options(), |yaml| {
         parser.root().deserialize(yaml)
@@ -257,6 +265,7 @@ impl<'de> DeserializeSeed<'de> for Seed<'_, '_> {
             }
             _ => deserializer.deserialize_any(self)?,
         };
+
         let text_bytes = if let Value::Text(text) = &value { text.len() } else { 0 };
         self.parser.allocate::<D::Error>(size_of::<(String, Node)>() + text_bytes)?;
         Ok(Node { line: self.line, bytes: self.parser.bytes.get() - before, value })
@@ -310,6 +319,7 @@ impl<'de> Visitor<'de> for Seed<'_, '_> {
         if !self.shape.is_mapping() {
             return IgnoredAny.visit_map(map).map(|_| Value::Skipped);
         }
+
         let mut entries: Vec<(String, Node)> = Vec::new();
         while let Some((key, line)) = self.parser.next_key(&mut map)? {
             self.parser.allocate::<A::Error>(key.len())?;
@@ -317,6 +327,7 @@ impl<'de> Visitor<'de> for Seed<'_, '_> {
             entries.push((key, node));
         }
         entries.sort_by(|one, other| one.0.cmp(&other.0));
+
         // Parsers disagree on which of two equal keys counts, and one of them may be `security`.
         let mut pairs = entries.iter().zip(entries.iter().skip(1));
         if let Some(((key, first), (_, second))) = pairs.find(|(one, other)| one.0 == other.0) {
