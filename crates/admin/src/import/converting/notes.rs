@@ -198,7 +198,11 @@ impl Notes {
     /// Repeats a note about some users as a warning, with a remedy.
     pub(super) fn warn_of(&mut self, note: UserNote, remedy: &str) {
         if let Some(ids) = self.users.get(&note) {
-            self.warnings.push(format!("these users {}: {}; {remedy}", note.text(), name(ids)));
+            self.warnings.push(format!(
+                "these users {}: {}; {remedy}",
+                note.text(),
+                list_users(ids)
+            ));
         }
     }
 
@@ -209,102 +213,125 @@ impl Notes {
             .then(|| format!("ignored {word}: {}", self.unused_columns.join(" · ")))
     }
 
-    /// Says how the header was understood.
+    /// Describes how the header was understood.
     pub fn describe_header(&self) -> Vec<String> {
-        let provider = self.provider.map(|provider| {
-            let read =
-                |(ours, theirs): &(&str, String)| format!("{ours} from `{}`", abbreviate(theirs));
-            let columns: Vec<String> = self.columns.iter().map(read).collect();
-            format!("read as a file from {}: {}", provider.product(), columns.join(", "))
-        });
-        provider.into_iter().chain(self.assumed.iter().chain(&self.hints).cloned()).collect()
-    }
+        let mut lines = Vec::new();
+        if let Some(provider) = self.provider {
+            let columns: Vec<String> = self
+                .columns
+                .iter()
+                .map(|(column, header)| format!("{column} from `{}`", abbreviate(header)))
+                .collect();
+            lines.push(format!(
+                "read as a file from {}: {}",
+                provider.product(),
+                columns.join(", ")
+            ));
+        }
 
-    fn describe_rows(&self) -> Vec<String> {
-        let defaults = self.defaults.iter().map(|DefaultNote { column, value, rows }| {
-            format!("{rows} × {column} is the default, `{}`", abbreviate(value))
-        });
-        let users = self.users.iter();
-        let users =
-            users.map(|(note, ids)| format!("{} × {}: {}", ids.len(), note.text(), name(ids)));
-        let label = |(key, header): &(String, String)| match header.strip_prefix("label.") {
-            unprefixed if unprefixed.unwrap_or(header) == key => key.clone(),
-            _ => format!("{key} from `{}`", abbreviate(header)),
-        };
-        let labels: Vec<String> = self.labels.iter().map(label).collect();
-        let labels = (!labels.is_empty()).then(|| format!("labels: {}", labels.join(" · ")));
-        labels.into_iter().chain(defaults).chain(users).collect()
+        lines.extend(self.assumed.iter().chain(&self.hints).cloned());
+        lines
     }
 
     /// Formats the notes as text. `noun` is the plural for the rows.
     pub fn lines(&self, noun: &str) -> Vec<String> {
-        let mut first = format!(
-            "{}: {}",
-            counted(self.rows, if self.openapi.is_some() { "operation" } else { "row" }),
-            counted(self.keys, noun.trim_end_matches('s'))
-        );
+        let mut details = Vec::from_iter(self.sync_summary());
+        if self.lines_above_header > 0 {
+            let lines = counted(self.lines_above_header, "line");
+            details.push(format!("ignored {lines} above the header"));
+        }
+        details.extend(self.describe_unused_columns());
+        details.extend(self.describe_header());
+        details.extend(self.describe_rows());
+        details.extend(self.describe_cells());
+        details.extend(self.describe_endpoints());
+
+        let mut lines = vec![self.describe_counts(noun)];
+        lines.extend(details.iter().map(|detail| format!("  {detail}")));
+        lines
+    }
+
+    fn describe_counts(&self, noun: &str) -> String {
+        let rows = counted(self.rows, if self.openapi.is_some() { "operation" } else { "row" });
+        let mut text = format!("{rows}: {}", counted(self.keys, noun.trim_end_matches('s')));
+
         if self.repeats > 0 {
-            first.push_str(&format!(
-                ", {} ({} exact)",
-                counted(self.repeats, "duplicate"),
-                self.repeats_exact
-            ));
+            let duplicates = counted(self.repeats, "duplicate");
+            text.push_str(&format!(", {duplicates} ({} exact)", self.repeats_exact));
         }
         if self.merged > 0 {
-            first.push_str(&format!(", {} merged", counted(self.merged, "row")));
+            text.push_str(&format!(", {} merged", counted(self.merged, "row")));
         }
-        let mut lines = vec![first];
-        lines.extend(self.sync_summary().map(|summary| format!("  {summary}")));
-        if self.lines_above_header > 0 {
-            lines.push(format!(
-                "  ignored {} above the header",
-                counted(self.lines_above_header, "line")
-            ));
+        text
+    }
+
+    fn describe_rows(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if !self.labels.is_empty() {
+            let labels: Vec<String> =
+                self.labels.iter().map(|(key, header)| describe_label(key, header)).collect();
+            lines.push(format!("labels: {}", labels.join(" · ")));
         }
-        lines.extend(self.describe_unused_columns().map(|message| format!("  {message}")));
-        let described = self.describe_header().into_iter().chain(self.describe_rows());
-        lines.extend(described.map(|line| format!("  {line}")));
+
+        for DefaultNote { column, value, rows } in &self.defaults {
+            lines.push(format!("{rows} × {column} is the default, `{}`", abbreviate(value)));
+        }
+        for (note, ids) in &self.users {
+            lines.push(format!("{} × {}: {}", ids.len(), note.text(), list_users(ids)));
+        }
+        lines
+    }
+
+    fn describe_cells(&self) -> Vec<String> {
+        let mut lines = Vec::new();
         if self.nulls > 0 {
-            lines.push(format!("  {} × NULL: treated as empty", self.nulls));
+            lines.push(format!("{} × NULL: treated as empty", self.nulls));
         }
         if self.collapsed > 0 {
             lines.push(format!(
-                "  {} × tab or line break in a name: replaced with a space",
+                "{} × tab or line break in a name: replaced with a space",
                 self.collapsed
             ));
         }
-        lines.extend(values::describe(&self.values).iter().map(|line| format!("  {line}")));
-        lines.extend(
-            self.templates.iter().map(|(note, count)| format!("  {count} × {}", note.text())),
-        );
+
+        lines.extend(values::describe(&self.values));
+        lines
+    }
+
+    fn describe_endpoints(&self) -> Vec<String> {
+        let mut lines: Vec<String> = self
+            .templates
+            .iter()
+            .map(|(note, count)| format!("{count} × {}", note.text()))
+            .collect();
+
         if self.unmapped > 0 {
-            let unless = "unless it is open or already has scopes or permissions";
             lines.push(format!(
-                "  {} × no resource: all requests to such an endpoint are denied, {unless}",
+                "{} × no resource: all requests to such an endpoint are denied, unless it is open \
+                 or already has scopes or permissions",
                 self.unmapped
             ));
         }
         if self.resource_kept > 0 {
             lines.push(format!(
-                "  {} × no resource in the file: new endpoints deny all requests, and existing \
+                "{} × no resource in the file: new endpoints deny all requests, and existing \
                  endpoints keep their resource",
                 self.resource_kept
             ));
         }
         lines.extend(openapi::describe(self.openapi.as_deref().unwrap_or_default()));
+
         let similar = self.similar_resources();
         for names in similar.iter().take(SIMILAR_SHOWN_MAX) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             lines.push(format!(
-                "  resource names that differ only in letter case or their ending: {}",
+                "resource names that differ only in letter case or their ending: {}",
                 names.join(" · ")
             ));
         }
         if similar.len() > SIMILAR_SHOWN_MAX {
-            lines.push(format!(
-                "  and {} more with similar names",
-                similar.len() - SIMILAR_SHOWN_MAX
-            ));
+            lines
+                .push(format!("and {} more with similar names", similar.len() - SIMILAR_SHOWN_MAX));
         }
         lines
     }
@@ -395,8 +422,16 @@ impl Serialize for Notes {
     }
 }
 
+/// A label's key, with its header if that differs.
+fn describe_label(key: &str, header: &str) -> String {
+    if header.strip_prefix("label.").unwrap_or(header) == key {
+        return key.to_owned();
+    }
+    format!("{key} from `{}`", abbreviate(header))
+}
+
 /// Names the first few users.
-pub(super) fn name(ids: &[String]) -> String {
+pub(super) fn list_users(ids: &[String]) -> String {
     let named: Vec<&str> = ids.iter().take(USERS_NAMED).map(String::as_str).collect();
     let more = if ids.len() > USERS_NAMED { " · …" } else { "" };
     format!("{}{more}", named.join(" · "))

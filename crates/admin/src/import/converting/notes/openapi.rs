@@ -98,17 +98,18 @@ pub(super) fn describe(notes: &[Note]) -> Vec<String> {
     for note in notes {
         groups.entry(note.code).or_default().push(note);
     }
+
     let mut lines = Vec::new();
     for (code, group) in groups {
-        lines.push(format!("  {} × {}", group.len(), code.summary()));
+        lines.push(format!("{} × {}", group.len(), code.summary()));
         for Note { line, place, detail, .. } in group.iter().copied().take(PLACES_SHOWN_MAX) {
             let separator = if detail.is_empty() { "" } else { ": " };
             let line = if *line == 0 { String::new() } else { format!("line {line}: ") };
-            lines.push(format!("      {line}{place}{separator}{detail}"));
+            lines.push(format!("    {line}{place}{separator}{detail}"));
         }
         if group.len() > PLACES_SHOWN_MAX {
             let more = group.len() - PLACES_SHOWN_MAX;
-            lines.push(format!("      and {more} more: --json lists all"));
+            lines.push(format!("    and {more} more: --json lists all"));
         }
     }
     lines

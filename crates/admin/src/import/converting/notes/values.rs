@@ -34,6 +34,7 @@ pub(super) fn describe(notes: &[ValueNote]) -> Vec<String> {
             .iter()
             .filter(|note| note.column == column)
             .partition(|note| note.normalized.is_some());
+
         if let Some(ValueNote { value, normalized: Some(standard), line, .. }) = normalized.first()
         {
             let rows: u64 = normalized.iter().map(|note| note.rows).sum();
@@ -42,6 +43,7 @@ pub(super) fn describe(notes: &[ValueNote]) -> Vec<String> {
                 abbreviate(value)
             ));
         }
+
         for ValueNote { value, line, rows, .. } in unknown.iter().take(WARNINGS_LISTED) {
             let warning = setting.warning(value);
             let rows = counted(*rows, "row");

@@ -1,4 +1,5 @@
-//! Whom a sync suspends, and the limit that keeps a truncated file from dismissing a chain.
+//! The users that a sync suspends, and the limit that keeps a truncated file from suspending most
+//! of an organisation.
 
 use std::collections::HashSet;
 
@@ -10,7 +11,7 @@ use bailiwick_policy::selector::Selector;
 
 use super::Existing;
 use crate::backend::Reader;
-use crate::import::converting::notes::{Notes, UserNote, name};
+use crate::import::converting::notes::{Notes, UserNote, list_users};
 use crate::import::converting::rows::users::UserImport;
 use crate::import::error::ImportError;
 use crate::import::recognising::layout::Layout;
@@ -51,16 +52,8 @@ impl Leavers {
     ) -> Result<(), ImportError> {
         let stores = selected_stores(reader, org, selector).await?;
         let listed: HashSet<&UserId> = people.iter().map(|person| &person.row.id).collect();
-        let is_selected = |user: &User| {
-            let places = existing.permanent_places(user);
-            user.active
-                && user.user_type == UserType::Standard
-                && !existing.service_accounts.contains(&user.id)
-                && !places.is_empty()
-                && places.iter().all(|place| stores.contains(place))
-        };
 
-        let selected = existing.users.values().filter(|user| is_selected(user));
+        let selected = existing.users.values().filter(|user| is_in_scope(user, &stores, existing));
         let mut missing: Vec<UserId> = selected.map(|user| user.id.clone()).collect();
         self.in_scope = missing.len() as u64;
         missing.retain(|id| !listed.contains(id));
@@ -88,11 +81,21 @@ impl Leavers {
              left without a job ({}), and the limit is {limit}; check that the file is complete, \
              or add {}",
             self.in_scope,
-            name(leavers),
+            list_users(leavers),
             layout.syntax.option("max-leavers", &leavers.len().to_string()),
             count = leavers.len(),
         )))
     }
+}
+
+/// Whether a sync of these stores is expected to list a user.
+fn is_in_scope(user: &User, stores: &HashSet<Place>, existing: &Existing) -> bool {
+    let places = existing.permanent_places(user);
+    user.active
+        && user.user_type == UserType::Standard
+        && !existing.service_accounts.contains(&user.id)
+        && !places.is_empty()
+        && places.iter().all(|place| stores.contains(place))
 }
 
 async fn selected_stores(
