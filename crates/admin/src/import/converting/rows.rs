@@ -44,7 +44,8 @@ pub trait Row: Sized + Clone {
     /// The column at which a duplicate key is reported.
     const KEY_COLUMN: &'static str;
 
-    /// Parses a record. Returns `None` after reporting its errors.
+    /// Parses a record. Returns `None` after reporting its errors, so every cell must be parsed
+    /// before any `?` returns.
     fn read(cells: &mut Cells<'_>) -> Option<Self>;
 
     /// The key of a record, even if its other cells are invalid.
@@ -75,8 +76,9 @@ macro_rules! tree_row {
             const KEY_COLUMN: &'static str = "code";
 
             fn read(cells: &mut Cells<'_>) -> Option<Self> {
-                let (code, name, parent) =
-                    (cells.parse_required("code"), cells.required_name(), cells.field("parent"));
+                let code = cells.parse_required("code");
+                let name = cells.required_name();
+                let parent = cells.field("parent");
                 Some(Self { code: code?, name: Some(name?), parent: parent? })
             }
 
@@ -103,20 +105,24 @@ impl Row for StoreRow {
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (code, name) = (cells.parse_required("code"), cells.required_name());
+        let code = cells.parse_required("code");
+        let name = cells.required_name();
         let external_ids = cells.parse_optional("external_ids", |text| {
             let ids = cell::split(text, EXTERNAL_ID_SEPARATORS);
             ids.iter()
                 .try_for_each(|id| check_short(id))
                 .map(|()| ids.into_iter().map(Arc::from).collect())
         });
-        let (zone, concept) = (cells.field("zone"), cells.field("concept"));
+        let zone = cells.field("zone");
+        let concept = cells.field("concept");
         let latitude_e7 =
             cells.parse_optional("latitude", |text| degrees::parse(text, degrees::LATITUDE));
         let longitude_e7 =
             cells.parse_optional("longitude", |text| degrees::parse(text, degrees::LONGITUDE));
-        let (time_zone, language) = (cells.short_text("time_zone"), cells.short_text("language"));
+        let time_zone = cells.short_text("time_zone");
+        let language = cells.short_text("language");
         let currency = cells.short_text("currency");
+
         Some(Self {
             code: code?,
             name: Some(name?),
@@ -156,8 +162,9 @@ impl Row for TillRow {
     const KEY_COLUMN: &'static str = "code";
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (store, code, name) =
-            (cells.parse_required("store"), cells.parse_required("code"), cells.name());
+        let store = cells.parse_required("store");
+        let code = cells.parse_required("code");
+        let name = cells.name();
         Some(Self { store: store?, code: code?, name: name? })
     }
 
@@ -188,18 +195,13 @@ impl Row for AllocationImport {
     /// A store with a blank group inherits the default, and so does one that is marked as
     /// inheriting.
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (store, group) = (cells.parse_required("store"), cells.short_text("access_group"));
-        let inherits =
-            cells.parse_optional("via", |text| match text.to_ascii_lowercase().as_str() {
-                VIA_EXPLICIT => Ok(false),
-                VIA_DEFAULT => Ok(true),
-                _ => Err(format!(
-                    "invalid value `{}`: expected `{VIA_EXPLICIT}` or `{VIA_DEFAULT}`",
-                    abbreviate(text)
-                )),
-            });
-        let (store, group, inherits) =
-            (store?, group?.value().cloned().map(GroupRef), inherits? == Field::To(true));
+        let store = cells.parse_required("store");
+        let group = cells.short_text("access_group");
+        let inherits = cells.parse_optional("via", parse_inherits);
+
+        let store = store?;
+        let group = group?.value().cloned().map(GroupRef);
+        let inherits = inherits? == Field::To(true);
         let (group, inherited) = if inherits { (None, group) } else { (group, None) };
         Some(Self { row: AllocationRow { store, group }, inherited })
     }
@@ -210,6 +212,18 @@ impl Row for AllocationImport {
 
     fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
         differing_columns([("access_group", self == other)])
+    }
+}
+
+/// Parses a cell of `via`, and returns whether the store inherits its group.
+fn parse_inherits(text: &str) -> Result<bool, String> {
+    match text.to_ascii_lowercase().as_str() {
+        VIA_EXPLICIT => Ok(false),
+        VIA_DEFAULT => Ok(true),
+        _ => Err(format!(
+            "invalid value `{}`: expected `{VIA_EXPLICIT}` or `{VIA_DEFAULT}`",
+            abbreviate(text)
+        )),
     }
 }
 
@@ -234,7 +248,8 @@ impl Row for EndpointRow {
             "-" => Ok(None),
             text => text.parse::<ResourceId>().map(Some).map_err(|error| error.to_string()),
         });
-        let (class, level) = (cells.option::<Class>("class"), cells.option::<Level>("level"));
+        let class = cells.option::<Class>("class");
+        let level = cells.option::<Level>("level");
         let name = cells.name();
         let scopes = cells.parse_optional("scopes", |text| {
             if text == "-" { Ok(Vec::new()) } else { parse_scopes(text) }
@@ -247,6 +262,7 @@ impl Row for EndpointRow {
         });
         let [all_scopes, open, instance] = ["all_scopes", "open", "instance"]
             .map(|column| cells.parse_optional(column, parse_switch));
+
         Some(Self {
             method: method?.0,
             path: path?.0,
@@ -292,6 +308,7 @@ impl Row for EndpointRow {
         if let Ok(template) = path::template(&self.path) {
             template.notes.iter().for_each(|note| notes.add_template_note(*note));
         }
+
         let has_other_route = self.open == Some(true)
             || self.scopes.value().is_some()
             || self.permissions.value().is_some();

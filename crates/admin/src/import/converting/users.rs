@@ -52,6 +52,7 @@ pub(super) async fn resolve(
 
     let existing = Existing::read(reader, org).await?;
     identify::identify(reader, org, rows, &existing, &mut findings).await?;
+
     for row in rows.iter_mut().filter(|row| existing.users.contains_key(&row.row.id)) {
         findings.notes.lists_existing_users = true;
         for column in row.drop_defaults_of_new_users() {
@@ -68,29 +69,39 @@ pub(super) async fn resolve(
         Some(options) => {
             let leavers = sync::compare(reader, org, rows, options, &mut jobs, &mut findings);
             file.sync = Some(leavers.await?);
+            // A new person without a name has no changes, and is left for validation to report.
+            rows.retain(|row| !row.effect.changes.is_empty() || existing.user(row).is_none());
         }
-        None => adding::compare(rows, &mut jobs, &mut findings),
+        None => {
+            adding::compare(rows, &mut jobs, &mut findings);
+            select_rows_to_send(reader, rows).await?;
+        }
     }
 
-    if file.sync.is_none() && !reader.has_version(ClusterVersion::V2).await? {
+    batching::sort(rows, &existing);
+    *lines = rows.iter().map(|row| row.line).collect();
+    Ok(())
+}
+
+/// Drops the rows of a plain import that change nothing, and adapts the rest to the cluster
+/// version.
+async fn select_rows_to_send(
+    reader: &impl Reader,
+    rows: &mut Vec<UserImport>,
+) -> Result<(), CallError> {
+    if !reader.has_version(ClusterVersion::V2).await? {
         for row in rows.iter_mut().filter(|row| changes_anything(row)) {
-            row.effect = Effect { puts_user: true, is_split: true, ..row.effect.clone() };
+            row.effect.puts_user = true;
+            row.effect.is_split = true;
         }
     }
 
     // An owner's plain import always has a batch, because programs read its receipt.
-    if file.sync.is_none() && !rows.iter().any(changes_anything) && reader.is_owner().await? {
+    if !rows.iter().any(changes_anything) && reader.is_owner().await? {
         rows.iter_mut().take(1).for_each(|row| row.effect.puts_user = true);
     }
-    match file.sync {
-        // A new person without a name has no changes, and is left for validation to report.
-        Some(_) => {
-            rows.retain(|row| !row.effect.changes.is_empty() || existing.user(row).is_none())
-        }
-        None => rows.retain(changes_anything),
-    }
-    batching::sort(rows, &existing);
-    *lines = rows.iter().map(|row| row.line).collect();
+
+    rows.retain(changes_anything);
     Ok(())
 }
 
@@ -156,7 +167,7 @@ impl Findings<'_> {
     }
 
     /// The option that keeps a column from being read.
-    fn ignore(&self, column: &str) -> String {
+    fn ignore_option(&self, column: &str) -> String {
         self.layout.syntax.option("ignore", column)
     }
 }

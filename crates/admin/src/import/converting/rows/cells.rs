@@ -27,7 +27,9 @@ impl<'a> Cells<'a> {
     /// Reports an error if the record is too short or too long, or has a damaged cell.
     pub fn new(table: &'a Table, record: &'a Record, layout: &'a Layout) -> Self {
         let mut cells = Self { table, record, layout, errors: Vec::new(), collapsed: 0 };
-        let (actual, expected) = (record.cells.len(), table.header.names.len());
+
+        let actual = record.cells.len();
+        let expected = table.header.names.len();
         if actual < expected {
             let mut message = format!("the row has only {actual} of {expected} columns");
             if let (1, Some(text)) = (actual, record.cells.get(0)) {
@@ -38,6 +40,7 @@ impl<'a> Cells<'a> {
             let message = format!("the row has {actual} columns, but the header has {expected}");
             cells.report(&table.column_name(expected), RowErrorCode::WrongCellCount, message);
         }
+
         cells.errors.extend(table.damaged_cells(record));
         cells
     }
@@ -54,6 +57,11 @@ impl<'a> Cells<'a> {
         }
         let index = self.table.index_of(column)?;
         self.record.cells.get(index).filter(|_| !self.is_damaged(index))
+    }
+
+    /// Whether a cell has no value of its own, and takes its column's default.
+    pub(super) fn is_default(&self, column: &str) -> bool {
+        self.table.default_for(self.record, column).is_some()
     }
 
     fn is_damaged(&self, index: usize) -> bool {
@@ -139,17 +147,22 @@ impl<'a> Cells<'a> {
             Ok(value) => return Some(value),
             Err(error) => error.to_string(),
         };
+
         // Some parsers quote the value or the offending part of it, and others don't.
         let text = self.text(column).unwrap_or_default();
-        let mut quoted = message.split('`').skip(1).step_by(2);
-        let is_named = message.contains(&abbreviate(text))
-            || quoted.any(|part| part.len() > 1 && text.contains(part.trim_end_matches('…')));
-        if !is_named {
+        if !quotes_value(&message, text) {
             message = format!("`{}`: {message}", abbreviate(text));
         }
         self.report(column, RowErrorCode::InvalidValue, message);
         None
     }
+}
+
+/// Whether a message contains a value, or a part of it in backticks.
+fn quotes_value(message: &str, value: &str) -> bool {
+    let mut quoted = message.split('`').skip(1).step_by(2);
+    message.contains(&abbreviate(value))
+        || quoted.any(|part| part.len() > 1 && value.contains(part.trim_end_matches('…')))
 }
 
 pub(super) fn check_short(text: &str) -> Result<(), String> {

@@ -86,12 +86,14 @@ pub fn parse(text: &str, header: Option<&str>, syntax: OptionSyntax) -> Result<S
     let word = letters(text);
     let is_one_of = |words: &[&str]| words.iter().any(|known| letters(known) == word);
     let is_true = is_one_of(TRUE);
+
     if header.is_some_and(|it| is_named(it, "[accountEnabled]")) && is_one_of(&["true", "false"]) {
         return Err(format!(
             "ambiguous status `{}`: write `Yes` to block the user's sign-in, or `No`",
             abbreviate(text)
         ));
     }
+
     // Without punctuation, `-1` and `0.1` would look like one of the digits.
     if (is_true || is_one_of(FALSE)) && text.chars().all(char::is_alphanumeric) {
         let is_active = is_true != header.is_some_and(is_negated);
@@ -103,15 +105,19 @@ pub fn parse(text: &str, header: Option<&str>, syntax: OptionSyntax) -> Result<S
     } else if word == "staged" {
         Ok(Status::Staged)
     } else {
-        let known = ["true", "false"].iter().chain(ACTIVE_WORDS).chain(SUSPENDED_WORDS);
-        let remedy = match closest(text, known.copied()) {
-            Some(word) => format!("did you mean `{word}`?"),
-            None if header.is_none() => "use one of these".to_owned(),
-            None => format!("to skip the column, add {}", syntax.option("ignore", ACTIVE)),
-        };
-        Err(format!(
-            "invalid status `{}`: expected `true`, `false`, `active` or `suspended`; {remedy}",
-            abbreviate(text)
-        ))
+        Err(invalid_status(text, header, syntax))
     }
+}
+
+fn invalid_status(text: &str, header: Option<&str>, syntax: OptionSyntax) -> String {
+    let known = ["true", "false"].iter().chain(ACTIVE_WORDS).chain(SUSPENDED_WORDS);
+    let remedy = match closest(text, known.copied()) {
+        Some(word) => format!("did you mean `{word}`?"),
+        None if header.is_none() => "use one of these".to_owned(),
+        None => format!("to skip the column, add {}", syntax.option("ignore", ACTIVE)),
+    };
+    format!(
+        "invalid status `{}`: expected `true`, `false`, `active` or `suspended`; {remedy}",
+        abbreviate(text)
+    )
 }

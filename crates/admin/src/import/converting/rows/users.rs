@@ -6,7 +6,7 @@ use bailiwick_policy::command::{Field, UserRow};
 use bailiwick_policy::ids::{ExternalId, UserGroupId, UserId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, fold};
-use bailiwick_policy::object::{Designation, Profile, UserType};
+use bailiwick_policy::object::{Designation, Profile, User, UserType};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::stored::Delta;
 use sha2::{Digest, Sha256};
@@ -106,6 +106,7 @@ impl UserImport {
         let columns = std::mem::take(&mut self.defaulted);
         let [places, user_type, role, audience] =
             DEFAULTS_OF_NEW_USERS.map(|column| columns.contains(&column));
+
         if places {
             self.row.places = Field::Keep;
         }
@@ -115,6 +116,12 @@ impl UserImport {
         self.row.user_type = self.row.user_type.filter(|_| !user_type);
         self.row.audience = self.row.audience.filter(|_| !audience);
         columns
+    }
+
+    pub(crate) fn changes_email(&self, user: &User) -> bool {
+        let mut email = user.more().email.clone();
+        self.row.email.clone().apply(&mut email);
+        email != user.more().email
     }
 
     /// Applies the cells that the file has to the current profile.
@@ -154,6 +161,8 @@ pub fn id_from_email(email: &str) -> Option<UserId> {
         |c: char| if c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-') { c } else { '-' };
     let mut id: String = fold(email).chars().map(code).collect();
     id = id.trim_start_matches(['-', '.', '_']).to_owned();
+
+    // A hash keeps long addresses distinct although they are truncated.
     if id.len() > CODE_CHARS_MAX {
         let end: String = Sha256::digest(fold(email).as_bytes())
             .iter()
@@ -168,8 +177,9 @@ pub fn id_from_email(email: &str) -> Option<UserId> {
 
 /// Like [`id_from_email`], with a numeric suffix.
 pub fn numbered_id(email: &str, number: usize) -> Option<UserId> {
-    let (id, end) = (id_from_email(email)?, format!("-{number}"));
+    let id = id_from_email(email)?;
     let id = id.as_str();
+    let end = format!("-{number}");
     format!("{}{end}", id.get(..CODE_CHARS_MAX - end.len()).unwrap_or(id)).parse().ok()
 }
 
@@ -180,10 +190,7 @@ impl Row for UserImport {
 
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
         let email = cells.field::<EmailAddress>(address_column(cells));
-        let is_id_mapped = cells.layout.mapping("id").is_some();
-        // A sign-in name is no valid ID, but it can be turned into one like an address.
-        let derived_id =
-            cells.text("id").filter(|id| is_id_mapped && id.contains('@')).and_then(id_from_email);
+        let derived_id = id_from_sign_in_name(cells);
         let id = if derived_id.is_some() { Some(None) } else { cells.option::<UserId>("id") };
         let name = cells.name();
         let designation: Option<Field<Designation>> =
@@ -193,32 +200,18 @@ impl Row for UserImport {
         let places = read_places(cells);
         let user_type = cells.option::<UserType>("userType");
         let audience = cells.parse_optional("audience", parse_audience);
-        let (table, record, syntax) = (cells.table, cells.record, cells.layout.syntax);
-        let is_default = |column: &&str| table.default_for(record, column).is_some();
-        let status_header = table.header.name_of(ACTIVE).filter(|_| !is_default(&ACTIVE));
-        let status =
-            cells.parse_optional(ACTIVE, |text| status::parse(text, status_header, syntax));
+        let status = read_status(cells);
         let external_id = cells.field::<ExternalId>(EXTERNAL_ID);
-        let (email, given) = (email?, id?);
+
+        let email = email?;
+        let given = id?;
         let address = email.value().map(|address| address.0.clone());
         let by_email = given.is_none() && address.is_some();
         let Some(id) = given.or(derived_id).or_else(|| id_from_email(address.as_deref()?)) else {
-            let (code, message) = match &address {
-                Some(address) => (
-                    RowErrorCode::InvalidValue,
-                    format!(
-                        "cannot derive a user ID from `{}`: set one in an `id` column",
-                        abbreviate(address)
-                    ),
-                ),
-                None => (
-                    RowErrorCode::MissingValue,
-                    "an email address or an `id` is required".to_owned(),
-                ),
-            };
-            cells.report("email", code, message);
+            report_missing_id(cells, address.as_deref());
             return None;
         };
+
         let mut row = UserRow::new(id);
         row.email = match (email, &address) {
             (Field::Keep, _) => Field::Keep,
@@ -228,9 +221,10 @@ impl Row for UserImport {
         row.audience = audience?.value().copied();
         row.designation = designation?;
         row.user_type = user_type?;
+
         // A default place belongs to the user, and any other to the row's job.
         let PlacesCell { mut places, stores } = places?;
-        if is_default(&PLACES) && !places.is_empty() {
+        if cells.is_default(PLACES) && !places.is_empty() {
             row.places = Field::To(std::mem::take(&mut places));
         }
         let [Some(title), Some(first), Some(middle), Some(last), Some(mobile)] = parts else {
@@ -240,7 +234,7 @@ impl Row for UserImport {
 
         let status = status?.value().copied();
         let job = JobRow {
-            line: record.line,
+            line: cells.record.line,
             places,
             stores,
             groups: groups.map(Arc::from),
@@ -250,7 +244,7 @@ impl Row for UserImport {
         };
         Some(Self {
             row,
-            line: record.line,
+            line: cells.record.line,
             by_email,
             email: address,
             sign_in_name: cells.text(SIGN_IN_NAME).map(Arc::from),
@@ -260,7 +254,10 @@ impl Row for UserImport {
             status,
             status_change: None,
             external_id: external_id?,
-            defaulted: DEFAULTS_OF_NEW_USERS.into_iter().filter(is_default).collect(),
+            defaulted: DEFAULTS_OF_NEW_USERS
+                .into_iter()
+                .filter(|it| cells.is_default(it))
+                .collect(),
         })
     }
 
@@ -308,6 +305,34 @@ impl Row for UserImport {
     }
 }
 
+/// A column that is mapped to `id` may hold sign-in names. Such a name is not a valid ID, but one
+/// can be derived from it as from an address.
+fn id_from_sign_in_name(cells: &Cells<'_>) -> Option<UserId> {
+    let is_id_mapped = cells.layout.mapping("id").is_some();
+    cells.text("id").filter(|id| is_id_mapped && id.contains('@')).and_then(id_from_email)
+}
+
+fn report_missing_id(cells: &mut Cells<'_>, address: Option<&str>) {
+    let Some(address) = address else {
+        let message = "an email address or an `id` is required";
+        return cells.report("email", RowErrorCode::MissingValue, message);
+    };
+
+    let message = format!(
+        "cannot derive a user ID from `{}`: set one in an `id` column",
+        abbreviate(address)
+    );
+    cells.report("email", RowErrorCode::InvalidValue, message);
+}
+
+fn read_status(cells: &mut Cells<'_>) -> Option<Field<Status>> {
+    let table = cells.table;
+    let syntax = cells.layout.syntax;
+    // A header such as `Suspended` inverts its cells, but not a default.
+    let header = table.header.name_of(ACTIVE).filter(|_| !cells.is_default(ACTIVE));
+    cells.parse_optional(ACTIVE, |text| status::parse(text, header, syntax))
+}
+
 /// The content of a cell of [`PLACES`].
 #[derive(Clone, Default)]
 struct PlacesCell {
@@ -316,7 +341,7 @@ struct PlacesCell {
 }
 
 fn read_places(cells: &mut Cells<'_>) -> Option<PlacesCell> {
-    let is_default = cells.table.default_for(cells.record, PLACES).is_some();
+    let is_default = cells.is_default(PLACES);
     // Under `Store`, a branch with the code ORG must not become the whole organisation.
     let may_be_org =
         !(cells.layout.users.is_staff_list() && cells.table.header.is_from_staff_list(PLACES));

@@ -1,5 +1,9 @@
 //! Packs whole people into batches, so that an interrupted import leaves each of them either as
 //! they were or as the file says.
+//!
+//! A person can span several batches in three cases: their memberships exceed one batch, the
+//! cluster has version 1, or a sync suspends them before it changes them. Repeating the import
+//! compares the file with the state again, and sends what is still missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -29,13 +33,13 @@ const SYNC_PEOPLE_MAX: usize = 500;
 /// with the same memberships come together, because they share the parts of a batch.
 pub(super) fn sort(people: &mut [UserImport], existing: &Existing) {
     people.sort_by_cached_key(|person| {
-        let releases = existing.user(person).is_some_and(|user| {
-            let mut email = user.more().email.clone();
-            person.row.email.clone().apply(&mut email);
-            email != user.more().email || !person.external_id.is_keep()
-        });
-        (!releases, person.effect.memberships.clone())
+        (!may_release_identifier(person, existing), person.effect.memberships.clone())
     });
+}
+
+fn may_release_identifier(person: &UserImport, existing: &Existing) -> bool {
+    let Some(user) = existing.user(person) else { return false };
+    person.changes_email(user) || !person.external_id.is_keep()
 }
 
 /// A later batch that continues a new user cannot be validated until the first is applied.
@@ -116,7 +120,7 @@ pub(crate) fn sync_batches(
     Ok(batches)
 }
 
-/// Cuts the people into ranges whose memberships fit into one batch, unless one person's do not.
+/// Splits the people into ranges whose memberships fit into one batch, unless one person's do not.
 fn ranges(people: &[UserImport]) -> Vec<Range<usize>> {
     let mut ranges: Vec<Range<usize>> = Vec::new();
     let mut parts = BTreeSet::new();
@@ -135,7 +139,8 @@ fn ranges(people: &[UserImport]) -> Vec<Range<usize>> {
     ranges
 }
 
-/// It is atomic, so a new user who is suspended is never active.
+/// The compound change for a range of people. It is atomic, so a new user who is suspended is never
+/// active.
 fn first_command(people: &[UserImport], org: &OrgCode) -> Command {
     // An admin may not put an existing user, even unchanged.
     let put: Vec<&UserImport> = people.iter().filter(|person| person.effect.puts_user).collect();

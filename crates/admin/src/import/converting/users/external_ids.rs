@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use bailiwick_policy::command::Field;
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode};
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
@@ -14,35 +14,44 @@ use crate::import::recognising::columns::EXTERNAL_ID;
 
 /// Reports external IDs that would identify two users, and drops those that change nothing.
 pub(super) fn compare(rows: &mut [UserImport], existing: &Existing, findings: &mut Findings<'_>) {
-    let mut lines = HashMap::new();
+    let mut first_lines = HashMap::new();
     for row in rows {
         let user = &row.row.id;
         let is_unchanged = match &row.external_id {
             Field::Keep => true,
             Field::Clear => existing.attachment(user, AttachmentKind::ExternalId).is_none(),
             Field::To(id) => {
-                let first = *lines.entry(id.clone()).or_insert(row.line);
-                let holder = existing.by_external_id.get(id);
-                let other = match holder {
-                    Some(holder) if holder != user => Some(format!("`user:{holder}`")),
-                    None if first != row.line => Some(format!("the user on line {first}")),
-                    Some(_) | None => None,
-                };
-                if let Some(other) = other {
-                    let message = format!(
-                        "`{}` already identifies {other}: correct the row, or clear that user's \
-                         external ID first",
-                        abbreviate(id.as_str())
-                    );
-                    findings.reject(row.line, EXTERNAL_ID, "external_id_taken", message);
-                }
-                holder == Some(user)
+                let first_line = *first_lines.entry(id.clone()).or_insert(row.line);
+                check_unique(row, id, first_line, existing, findings);
+                existing.by_external_id.get(id) == Some(user)
             }
         };
+
         if is_unchanged {
             row.external_id = Field::Keep;
         }
     }
+}
+
+/// `first_line` is the first line of the file that has this external ID.
+fn check_unique(
+    row: &UserImport,
+    id: &ExternalId,
+    first_line: u64,
+    existing: &Existing,
+    findings: &mut Findings<'_>,
+) {
+    let other = match existing.by_external_id.get(id) {
+        Some(holder) if *holder != row.row.id => format!("`user:{holder}`"),
+        None if first_line != row.line => format!("the user on line {first_line}"),
+        Some(_) | None => return,
+    };
+
+    let message = format!(
+        "`{}` already identifies {other}: correct the row, or clear that user's external ID first",
+        abbreviate(id.as_str())
+    );
+    findings.reject(row.line, EXTERNAL_ID, "external_id_taken", message);
 }
 
 /// Adapts a row to cluster version 1, which has no external IDs. A file that merely has such a

@@ -15,9 +15,9 @@ use crate::import::converting::rows::users::GROUP_SEPARATORS;
 use crate::import::recognising::syntax::OptionSyntax;
 use crate::import::spelling::closest;
 
-/// Separate groups if [`GROUP_SEPARATORS`] alone do not give known ones.
+/// The separators that are tried if [`GROUP_SEPARATORS`] alone do not give known ones.
 const ALL_SEPARATORS: &[char] = &[';', '|', ',', '\n'];
-/// The most parts of a cell that are tried in combination.
+/// Maximum number of parts of a cell that are tried in combination.
 const PARTS_COMBINED: usize = 256;
 
 /// The groups in a cell, or its errors.
@@ -66,6 +66,7 @@ impl Groups {
         if are_known(&strict) {
             return Ok(strict);
         }
+
         let loose = cell::split(text, ALL_SEPARATORS);
         match self.readings(text).as_slice() {
             [only] => Ok(only.clone()),
@@ -87,6 +88,7 @@ impl Groups {
         if ends.len() > PARTS_COMBINED {
             return Vec::new();
         }
+
         // For each offset at which a name can start, the readings of the text before it.
         let mut prefixes: Vec<(usize, Vec<Vec<String>>)> = vec![(0, vec![Vec::new()])];
         for end in ends {
@@ -96,13 +98,13 @@ impl Groups {
                 let is_known =
                     name.chars().nth(NAME_CHARS_MAX).is_none() && self.id(name).is_some();
                 if is_known || name.is_empty() {
-                    let last = is_known.then(|| name.to_owned());
-                    let extend = |names: &Vec<String>| -> Vec<String> {
-                        names.iter().cloned().chain(last.clone()).collect()
-                    };
-                    readings.extend(before.iter().map(extend));
+                    for mut names in before.iter().cloned() {
+                        names.extend(is_known.then(|| name.to_owned()));
+                        readings.push(names);
+                    }
                 }
             }
+
             readings.sort();
             readings.dedup();
             readings.truncate(2);
@@ -116,11 +118,13 @@ impl Groups {
         if self.id(text).is_some() {
             return Vec::new();
         }
+
         let parts = cell::split(text, ALL_SEPARATORS);
         let unknown: Vec<&String> = parts.iter().filter(|part| self.id(part).is_none()).collect();
         if unknown.len() < parts.len() && !unknown.is_empty() {
             return unknown.into_iter().map(|name| self.not_found(name)).collect();
         }
+
         let hint =
             if parts.len() > 1 { "; if these are several, separate them with `;`" } else { "" };
         vec![self.not_found(text) + hint]

@@ -7,7 +7,7 @@ use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{OrgCode, UserId};
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::name::fold;
-use bailiwick_policy::object::{Profile, User};
+use bailiwick_policy::object::User;
 use bailiwick_policy::outcome::RejectionCode;
 
 use super::{Existing, Findings};
@@ -84,6 +84,7 @@ fn match_without_address(
         |user: &&UserId| !claimed.by_id.contains(*user) && !claimed.by_email.contains(*user);
     let by_external_id = row.external_id.value().and_then(|id| existing.by_external_id.get(id));
     let by_name = row.sign_in_name.as_deref().and_then(|name| existing.by_email.get(&fold(name)));
+
     let (user, note) = match (by_name.filter(is_free), by_external_id.filter(is_free)) {
         (Some(user), _) => {
             // Tokens may name the user by this address.
@@ -93,7 +94,9 @@ fn match_without_address(
         (None, Some(user)) => (user, UserNote::AddressChanged),
         (None, None) => return,
     };
-    (row.row.id, row.by_email) = (user.clone(), false);
+
+    row.row.id = user.clone();
+    row.by_email = false;
     findings.note(note, row);
 }
 
@@ -120,7 +123,7 @@ async fn skip_retired_ids(
     Ok(())
 }
 
-/// A sync must not bring back, night after night, someone who was removed on purpose.
+/// Drops the rows of removed users: a recurring sync must not recreate them.
 async fn drop_removed_users(
     reader: &impl Reader,
     org: &OrgCode,
@@ -137,7 +140,7 @@ async fn drop_removed_users(
     Ok(())
 }
 
-/// Those of some IDs that belonged to removed users.
+/// Returns the IDs that belonged to removed users.
 async fn retired_ids(
     reader: &impl Reader,
     org: &OrgCode,
@@ -186,9 +189,11 @@ fn id_conflicts<'a>(
     let name = |row: &'a UserImport| row.email.as_deref().unwrap_or(row.row.id.as_str());
     let mut holders: HashMap<&UserId, &str> =
         rows.iter().filter(|row| !row.by_email).map(|row| (&row.row.id, name(row))).collect();
+
     let mut errors = Vec::new();
     for row in rows.iter().filter(|row| row.by_email) {
-        let (id, email) = (&row.row.id, name(row));
+        let id = &row.row.id;
+        let email = name(row);
         let holder = match by_id.get(id) {
             Some(user) => user.more().email.as_deref().unwrap_or(user.name.as_str()),
             None => *holders.entry(id).or_insert(email),
@@ -206,12 +211,16 @@ fn id_conflicts<'a>(
 
 /// Completes the name and profile of a row. A new user without a name is named after the address.
 pub(super) fn complete(row: &mut UserImport, existing: Option<&User>) {
+    let is_new = existing.is_none();
     let before = existing.map(|user| user.more().profile.clone()).unwrap_or_default();
     let after = row.profile(before.clone());
-    row.row.name = row.row.name.take().or_else(|| row.name_of_parts(&after, existing.is_none()));
-    row.row.profile =
-        (after != before || (existing.is_none() && after != Profile::default())).then_some(after);
-    if existing.is_none() && row.row.name.is_none() {
+
+    if row.row.name.is_none() {
+        row.row.name = row.name_of_parts(&after, is_new);
+    }
+    if is_new && row.row.name.is_none() {
         row.row.name = row.email.as_deref().and_then(|email| email.parse().ok());
     }
+
+    row.row.profile = (after != before).then_some(after);
 }

@@ -130,11 +130,13 @@ impl<'a> JobReader<'a> {
                 (true, true, None) => job.has_dates().then_some(UserNote::DatesUnused),
                 (true, true, Some(_)) => None,
             };
-            note.into_iter().for_each(|note| findings.note(note, person));
+            if let Some(note) = note {
+                findings.note(note, person);
+            }
             rows.push(Listed { line: job.line, places, groups, period, is_live });
         }
 
-        // Such a person still needs a place.
+        // A new person without a live row still needs a place, which their first row provides.
         if self.existing.user(person).is_none() && !rows.iter().any(|row| row.is_live) {
             findings.errors.extend(errors_of_first.into_iter().flatten());
         }
@@ -153,16 +155,12 @@ impl<'a> JobReader<'a> {
         let mut jobs = Vec::new();
         for row in rows.iter().filter(|row| row.is_live) {
             let places = if row.places.is_empty() || self.pools_places { own } else { &row.places };
-            for (group, place) in
-                row.groups.iter().flat_map(|it| places.iter().map(move |at| (it, at)))
-            {
-                for period in self.complete(row.period, held_periods(group, place)) {
-                    jobs.push(Job {
-                        group: group.clone(),
-                        period,
-                        place: place.clone(),
-                        line: row.line,
-                    });
+            let line = row.line;
+            for group in &row.groups {
+                for place in places {
+                    for period in self.complete(row.period, held_periods(group, place)) {
+                        jobs.push(Job { group: group.clone(), period, place: place.clone(), line });
+                    }
                 }
             }
         }

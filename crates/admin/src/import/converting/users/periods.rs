@@ -98,7 +98,7 @@ impl Periods {
             Ok(day) if day.year() == NO_DATE_YEAR => return Ok(None),
             Ok(_) if is_literal && starts_with_iso_date(text) => parse(text)?,
             Ok(day) => parse(&day.max(EARLIEST_DAY).to_string())?,
-            // A time or a time zone may follow. A relative day would change from night to night.
+            // A time or a time zone may follow. A relative day would differ in each run.
             Err(_) if starts_with_iso_date(text) => parse(text)?,
             Err(message) => return Err(message),
         };

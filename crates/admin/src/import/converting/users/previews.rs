@@ -61,9 +61,9 @@ impl Previews {
     ) -> Result<Option<RejectionBody>, CallError> {
         let suspensions = commands.get(..self.suspensions).unwrap_or_default();
         for range in &self.ranges {
-            let some = [suspensions, commands.get(range.clone()).unwrap_or_default()].concat();
+            let previewed = [suspensions, commands.get(range.clone()).unwrap_or_default()].concat();
             if let Some((_, body)) =
-                writer.preview(previewable_prefix(&some), false).await?.rejected
+                writer.preview(previewable_prefix(&previewed), false).await?.rejected
             {
                 return Ok(Some(body));
             }

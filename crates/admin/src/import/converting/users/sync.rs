@@ -1,4 +1,4 @@
-//! A sync, which makes the file the truth about the people in it. Like a policy file, it replaces
+//! A sync, which makes the file authoritative for the people in it. Like a policy file, it replaces
 //! each changed user and their attachments in one batch.
 
 mod changes;
@@ -257,6 +257,7 @@ fn takes_along(group: &UserGroupId, before: &Position, rows: &[Listed]) -> bool 
 fn warn_of_rehire(person: &UserImport) -> String {
     let id = &person.row.id;
     format!(
-        "rehire `{id}` has a job, but stays suspended: to resume them, run `bailiwick user resume {id}`"
+        "rehire `{id}` has a job, but stays suspended: to resume them, run `bailiwick user resume \
+         {id}`"
     )
 }

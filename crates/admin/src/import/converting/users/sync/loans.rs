@@ -33,7 +33,7 @@ impl Sync<'_> {
                 && !jobs.iter().any(|job| job.group == *group)
         };
 
-        // An old row for the same job cannot be told from one whose end was brought forward.
+        // An old row for the same job looks the same as one whose end was brought forward.
         let has_only_old_rows = |it: &PlacedMembership| {
             let has_job = jobs.iter().any(|job| job.group == it.group && job.place == it.place);
             is_temporary(it) && !is_loan(it) && !has_job
@@ -82,7 +82,7 @@ fn warn_of_loan(person: &UserImport, loan: &PlacedMembership) -> String {
     let id = &person.row.id;
     let end = bounds.not_after.map(moment).unwrap_or_default();
     format!(
-        "no row lists `{id}` in {group} at {place}, but that loan stays until {end}: to end it, run \
-         `bailiwick user-group members remove {group} {id} --place {place}`"
+        "no row lists `{id}` in {group} at {place}, but that loan stays until {end}: to end it, \
+         run `bailiwick user-group members remove {group} {id} --place {place}`"
     )
 }
