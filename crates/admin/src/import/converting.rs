@@ -45,11 +45,11 @@ pub async fn read_and_validate(
         let mut as_staff_list = layout.clone();
         as_staff_list.users.staff_list = true;
         let staff_list = read(reader, org, kind, bytes, &as_staff_list).await?;
-        let its_validation = validate(reader, org, &staff_list).await?;
+        let staff_validation = validate(reader, org, &staff_list).await?;
 
         // Without their stores, such groups would apply at the users' own places.
         let reads_groups = file.notes.columns.iter().any(|(column, _)| *column == GROUPS);
-        match its_validation.errors.first() {
+        match staff_validation.errors.first() {
             // Released versions accept this file, whose columns may mean something else.
             Some(error) if !is_needed && !reads_groups => file.notes.warnings.push(format!(
                 "the stores and groups are not imported, because the file is not a valid staff \
@@ -58,7 +58,7 @@ pub async fn read_and_validate(
             Some(_) | None => {
                 *layout = as_staff_list;
                 file = staff_list;
-                validation = its_validation;
+                validation = staff_validation;
             }
         }
     }
@@ -80,29 +80,29 @@ pub async fn read(
 ) -> Result<ParsedFile, ImportError> {
     layout.check(kind.columns(), kind.name())?;
     layout.labels.check(kind)?;
+
     let mut file = parse::parse(kind, bytes, layout);
     batch::sort_parents_first(&mut file.rows, &mut file.lines);
+
+    // Compare the rows with the state. Each step ignores the kinds of file that it is not for.
     openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
     labels::fall_back(reader, &mut file, layout).await?;
     openings::check_groups(reader, org, &file.openings, &file.lines, &mut file.errors).await?;
     file.hours.compare(reader, org).await?;
     locales::normalize(reader, org, &mut file).await?;
     users::resolve(reader, org, &mut file, layout).await?;
-    let errors = match &mut file.rows {
-        Rows::Allocations(rows) => {
-            allocations::check_inherited(reader, org, rows, &file.lines).await?
-        }
-        Rows::Endpoints(_)
-        | Rows::Zones(_)
-        | Rows::Concepts(_)
-        | Rows::Stores(_)
-        | Rows::Tills(_)
-        | Rows::Users(_) => Vec::new(),
-    };
-    file.errors.extend(errors);
+    if let Rows::Allocations(rows) = &file.rows {
+        let errors = allocations::check_inherited(reader, org, rows, &file.lines).await?;
+        file.errors.extend(errors);
+    }
+
+    count_uses_of_defaults(&mut file);
+    Ok(file)
+}
+
+fn count_uses_of_defaults(file: &mut ParsedFile) {
     for default in &mut file.notes.defaults {
         let uses = file.defaulted.iter().filter(|(_, column)| *column == default.column);
         default.rows = uses.count() as u64;
     }
-    Ok(file)
 }

@@ -19,6 +19,7 @@ pub(super) async fn check_inherited(
     if rows.iter().all(|row| row.inherited.is_none()) {
         return Ok(Vec::new());
     }
+
     let default = match reader.get(ObjectId::Org(org.clone())).await? {
         Item::Org { org, .. } => org.default_group.clone(),
         _ => None,
@@ -29,6 +30,7 @@ pub(super) async fn check_inherited(
             groups.push((group.id.clone(), fold(group.name.as_str())));
         }
     }
+
     let default_text = default.as_ref().map_or("not set".to_owned(), |id| format!("`{id}`"));
     let mut errors = Vec::new();
     for (row, line) in rows.iter().zip(lines) {

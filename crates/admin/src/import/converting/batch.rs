@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 use bailiwick_policy::codec::Compound;
-use bailiwick_policy::command::{Command, Field, PutMode};
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::limits::{IMPORT_ROWS_MAX, SCHEDULE_BYTES_MAX};
 use bailiwick_policy::stored::AttachmentEdit;
@@ -28,36 +28,41 @@ impl ParsedFile {
     /// The batches that import the file, in order. A store, its labels and its access group are in
     /// the same one.
     pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
-        if let (Rows::Users(rows), Some(leavers)) = (&self.rows, &self.sync) {
-            return users::sync_batches(rows, leavers, org);
-        }
+        let mut all = match (&self.rows, &self.sync) {
+            (Rows::Users(rows), Some(leavers)) => return users::sync_batches(rows, leavers, org),
+            (Rows::Stores(rows), _) if !self.labels.is_empty() || !self.openings.is_empty() => {
+                // A batch can then be scheduled, although its JSON form escapes every quote.
+                let bytes_max = SCHEDULE_BYTES_MAX / 2;
+                split(rows.len(), bytes_max, &|range| self.store_command(rows, org, range))?
+            }
+            (rows, _) => batches(rows, org)?,
+        };
+
+        // These commands follow the rows, so an interrupted import can leave new stores without
+        // their hours and tills, or endpoints that are still to be removed.
+        let mut commands = openapi::removals(&self.pruned, org);
+        commands.extend(self.hours.commands(org));
+        commands.extend(openings::till_commands(&self.openings, org));
 
         let end = self.rows.len();
-        let last = openapi::removals(&self.pruned, org)
-            .into_iter()
-            .chain(self.hours.commands(org))
-            .chain(openings::till_commands(&self.openings, org));
-        let last = last.map(|command| Batch { command, rows: end..end });
-        let (Rows::Stores(rows), false) =
-            (&self.rows, self.labels.is_empty() && self.openings.is_empty())
-        else {
-            return Ok(batches(&self.rows, org)?.into_iter().chain(last).collect());
-        };
-        let command = |range: Range<usize>| {
-            let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());
-            let attachments = labelled
-                .map(|(row, edits)| AttachmentEdit::Labels {
-                    target: ObjectId::Store(org.clone(), row.code.clone()),
-                    edits: edits.clone(),
-                })
-                .collect();
-            let allocation =
-                openings::allocation(self.openings.get(range.clone()).unwrap_or_default(), org);
-            let commands = [self.rows.command(org, range)].into_iter().chain(allocation).collect();
-            Compound { org: org.clone(), commands, attachments }.into_command()
-        };
-        // A batch can then be scheduled, although its JSON form escapes every quote.
-        Ok(split(rows.len(), SCHEDULE_BYTES_MAX / 2, &command)?.into_iter().chain(last).collect())
+        all.extend(commands.into_iter().map(|command| Batch { command, rows: end..end }));
+        Ok(all)
+    }
+
+    /// One compound change with a range of stores, their access groups and their labels.
+    fn store_command(&self, rows: &[StoreRow], org: &OrgCode, range: Range<usize>) -> Command {
+        let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());
+        let attachments = labelled
+            .map(|(row, edits)| AttachmentEdit::Labels {
+                target: ObjectId::Store(org.clone(), row.code.clone()),
+                edits: edits.clone(),
+            })
+            .collect();
+
+        let allocation =
+            openings::allocation(self.openings.get(range.clone()).unwrap_or_default(), org);
+        let commands = [self.rows.command(org, range)].into_iter().chain(allocation).collect();
+        Compound { org: org.clone(), commands, attachments }.into_command()
     }
 }
 
@@ -82,12 +87,8 @@ pub(super) fn split(
 ) -> Result<Vec<Batch>, ImportError> {
     let mut batches = Vec::new();
     for start in (0..count).step_by(IMPORT_ROWS_MAX) {
-        push_batches(
-            command_for,
-            start..count.min(start + IMPORT_ROWS_MAX),
-            bytes_max,
-            &mut batches,
-        )?;
+        let range = start..count.min(start + IMPORT_ROWS_MAX);
+        push_batches(command_for, range, bytes_max, &mut batches)?;
     }
     Ok(batches)
 }
@@ -105,6 +106,7 @@ pub(super) fn push_batches(
         batches.push(Batch { command, rows: range });
         return Ok(());
     }
+
     let middle = range.start + range.len() / 2;
     if middle == range.start {
         return Err(ImportError::RowTooLarge(range.start + 1));
@@ -119,7 +121,9 @@ impl Rows {
         fn slice<T: Clone>(rows: &[T], range: Range<usize>) -> Vec<T> {
             rows.get(range).unwrap_or_default().to_vec()
         }
-        let (org, mode) = (org.clone(), PutMode::Import);
+
+        let org = org.clone();
+        let mode = PutMode::Import;
         match self {
             Self::Endpoints(rows) => Command::PutEndpoints { org, mode, rows: slice(rows, range) },
             Self::Zones(rows) => Command::PutZones { org, mode, rows: slice(rows, range) },
@@ -168,8 +172,8 @@ pub fn sort_parents_first(rows: &mut Rows, lines: &mut [u64]) {
     }
 }
 
-fn field_text<T: ToString>(field_text: &Field<T>) -> Option<String> {
-    field_text.value().map(ToString::to_string)
+fn field_text<T: ToString>(field: &Field<T>) -> Option<String> {
+    field.value().map(ToString::to_string)
 }
 
 fn sort_by_ancestry<R: Clone>(
@@ -179,26 +183,36 @@ fn sort_by_ancestry<R: Clone>(
     parent: fn(&R) -> Option<String>,
 ) {
     let indexes: HashMap<String, usize> =
-        rows.iter().enumerate().map(|(at, row)| (key(row), at)).collect();
-    let (mut placed, mut sequence) = (HashSet::new(), Vec::with_capacity(rows.len()));
-    for start in 0..rows.len() {
-        // Walk up to an ancestor that is already placed. Cycles are left for validation.
-        let (mut chain, mut at) = (Vec::new(), Some(start));
-        while let Some(index) = at.filter(|at| placed.insert(*at)) {
-            chain.push(index);
-            at = rows.get(index).and_then(parent).and_then(|p| indexes.get(&p).copied());
-        }
-        sequence.extend(chain.into_iter().rev());
-    }
+        rows.iter().enumerate().map(|(index, row)| (key(row), index)).collect();
+    let parents: Vec<Option<usize>> =
+        rows.iter().map(|row| indexes.get(&parent(row)?).copied()).collect();
+
     let old: Vec<(R, u64)> = rows.iter().cloned().zip(lines.iter().copied()).collect();
-    for (to, from) in sequence.into_iter().enumerate() {
-        if let (Some((row, line)), Some(slot), Some(number)) =
+    for (to, from) in topological_order(&parents).into_iter().enumerate() {
+        if let (Some((old_row, old_line)), Some(row), Some(line)) =
             (old.get(from), rows.get_mut(to), lines.get_mut(to))
         {
-            *slot = row.clone();
-            *number = *line;
+            *row = old_row.clone();
+            *line = *old_line;
         }
     }
+}
+
+/// Orders indexes so that each follows its parent. Cycles are left for validation to report.
+fn topological_order(parents: &[Option<usize>]) -> Vec<usize> {
+    let mut visited = HashSet::new();
+    let mut order = Vec::with_capacity(parents.len());
+    for start in 0..parents.len() {
+        // Walk up to an ancestor that is already in the order.
+        let mut chain = Vec::new();
+        let mut next = Some(start);
+        while let Some(index) = next.filter(|index| visited.insert(*index)) {
+            chain.push(index);
+            next = parents.get(index).copied().flatten();
+        }
+        order.extend(chain.into_iter().rev());
+    }
+    order
 }
 
 #[cfg(test)]

@@ -26,35 +26,40 @@ pub struct InvalidDegrees {
 /// seven decimals, half away from zero.
 pub fn parse(text: &str, limit: i64) -> Result<i32, InvalidDegrees> {
     let text = &*expand_exponent(text);
-    let axis = if limit == LATITUDE { "latitude" } else { "longitude" };
-    let invalid = || InvalidDegrees { text: abbreviate(text), axis, limit };
     let (sign, digits) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
         None => (1, text.strip_prefix('+').unwrap_or(text)),
     };
+
+    let magnitude = parse_scaled(digits).filter(|magnitude| *magnitude <= limit * SCALE);
+    magnitude.and_then(|magnitude| i32::try_from(sign * magnitude).ok()).ok_or_else(|| {
+        let axis = if limit == LATITUDE { "latitude" } else { "longitude" };
+        InvalidDegrees { text: abbreviate(text), axis, limit }
+    })
+}
+
+/// Parses a decimal without a sign, multiplied by [`SCALE`] and rounded.
+fn parse_scaled(digits: &str) -> Option<i64> {
     let (whole, fraction) = digits.split_once(['.', ',']).unwrap_or((digits, ""));
-    let numeric = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
-    if !numeric(whole)
-        || !numeric(fraction)
-        || (whole.is_empty() && fraction.is_empty())
-        || whole.len() > 6
-    {
-        return Err(invalid());
+    let is_empty = whole.is_empty() && fraction.is_empty();
+    if is_empty || !has_only_digits(whole) || !has_only_digits(fraction) || whole.len() > 6 {
+        return None;
     }
-    let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| invalid())? };
+
+    let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().ok()? };
     let mut value = whole * SCALE;
     let mut weight = SCALE;
     for digit in fraction.bytes().take(DIGITS) {
         weight /= 10;
         value += i64::from(digit - b'0') * weight;
     }
-    if fraction.as_bytes().get(DIGITS).is_some_and(|digit| *digit >= b'5') {
-        value += 1;
-    }
-    if value > limit * SCALE {
-        return Err(invalid());
-    }
-    i32::try_from(sign * value).map_err(|_| invalid())
+
+    let rounds_up = fraction.as_bytes().get(DIGITS).is_some_and(|digit| *digit >= b'5');
+    Some(value + i64::from(rounds_up))
+}
+
+fn has_only_digits(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// Expands `1.23E-05` to `0.0000123`, and replaces a typographic minus sign with `-`.
@@ -67,13 +72,15 @@ fn expand_exponent(text: &str) -> Cow<'_, str> {
     else {
         return Cow::Borrowed(text);
     };
+
     let (sign, number) = number.strip_prefix('-').map_or(("", number), |number| ("-", number));
     let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
     // Spreadsheets write one digit before the point. The caller refuses other forms.
+    if whole.len() != 1 || !has_only_digits(fraction) {
+        return Cow::Borrowed(text);
+    }
+
     match usize::from(power.unsigned_abs()) {
-        _ if whole.len() != 1 || !fraction.bytes().all(|b| b.is_ascii_digit()) => {
-            Cow::Borrowed(text)
-        }
         0 => Cow::Owned(format!("{sign}{whole}.{fraction}")),
         zeros if power < 0 => {
             Cow::Owned(format!("{sign}0.{}{whole}{fraction}", "0".repeat(zeros - 1)))

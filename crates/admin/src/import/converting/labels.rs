@@ -26,6 +26,7 @@ pub(super) fn read(table: &Table, layout: &Layout, file: &mut ParsedFile) {
     if file.kind != ImportKind::Stores || table.header.names.is_empty() {
         return;
     }
+
     let columns = match columns::find(&table.header, layout) {
         Ok(columns) => columns,
         Err(message) => {
@@ -33,25 +34,13 @@ pub(super) fn read(table: &Table, layout: &Layout, file: &mut ParsedFile) {
             return file.errors.push(RowError::new(table.header.line, "header", code, message));
         }
     };
+
     columns::note(table, &columns, layout, &mut file.notes);
     if columns.is_empty() {
         return;
     }
-    let (mut by_line, mut first_lines) = (HashMap::new(), HashMap::new());
-    // A row with too few cells has its own error, and must not remove labels.
-    let is_complete = |record: &&Record| columns.iter().all(|it| it.index < record.cells.len());
-    for record in table.records.iter().filter(is_complete) {
-        let edits = read_row(record, &columns, &mut file.errors);
-        let code = table.cell(record, "code");
-        let first = *first_lines.entry(code).or_insert(record.line);
-        if !code.is_empty() && by_line.get(&first).is_some_and(|earlier| *earlier != edits) {
-            let message =
-                format!("duplicate `{}`: line {first} has different labels", abbreviate(code));
-            let kind = RowErrorCode::ConflictingRows;
-            file.errors.push(RowError::new(record.line, "code", kind, message));
-        }
-        by_line.insert(record.line, edits);
-    }
+
+    let mut by_line = read_rows(table, &columns, &mut file.errors);
     file.labels = file.lines.iter().map(|line| by_line.remove(line).unwrap_or_default()).collect();
 }
 
@@ -68,13 +57,41 @@ pub(super) async fn fall_back(
     if !layout.labels.is_empty() {
         let message = "requires cluster version 2: upgrade every node and raise the cluster \
                        version, or import the stores without labels";
-        let (option, message) = (layout.labels.flag(), message.to_owned());
-        return Err(ImportError::InvalidOption { option, message });
+        let option = layout.labels.flag();
+        return Err(ImportError::InvalidOption { option, message: message.to_owned() });
     }
+
     file.labels.clear();
     file.notes.labels.clear();
     file.notes.assumed.push("labels skipped, as they need cluster version 2".to_owned());
     Ok(())
+}
+
+/// Returns the labels of each line, and reports repeated stores whose labels differ.
+fn read_rows(
+    table: &Table,
+    columns: &[LabelColumn],
+    errors: &mut Vec<RowError>,
+) -> HashMap<u64, LabelEdits> {
+    let mut by_line: HashMap<u64, LabelEdits> = HashMap::new();
+    let mut first_lines = HashMap::new();
+    for record in &table.records {
+        // A row with too few cells has its own error, and must not remove labels.
+        if columns.iter().any(|column| column.index >= record.cells.len()) {
+            continue;
+        }
+        let edits = read_row(record, columns, errors);
+
+        let code = table.cell(record, "code");
+        let first = *first_lines.entry(code).or_insert(record.line);
+        if !code.is_empty() && by_line.get(&first).is_some_and(|earlier| *earlier != edits) {
+            let message =
+                format!("duplicate `{}`: line {first} has different labels", abbreviate(code));
+            errors.push(RowError::new(record.line, "code", RowErrorCode::ConflictingRows, message));
+        }
+        by_line.insert(record.line, edits);
+    }
+    by_line
 }
 
 fn read_row(record: &Record, columns: &[LabelColumn], errors: &mut Vec<RowError>) -> LabelEdits {
@@ -87,10 +104,12 @@ fn read_row(record: &Record, columns: &[LabelColumn], errors: &mut Vec<RowError>
             }
         }
     }
+
     let bytes = size_in_bytes(&edited(&Labels::new(), &edits));
     if bytes > LABELS_BYTES_MAX {
         let message = format!(
-            "the labels have {bytes} bytes, but the maximum is {LABELS_BYTES_MAX}: keep fewer columns"
+            "the labels have {bytes} bytes, but the maximum is {LABELS_BYTES_MAX}: keep fewer \
+             columns"
         );
         errors.push(RowError::new(record.line, "row", RowErrorCode::InvalidValue, message));
     }
@@ -104,6 +123,7 @@ fn read_cell(
     if let Some((_, cell)) = record.failed_formulas.iter().find(|(at, _)| *at == column.index) {
         return Err((RowErrorCode::DamagedCell, cell.to_string()));
     }
+
     let raw = record.cells.get(column.index).unwrap_or_default();
     let text = match cell::decode(raw) {
         _ if column.is_decoded => raw.into(),
@@ -112,6 +132,7 @@ fn read_cell(
         Err(cell) if cell.damage == Damage::ConvertedToDate => raw.into(),
         Err(cell) => return Err((RowErrorCode::DamagedCell, cell.to_string())),
     };
+
     // An address often has several lines.
     let lines = text.split(['\r', '\n', '\t']).map(str::trim).filter(|line| !line.is_empty());
     match lines.collect::<Vec<_>>().join(" ").as_str() {

@@ -23,9 +23,12 @@ pub(super) async fn normalize(
     let (Rows::Stores(rows), true) = (&mut file.rows, file.errors.is_empty()) else {
         return Ok(());
     };
+
     let mut standards: HashMap<(Setting, Arc<str>), Option<String>> = HashMap::new();
     let mut notes: BTreeMap<(Setting, Arc<str>), ValueNote> = BTreeMap::new();
+    // The stores are listed only if a value would change.
     let mut stores = None;
+
     for (row, line) in rows.iter_mut().zip(&file.lines) {
         for setting in Setting::ALL {
             let Some(value) = setting.field(row).value().cloned() else { continue };
@@ -35,6 +38,7 @@ pub(super) async fn normalize(
             if standard.as_deref() == Some(&*value) {
                 continue;
             }
+
             if let Some(standard) = standard.as_deref() {
                 if stores.is_none() {
                     stores = Some(details_by_store(reader, org).await?);
@@ -45,6 +49,7 @@ pub(super) async fn normalize(
                 }
                 *setting.field(row) = Field::To(standard.into());
             }
+
             let note = notes.entry(key).or_insert_with(|| ValueNote {
                 column: setting.name(),
                 value: value.to_string(),
@@ -55,6 +60,7 @@ pub(super) async fn normalize(
             note.rows += 1;
         }
     }
+
     file.notes.values = notes.into_values().collect();
     file.notes.values.sort_by_key(|note| note.line);
     Ok(())

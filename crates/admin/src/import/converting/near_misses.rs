@@ -10,7 +10,7 @@ use bailiwick_policy::report::list::{Item, List};
 use super::parsed::{ParsedFile, Rows};
 use crate::backend::{CallError, Reader};
 
-/// The existing codes by their simplified form, for each kind of place that a row has missed.
+/// The existing codes by their simplified form, for each kind of place that was not found.
 #[derive(Default)]
 pub(super) struct NearMisses(HashMap<&'static str, HashMap<String, String>>);
 
@@ -24,7 +24,10 @@ impl NearMisses {
         row: usize,
         rejection: &str,
     ) -> Result<Option<&str>, CallError> {
-        let Some((kind, list, code)) = missed(&file.rows, row, rejection) else { return Ok(None) };
+        let Some((kind, list, code)) = unknown_place(&file.rows, row, rejection) else {
+            return Ok(None);
+        };
+
         if !self.0.contains_key(kind) {
             let items = reader.list(org, list).await?;
             let is_tree = matches!(file.rows, Rows::Zones(_) | Rows::Concepts(_));
@@ -32,17 +35,18 @@ impl NearMisses {
             if is_tree {
                 codes.extend(file.keys.iter().cloned());
             }
-            // Of several similar codes, always the same is suggested.
+            // Sorting makes the choice among several similar codes deterministic.
             codes.sort();
             self.0.insert(kind, codes.into_iter().map(|code| (simplified(&code), code)).collect());
         }
+
         let found = self.0.get(kind).and_then(|codes| codes.get(&simplified(code)));
         Ok(found.map(String::as_str).filter(|found| *found != code))
     }
 }
 
 /// The kind of place that was not found, the list of such places, and the row's code for it.
-fn missed<'a>(
+fn unknown_place<'a>(
     rows: &'a Rows,
     row: usize,
     rejection: &str,
@@ -56,6 +60,7 @@ fn missed<'a>(
         let concept = store.and_then(|store| store.concept.value()).map(|it| it.as_str());
         return Some(("concept", List::Concepts, concept.or(rows.parent(row))?));
     }
+
     let code = match rows {
         Rows::Tills(rows) => rows.get(row)?.store.as_str(),
         Rows::Allocations(rows) => rows.get(row)?.row.store.as_str(),

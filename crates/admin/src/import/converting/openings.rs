@@ -20,7 +20,7 @@ use crate::import::reading::table::Table;
 use crate::import::recognising::columns::{ACCESS_GROUP, TILLS};
 use crate::import::spelling::did_you_mean;
 
-/// The most tills that a number stands for. A larger one is more likely a code.
+/// Maximum number of tills that a cell can ask for. A larger number is more likely a code.
 const COUNT_MAX: usize = 99;
 
 /// What a store gets besides its own fields. A blank cell changes nothing.
@@ -52,10 +52,12 @@ pub(super) fn read(
             );
             errors.push(RowError::new(record.line, "code", RowErrorCode::ConflictingRows, message));
         }
+
         match parse_tills(tills) {
             Ok(tills) if group.is_empty() && tills.is_empty() => {}
             Ok(tills) => {
-                _ = by_line.insert(record.line, ((!group.is_empty()).then(|| group.into()), tills))
+                let group: Option<GroupRef> = (!group.is_empty()).then(|| group.into());
+                by_line.insert(record.line, (group, tills));
             }
             Err(message) => {
                 errors.push(RowError::new(record.line, TILLS, RowErrorCode::InvalidValue, message))
@@ -78,18 +80,15 @@ pub(super) fn read(
 fn parse_tills(text: &str) -> Result<Vec<TillCode>, String> {
     let expected =
         format!("expected a number of tills up to {COUNT_MAX}, or their codes separated by `;`");
-    let is_count = |text: &str| text.trim().parse::<usize>().is_ok();
+    // A spreadsheet may write a number as `3.00`.
     let text = match text.split_once(['.', ',']) {
         Some((whole, "0" | "00")) if is_count(whole) => whole,
         _other => text,
     };
-    // These would be valid codes, but are unlikely to be meant as such.
-    let is_ambiguous = text.parse::<f64>().is_ok()
-        || text.split_once('-').is_some_and(|(first, last)| is_count(first) && is_count(last))
-        || ["none", "no", "yes", "tbc", "tbd"].iter().any(|word| text.eq_ignore_ascii_case(word));
+
     let mut codes = match text.parse::<usize>() {
         Ok(count @ ..=COUNT_MAX) => (1..=count).map(|number| format!("t{number}")).collect(),
-        _ if is_ambiguous => {
+        _ if is_ambiguous(text) => {
             return Err(format!("invalid value `{}`: {expected}", abbreviate(text)));
         }
         _ => cell::split(text, &[';', ',']),
@@ -97,6 +96,17 @@ fn parse_tills(text: &str) -> Result<Vec<TillCode>, String> {
     codes.sort();
     codes.dedup();
     codes.iter().map(|code| code.parse().map_err(|error| format!("{error}: {expected}"))).collect()
+}
+
+fn is_count(text: &str) -> bool {
+    text.trim().parse::<usize>().is_ok()
+}
+
+/// Whether a text is a number, a range or a remark, although it may be a valid code too.
+fn is_ambiguous(text: &str) -> bool {
+    text.parse::<f64>().is_ok()
+        || text.split_once('-').is_some_and(|(first, last)| is_count(first) && is_count(last))
+        || ["none", "no", "yes", "tbc", "tbd"].iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
 /// Reports the rows whose access group does not exist or is inactive.
@@ -117,19 +127,21 @@ pub(super) async fn check_groups(
         );
         return Err(ImportError::InvalidOption { option: "map", message });
     }
-    let (mut groups, mut names) = (Vec::new(), Vec::new());
+
+    let mut groups = Vec::new();
+    let mut names = Vec::new();
     for item in reader.list(org, List::Groups { active: Some(true) }).await? {
         if let Item::Group { group, .. } = item {
             groups.push((group.id.clone(), fold(group.name.as_str())));
             names.push(group.name.clone());
         }
     }
+
     for (opening, line) in openings.iter().zip(lines) {
-        let Some(GroupRef(name)) =
-            opening.group.as_ref().filter(|it| find_group(&groups, &it.0).is_none())
-        else {
+        let Some(GroupRef(name)) = &opening.group else { continue };
+        if find_group(&groups, name).is_some() {
             continue;
-        };
+        }
         let guess = did_you_mean(name, names.iter().map(|name| name.as_str()));
         let message = format!("no active access group is called `{}`{guess}", abbreviate(name));
         let code = RowErrorCode::Rejected(RejectionCode::GroupUnknown.as_str().to_owned());

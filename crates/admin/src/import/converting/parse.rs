@@ -18,6 +18,9 @@ use crate::import::recognising::layout::Layout;
 use crate::import::recognising::providers::{self, FOREIGN};
 use crate::import::spelling::have_same_letters;
 
+/// The columns in which the rows of one user may differ, because they describe different jobs.
+const JOB_COLUMNS: [&str; 5] = [GROUPS, PLACES, START_DATE, END_DATE, ACTIVE];
+
 /// Parses a file without consulting the state.
 pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
     match kind {
@@ -51,8 +54,10 @@ fn parse_as<R: Row>(
         Ok(table) => (table, Vec::new()),
         Err(errors) => (Table::default(), errors),
     };
+
     let mut collector = Collector::new(errors);
     note_header(&mut collector.notes, &table, R::COLUMNS, layout);
+
     let mut defaulted = HashSet::new();
     for record in &table.records {
         if is_example(&table, record) {
@@ -65,9 +70,12 @@ fn parse_as<R: Row>(
         defaulted.extend(blank.map(|column| (record.line, column)));
         collector.add(&table, record, layout);
     }
+
     collector.notes.keys = collector.rows.len() as u64;
-    (collector.notes.lines_above_header, collector.notes.nulls, collector.notes.unused_columns) =
-        (table.lines_above_header, table.nulls, table.unused_columns());
+    collector.notes.lines_above_header = table.lines_above_header;
+    collector.notes.nulls = table.nulls;
+    collector.notes.unused_columns = table.unused_columns();
+
     let keys = collector.by_key.into_keys().collect();
     let mut file = ParsedFile {
         kind,
@@ -98,47 +106,60 @@ fn parse_as<R: Row>(
 /// Notes how the header was understood.
 fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &Layout) {
     let header = &table.header;
-    notes.assumed.extend(table.assumed.iter().cloned());
-    if table.repeated_headers > 0 {
-        let rows = counted(table.repeated_headers, "repeated header");
-        notes.assumed.push(format!("skipped {rows}"));
-    }
-    if table.blank_rows > 0 {
-        let rows = counted(table.blank_rows, "row");
-        notes.assumed.push(format!("skipped {rows} with values only in columns that are not read"));
-    }
     notes.provider = header.provider;
     notes.hints = header.hints(columns, layout);
     notes.has_unread_staff_columns = !header.unread_staff_headers(columns, layout).is_empty();
     notes.has_unread_jobs = header.has_unread_jobs(columns, layout);
     notes.warnings = header.warn_of_unread_ends(columns, layout);
+
     let read = header.indexes.iter().map(|(column, _)| *column);
     notes.columns = read.filter_map(|it| Some((it, header.name_of(it)?.to_owned()))).collect();
+    for (column, value) in &table.defaults {
+        notes.defaults.push(DefaultNote { column, value: value.clone(), rows: 0 });
+    }
+
+    notes.assumed.extend(table.assumed.iter().cloned());
+    notes.assumed.extend(describe_skipped_rows(table));
     for (column, name) in &notes.columns {
         if header.is_from_staff_list(column) && layout.mapping(column).is_none() {
             notes.assumed.push(format!("`{}` is read as {column}", abbreviate(name)));
         }
     }
-    let default = |(column, value): &(&'static str, String)| DefaultNote {
-        column,
-        value: value.clone(),
-        rows: 0,
-    };
-    notes.defaults = table.defaults.iter().map(default).collect();
-    if let Some(provider) = header.provider {
-        let is_foreign = |name: &&String| FOREIGN.iter().any(|it| providers::is_named(name, it));
-        let product = provider.product();
-        notes.assumed.extend(header.unused().filter(is_foreign).map(|name| {
-            format!(
-                "`{}` is not read, because it means something else in {product}",
-                abbreviate(name)
-            )
-        }));
-    }
+    notes.assumed.extend(describe_foreign_columns(table));
     notes.assumed.extend(describe_yes(table, layout));
 }
 
-/// Says how a yes is read under a status header that could mean either.
+fn describe_skipped_rows(table: &Table) -> Vec<String> {
+    let mut lines = Vec::new();
+    if table.repeated_headers > 0 {
+        let rows = counted(table.repeated_headers, "repeated header");
+        lines.push(format!("skipped {rows}"));
+    }
+    if table.blank_rows > 0 {
+        let rows = counted(table.blank_rows, "row");
+        lines.push(format!("skipped {rows} with values only in columns that are not read"));
+    }
+    lines
+}
+
+/// Explains why a provider's columns are not read although Bailiwick has columns of their names.
+fn describe_foreign_columns(table: &Table) -> Vec<String> {
+    let Some(provider) = table.header.provider else { return Vec::new() };
+    let product = provider.product();
+
+    let mut lines = Vec::new();
+    for name in table.header.unused() {
+        if FOREIGN.iter().any(|foreign| providers::is_named(name, foreign)) {
+            let name = abbreviate(name);
+            lines.push(format!(
+                "`{name}` is not read, because it means something else in {product}"
+            ));
+        }
+    }
+    lines
+}
+
+/// Describes how a yes is read under a status header that could mean either.
 fn describe_yes(table: &Table, layout: &Layout) -> Option<String> {
     let name = table.header.name_of(ACTIVE)?;
     let meaning = if status::is_negated(name) {
@@ -168,6 +189,7 @@ struct Collector<'a, R> {
 }
 
 /// The first row with a key.
+#[derive(Clone, Copy)]
 struct FirstRow<'a> {
     record: &'a Record,
     /// Its index among the valid rows; `None` if it is invalid.
@@ -190,67 +212,77 @@ impl<'a, R: Row> Collector<'a, R> {
         self.notes.rows += 1;
         let mut cells = Cells::new(table, record, layout);
         let read = R::read(&mut cells).filter(|_| cells.errors.is_empty());
+        // The errors of the cells quote them, so report only the number of cells.
         if read.is_none() && table.may_expose_password(record) {
-            let (actual, expected) = (record.cells.len(), table.header.names.len());
-            let message = format!(
-                "the row has {}, but the header has {expected}: add the missing \
-                 cells, or quote those that contain the delimiter",
-                counted(actual as u64, "column")
-            );
-            let code = RowErrorCode::WrongCellCount;
-            return self.errors.push(RowError::new(record.line, "row", code, message));
+            return self.errors.push(wrong_cell_count(table, record));
         }
-        let key = R::key(&cells);
+
         self.notes.collapsed += cells.collapsed;
         if let Some(row) = &read {
             row.note(&mut self.notes);
         }
-        let exact = !self.raw_keys.insert(cell_texts(table, record, R::KEY));
-        let Some(key) = key else { return self.errors.append(&mut cells.errors) };
-        match self.by_key.get(&key) {
-            None => {
-                let index = read.is_some().then_some(self.rows.len());
-                if let Some(row) = read {
-                    self.rows.push(row);
-                    self.lines.push(record.line);
-                }
-                self.by_key.insert(key, FirstRow { record, row: index });
-            }
+
+        let is_exact = !self.raw_keys.insert(cell_texts(table, record, R::KEY));
+        let Some(key) = R::key(&cells) else { return self.errors.append(&mut cells.errors) };
+        match self.by_key.get(&key).copied() {
+            None => self.add_first(key, record, read),
             Some(first) => {
-                // A user's rows may describe different jobs.
-                let of_job = [GROUPS, PLACES, START_DATE, END_DATE, ACTIVE];
-                let names = R::COLUMNS.iter().map(|column| column.name);
-                let all_columns: Vec<&str> = names.filter(|name| !of_job.contains(name)).collect();
-                let differing = match (first.row.and_then(|index| self.rows.get(index)), &read) {
-                    (Some(one), Some(other)) => one.conflicts_with(other),
-                    // One of the rows is invalid, so only their text can be compared.
-                    _ if cell_texts(table, first.record, &all_columns)
-                        == cell_texts(table, record, &all_columns) =>
-                    {
-                        Vec::new()
-                    }
-                    _ => differing_cells(table, first.record, record, &all_columns, R::KEY),
-                };
+                let differing = self.find_conflicts(table, first, record, read.as_ref());
                 if differing.is_empty() {
-                    let earlier = first.row.and_then(|index| self.rows.get_mut(index));
-                    if earlier.zip(read).is_some_and(|(earlier, later)| earlier.merge(later)) {
-                        self.notes.merged += 1;
-                    } else {
-                        self.notes.repeats += 1;
-                        self.notes.repeats_exact += u64::from(exact);
-                    }
+                    self.add_repeat(first, read, is_exact);
                 } else {
                     let line = first.record.line;
                     let what = differing.join(", ");
-                    cells.report(
-                        R::KEY_COLUMN,
-                        RowErrorCode::ConflictingRows,
-                        format!("duplicate `{key}`: line {line} has a different {what}"),
-                    );
+                    let message = format!("duplicate `{key}`: line {line} has a different {what}");
+                    cells.report(R::KEY_COLUMN, RowErrorCode::ConflictingRows, message);
                 }
             }
         }
         self.errors.append(&mut cells.errors);
+    }
+
+    /// Adds the first record with a key. `row` is `None` if the record is invalid.
+    fn add_first(&mut self, key: String, record: &'a Record, row: Option<R>) {
+        let index = row.is_some().then_some(self.rows.len());
+        if let Some(row) = row {
+            self.rows.push(row);
+            self.lines.push(record.line);
+        }
+        self.by_key.insert(key, FirstRow { record, row: index });
+    }
+
+    /// Merges a row into the first one with its key, or else counts it as a duplicate. `is_exact`
+    /// says whether its key was already seen with the same spelling.
+    fn add_repeat(&mut self, first: FirstRow<'_>, row: Option<R>, is_exact: bool) {
+        let earlier = first.row.and_then(|index| self.rows.get_mut(index));
+        if earlier.zip(row).is_some_and(|(earlier, later)| earlier.merge(later)) {
+            self.notes.merged += 1;
+        } else {
+            self.notes.repeats += 1;
+            self.notes.repeats_exact += u64::from(is_exact);
+        }
+    }
+
+    /// The columns in which a record contradicts the first one with its key.
+    fn find_conflicts(
+        &self,
+        table: &Table,
+        first: FirstRow<'_>,
+        record: &Record,
+        row: Option<&R>,
+    ) -> Vec<&'static str> {
+        let earlier = first.row.and_then(|index| self.rows.get(index));
+        if let (Some(earlier), Some(later)) = (earlier, row) {
+            return earlier.conflicts_with(later);
+        }
+
+        // One of the rows is invalid, so only their text can be compared.
+        R::COLUMNS
+            .iter()
+            .map(|column| column.name)
+            .filter(|name| !JOB_COLUMNS.contains(name) && !R::KEY.contains(name))
+            .filter(|name| table.cell(first.record, name) != table.cell(record, name))
+            .collect()
     }
 }
 
@@ -258,20 +290,14 @@ fn cell_texts<'a>(table: &'a Table, record: &'a Record, columns: &[&str]) -> Vec
     columns.iter().map(|column| table.cell(record, column)).collect()
 }
 
-fn differing_cells<'c>(
-    table: &Table,
-    one: &Record,
-    other: &Record,
-    columns: &[&'c str],
-    key: &[&str],
-) -> Vec<&'c str> {
-    let pairs = cell_texts(table, one, columns).into_iter().zip(cell_texts(table, other, columns));
-    columns
-        .iter()
-        .zip(pairs)
-        .filter(|(c, (a, b))| a != b && !key.contains(c))
-        .map(|(c, _)| *c)
-        .collect()
+fn wrong_cell_count(table: &Table, record: &Record) -> RowError {
+    let message = format!(
+        "the row has {}, but the header has {}: add the missing cells, or quote those that contain \
+         the delimiter",
+        counted(record.cells.len() as u64, "column"),
+        table.header.names.len()
+    );
+    RowError::new(record.line, "row", RowErrorCode::WrongCellCount, message)
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use bailiwick_policy::platform::{Module, StandardSet};
 
 use super::names;
 use crate::import::error::{ImportError, RowError, RowErrorCode};
-use crate::import::reading::table::read_table;
+use crate::import::reading::table::{Record, Table, read_table};
 use crate::import::recognising::columns::Column;
 use crate::import::recognising::layout::Layout;
 use crate::parse::id_text;
@@ -49,38 +49,26 @@ pub fn merge(bytes: &[u8], layout: &Layout, current: &Platform) -> Result<Merged
     let table = read_table(bytes, COLUMNS, "permission sets", layout)?;
     let mut merged =
         Merged { platform: current.clone(), sets: BTreeSet::new(), rows: 0, headings: 0 };
-    let mut errors: Vec<RowError> = Vec::new();
+    let mut errors = Vec::new();
+
     // Keyed by the folded name (AG-9), so that letter case does not split a set.
-    let mut sets: BTreeMap<Arc<str>, (u64, Name, BTreeMap<ModuleId, Actions>)> = BTreeMap::new();
+    let mut sets: BTreeMap<Arc<str>, ListedSet> = BTreeMap::new();
     for record in &table.records {
-        let cell = |column: &str| table.cell(record, column);
-        if cell("actions").is_empty() {
+        if table.cell(record, "actions").is_empty() {
             merged.headings += 1;
-            continue;
-        }
-        let name = names::parse(cell("set")).map_err(|message| {
-            RowError::new(record.line, "set", RowErrorCode::InvalidValue, message)
-        });
-        let module = module_id(current, cell("module"), cell("submodule")).map_err(|message| {
-            RowError::new(record.line, "submodule", RowErrorCode::InvalidValue, message)
-        });
-        let actions = cell("actions").parse::<Actions>().map_err(|message| {
-            RowError::new(record.line, "actions", RowErrorCode::InvalidValue, message)
-        });
-        match (name, module, actions) {
-            (Ok(name), Ok(module), Ok(actions)) => {
-                merged.rows += 1;
-                let (_, _, grants) = sets
-                    .entry(name.folded())
-                    .or_insert_with(|| (record.line, name, BTreeMap::new()));
-                *grants.entry(module).or_default() |= actions;
-            }
-            (name, module, actions) => {
-                errors.extend([name.err(), module.err(), actions.err()].into_iter().flatten())
-            }
+        } else if let Some((name, module, actions)) = read_row(&table, record, current, &mut errors)
+        {
+            merged.rows += 1;
+            let set = sets.entry(name.folded()).or_insert_with(|| ListedSet {
+                line: record.line,
+                name,
+                grants: BTreeMap::new(),
+            });
+            *set.grants.entry(module).or_default() |= actions;
         }
     }
-    for (line, name, grants) in sets.into_values() {
+
+    for ListedSet { line, name, grants } in sets.into_values() {
         match set_id(&merged.platform, &name) {
             Ok(id) => merged.put(id, name, grants),
             Err(message) => {
@@ -88,12 +76,40 @@ pub fn merge(bytes: &[u8], layout: &Layout, current: &Platform) -> Result<Merged
             }
         }
     }
+    if !errors.is_empty() {
+        return Err(ImportError::InvalidRows(table.locate(errors)));
+    }
+
     merged.platform.sets.sort_by(|a, b| a.id.cmp(&b.id));
     merged.platform.modules.sort_by(|a, b| a.id.cmp(&b.id));
-    if errors.is_empty() {
-        return Ok(merged);
-    }
-    Err(ImportError::InvalidRows(table.locate(errors)))
+    Ok(merged)
+}
+
+/// The rows of one set.
+struct ListedSet {
+    /// The line of the first row.
+    line: u64,
+    name: Name,
+    grants: BTreeMap<ModuleId, Actions>,
+}
+
+/// Parses a row's set, sub-module and actions. Returns `None` after reporting its errors.
+fn read_row(
+    table: &Table,
+    record: &Record,
+    platform: &Platform,
+    errors: &mut Vec<RowError>,
+) -> Option<(Name, ModuleId, Actions)> {
+    let cell = |column: &str| table.cell(record, column);
+    let mut report = |column: &str, message: String| {
+        errors.push(RowError::new(record.line, column, RowErrorCode::InvalidValue, message));
+    };
+
+    let name = names::parse(cell("set")).map_err(|message| report("set", message));
+    let module = module_id(platform, cell("module"), cell("submodule"))
+        .map_err(|message| report("submodule", message));
+    let actions = cell("actions").parse::<Actions>().map_err(|message| report("actions", message));
+    Some((name.ok()?, module.ok()?, actions.ok()?))
 }
 
 impl Merged {
@@ -105,6 +121,7 @@ impl Merged {
             .map(|id| Module { id: id.clone(), offered: Actions::empty() })
             .collect();
         self.platform.modules.extend(unknown);
+
         let grants =
             grants.into_iter().map(|(module, actions)| ModuleGrant { module, actions }).collect();
         match self.platform.sets.iter_mut().find(|set| set.id == id) {
@@ -127,11 +144,13 @@ fn module_id(platform: &Platform, module: &str, sub: &str) -> Result<ModuleId, S
     } else {
         (format!("{module}/{sub}"), sub)
     };
-    let folded = (fold(&whole), fold(last));
-    let by_both = platform.modules.iter().find(|known| fold(known.id.as_str()) == folded.0);
+    let folded_whole = fold(&whole);
+    let folded_last = fold(last);
+
+    let by_both = platform.modules.iter().find(|known| fold(known.id.as_str()) == folded_whole);
     let by_last = || {
         let mut matches = platform.modules.iter().filter(|known| {
-            known.id.as_str().rsplit_once('/').is_some_and(|(_, sub)| fold(sub) == folded.1)
+            known.id.as_str().rsplit_once('/').is_some_and(|(_, sub)| fold(sub) == folded_last)
         });
         matches.next().filter(|_| matches.next().is_none())
     };
@@ -146,6 +165,7 @@ fn set_id(platform: &Platform, name: &Name) -> Result<SetId, String> {
     if let Some(set) = platform.sets.iter().find(|set| set.name.folded() == name.folded()) {
         return Ok(set.id.clone());
     }
+
     let mut base = id_text(name);
     base.truncate(CODE_CHARS_MAX - 4);
     let is_unused = |id: &String| platform.sets.iter().all(|set| set.id.as_str() != id);

@@ -50,6 +50,7 @@ pub async fn validate(
         Err(error) if validation.errors.is_empty() => return Err(error),
         Err(error) => validation.incomplete = Some(error),
     }
+
     sort_errors(&mut validation.errors, file.kind);
     attribute_to_defaults(&mut validation.errors, file);
     if let Some(origin) = &file.origin {
@@ -66,6 +67,7 @@ fn attribute_to_defaults(errors: &mut Vec<RowError>, file: &ParsedFile) {
             default.column == error.column && file.defaulted.contains(&(error.line, default.column))
         });
         let Some(default) = default else { return true };
+
         let option =
             file.syntax.option("default", &format!("{}={}", default.column, default.value));
         error.message.push_str(&format!(" (the value comes from {option})"));
@@ -81,11 +83,14 @@ async fn rejected_rows(
     if file.rows.is_empty() {
         return Ok(Vec::new());
     }
+
     let rows = 0..file.rows.len();
     let command = file.rows.command(org, rows.clone());
     let fits = encode_command(&command).is_ok_and(|bytes| bytes.len() <= REQUEST_BYTES_MAX);
     let requests = if fits { vec![Batch { command, rows }] } else { row_batches(&file.rows, org)? };
-    let (mut errors, mut near_misses) = (Vec::new(), NearMisses::default());
+
+    let mut errors = Vec::new();
+    let mut near_misses = NearMisses::default();
     for request in &requests {
         for mut rejection in reader.validate_rows(&request.command).await? {
             let offset = usize::try_from(rejection.row).unwrap_or(usize::MAX);
@@ -94,6 +99,7 @@ async fn rejected_rows(
             {
                 continue;
             }
+
             if let Some(meant) = near_misses.find(reader, org, file, row, &rejection.code).await? {
                 rejection.cause.push_str(&format!("; did you mean `{meant}`?"));
             }
@@ -122,6 +128,7 @@ fn has_unknown_store(file: &ParsedFile, row: usize, rejection: &RowFault) -> boo
 fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {
     let RowFault { column, code, cause: mut message, .. } = rejection;
     let column = if matches!(file.rows, Rows::Users(_)) { user_column(&column) } else { &column };
+
     if column == "email" && code == RejectionCode::IdRetired.as_str() {
         message.push_str("; leave `id` empty to generate a new ID");
     }
@@ -133,6 +140,7 @@ fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {
     if operation.is_some() && column == "resource" {
         message.push_str(&format!(", or pass {}", file.syntax.name("resource-prefix")));
     }
+
     let column = operation.unwrap_or(column);
     let line = file.lines.get(row).copied().unwrap_or(0);
     RowError::new(line, column, RowErrorCode::Rejected(code), message)

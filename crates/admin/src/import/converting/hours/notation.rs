@@ -81,24 +81,25 @@ pub(super) fn parse_day(cell: &str, remarks: &mut Vec<String>) -> Result<Vec<Spa
     match runs(&cell.replace(';', ","))?.as_slice() {
         [Run::Hours(spans)] => Ok(spans.clone()),
         _ => Err(format!(
-            "invalid hours `{}`: expected times such as `9am-5:30pm` or `09:00-17:30`, or `{CLOSED}`",
+            "invalid hours `{}`: expected times such as `9am-5:30pm` or `09:00-17:30`, or \
+             `{CLOSED}`",
             abbreviate(cell)
         )),
     }
 }
 
-/// Questions ranges such as `9:00-1:00` and `11pm-6pm`. The cluster questions those like
-/// `9:00-5:30`, but cannot tell these from ordinary hours once they are stored.
+/// Warns of ranges such as `9:00-1:00` and `11pm-6pm`. The cluster warns of those like `9:00-5:30`,
+/// but cannot tell these from ordinary hours once they are stored.
 pub(super) fn doubtful_times(text: &str) -> Vec<String> {
     let tokens = tokenize(&text.replace(';', ",")).unwrap_or_default();
     let ranges = tokens.windows(3).filter_map(|range| match *range {
         [Token::Time(from), Token::Dash, Token::Time(to)] => Some((from, to)),
         _ => None,
     });
-    ranges.filter_map(|(from, to)| doubt(from, to)).collect()
+    ranges.filter_map(|(from, to)| describe_doubtful_range(from, to)).collect()
 }
 
-fn doubt(from: Clock, to: Clock) -> Option<String> {
+fn describe_doubtful_range(from: Clock, to: Clock) -> Option<String> {
     let read = span(from, to)?;
     let [opens, closes] = [from.minutes, to.minutes].map(clock);
 
@@ -170,9 +171,13 @@ fn rules(part: &str, follows_rule: bool) -> Result<Vec<(Days, Vec<Span>)>, Strin
 
 /// Whether hours without days are like `9 to 5`, or overlap as those of different days would.
 fn is_vague(part: &str, spans: &[Span]) -> bool {
+    if spans.windows(2).any(|pair| matches!(pair, [one, next] if one.overlaps(*next))) {
+        return true;
+    }
+
     let tokens = tokenize(part).unwrap_or_default();
-    spans.windows(2).any(|pair| matches!(pair, [one, next] if one.overlaps(*next)))
-        || matches!(*tokens, [Token::Time(from), Token::Dash, Token::Time(to)] if lacks_meridiems(from, to))
+    let [Token::Time(from), Token::Dash, Token::Time(to)] = tokens.as_slice() else { return false };
+    lacks_meridiems(*from, *to)
 }
 
 fn runs(text: &str) -> Result<Vec<Run>, String> {
@@ -291,8 +296,8 @@ fn is_for_dates(part: &str) -> bool {
 
 fn not_kept(part: &str) -> String {
     format!(
-        "`{}` is not imported, because it is not weekly: set those dates with `bailiwick store hours set \
-         --date`",
+        "`{}` is not imported, because it is not weekly: set those dates with `bailiwick store \
+         hours set --date`",
         abbreviate(part)
     )
 }

@@ -29,9 +29,9 @@ pub(super) struct LabelColumn {
 pub(super) fn find(header: &Header, layout: &Layout) -> Result<Vec<LabelColumn>, String> {
     let mut columns = Vec::new();
     for option in &layout.labels.named {
-        columns.push(named(header, option, layout.syntax)?);
+        columns.push(resolve_option(header, option, layout.syntax)?);
     }
-    for (index, name) in extra(header, layout) {
+    for (index, name) in spare_columns(header, layout) {
         let is_wanted = layout.labels.all || name.starts_with(LABEL_PREFIX);
         if is_wanted && columns.iter().all(|column| column.index != index) {
             columns.push(column(header, index, key_of(name, layout.syntax)?));
@@ -40,6 +40,7 @@ pub(super) fn find(header: &Header, layout: &Layout) -> Result<Vec<LabelColumn>,
             break;
         }
     }
+
     if columns.len() > LABELS_MAX {
         return Err(format!(
             "a store can have at most {LABELS_MAX} labels, but more columns would become labels: \
@@ -47,25 +48,31 @@ pub(super) fn find(header: &Header, layout: &Layout) -> Result<Vec<LabelColumn>,
             layout.syntax.option("label", "HEADER")
         ));
     }
-    for (at, one) in columns.iter().enumerate() {
-        if let Some(other) = columns.iter().take(at).find(|other| other.key == one.key) {
+    check_unique_keys(&columns, layout.syntax)?;
+    Ok(columns)
+}
+
+fn check_unique_keys(columns: &[LabelColumn], syntax: OptionSyntax) -> Result<(), String> {
+    for (position, one) in columns.iter().enumerate() {
+        if let Some(other) = columns.iter().take(position).find(|other| other.key == one.key) {
             return Err(format!(
                 "`{}` and `{}` would both become the label `{}`: rename one of the columns, or \
                  give it another key with {}",
                 abbreviate(&other.header),
                 abbreviate(&one.header),
                 one.key,
-                layout.syntax.option("label", &format!("KEY={}", one.header))
+                syntax.option("label", &format!("KEY={}", one.header))
             ));
         }
     }
-    Ok(columns)
+    Ok(())
 }
 
 /// Notes which columns became labels, and offers to keep the remaining ones.
 pub(super) fn note(table: &Table, columns: &[LabelColumn], layout: &Layout, notes: &mut Notes) {
     notes.unused_columns.retain(|name| columns.iter().all(|column| column.header != *name));
     notes.labels = columns.iter().map(|it| (it.key.to_string(), it.header.clone())).collect();
+
     for column in columns {
         if FIELD_KEYS.contains(&column.key.as_str()) {
             let key = &column.key;
@@ -76,63 +83,82 @@ pub(super) fn note(table: &Table, columns: &[LabelColumn], layout: &Layout, note
         }
         notes.assumed.extend(lost_zeros(table, column));
     }
-    let is_left = |(index, _): &(usize, &str)| columns.iter().all(|column| column.index != *index);
-    if let Some((_, name)) = extra(&table.header, layout).find(is_left)
-        && layout.labels.is_empty()
-    {
-        let all = match layout.syntax {
-            OptionSyntax::Flags => "--all-labels",
-            OptionSyntax::QueryParameters => "all_labels=true",
-            OptionSyntax::Form => return,
-        };
-        let one = layout.syntax.option("label", name);
-        notes.hints.push(format!("to keep ignored columns as labels, add `{all}` or {one}"));
+
+    if layout.labels.is_empty() {
+        notes.hints.extend(keep_as_labels_hint(&table.header, columns, layout));
     }
 }
 
+fn keep_as_labels_hint(header: &Header, labels: &[LabelColumn], layout: &Layout) -> Option<String> {
+    let (_, name) = spare_columns(header, layout)
+        .find(|(index, _)| labels.iter().all(|label| label.index != *index))?;
+
+    let all = match layout.syntax {
+        OptionSyntax::Flags => "--all-labels",
+        OptionSyntax::QueryParameters => "all_labels=true",
+        OptionSyntax::Form => return None,
+    };
+    let one = layout.syntax.option("label", name);
+    Some(format!("to keep ignored columns as labels, add `{all}` or {one}"))
+}
+
 /// The columns that are neither read nor ignored, and that may become labels.
-fn extra<'a>(header: &'a Header, layout: &'a Layout) -> impl Iterator<Item = (usize, &'a str)> {
+fn spare_columns<'a>(
+    header: &'a Header,
+    layout: &'a Layout,
+) -> impl Iterator<Item = (usize, &'a str)> {
     let is_export = STATE_COLUMNS.iter().all(|state| header.names.iter().any(|name| name == state));
     let names = header.names.iter().map(String::as_str).enumerate();
     names.filter(move |(index, name)| {
-        let is_read = header.indexes.iter().any(|(_, read)| read == index);
+        let is_read = header.reads(*index);
         let is_state = is_export && STATE_COLUMNS.contains(name);
         !(name.is_empty() || is_read || is_state || is_password(name) || layout.ignores(name))
     })
 }
 
 /// Resolves `HEADER` or `KEY=HEADER`. A header may itself contain `=`.
-fn named(header: &Header, option: &str, syntax: OptionSyntax) -> Result<LabelColumn, String> {
+fn resolve_option(
+    header: &Header,
+    option: &str,
+    syntax: OptionSyntax,
+) -> Result<LabelColumn, String> {
     let invalid = |cause: String| format!("{}: {cause}", syntax.option("label", option));
-    let names = || header.names.iter().map(String::as_str);
+    let is_header = header.names.iter().any(|name| name == option);
     let (key, wanted) = match option.split_once('=') {
-        Some((key, wanted)) if names().all(|name| name != option) => (Some(key), wanted.trim()),
+        Some((key, wanted)) if !is_header => (Some(key), wanted.trim()),
         _ => (None, option.trim()),
     };
-    let has_exact = names().any(|name| name == wanted);
-    let is_meant =
-        |name: &str| if has_exact { name == wanted } else { have_same_letters(name, wanted) };
-    let mut found = names().enumerate().filter(|(_, name)| !name.is_empty() && is_meant(name));
-    let (index, name) = match (found.next(), found.next()) {
-        (Some((_, name)), _) if is_password(name) => {
-            return Err(invalid("passwords are never imported: remove the option".to_owned()));
-        }
-        (Some(one), None) => one,
-        (Some(_), Some(_)) => {
-            return Err(invalid("the column appears more than once in the header".to_owned()));
-        }
-        (None, _) => {
-            let listed: Vec<String> =
-                names().take(20).map(|it| format!("`{}`", abbreviate(it))).collect();
-            let (listed, guess) = (listed.join(", "), did_you_mean(wanted, names()));
-            return Err(invalid(format!("column not found; the header contains {listed}{guess}")));
-        }
-    };
+
+    let (index, name) = find_header(header, wanted).map_err(invalid)?;
     let key = match key {
         Some(key) => key.trim().parse::<LabelKey>().map_err(|error| invalid(error.to_string()))?,
         None => key_of(name, syntax)?,
     };
     Ok(column(header, index, key))
+}
+
+/// The index and the name of the only column with this name. Without an exact match, case and
+/// punctuation are ignored.
+fn find_header<'a>(header: &'a Header, wanted: &str) -> Result<(usize, &'a str), String> {
+    let names = || header.names.iter().map(String::as_str);
+    let has_exact = names().any(|name| name == wanted);
+    let is_meant =
+        |name: &str| if has_exact { name == wanted } else { have_same_letters(name, wanted) };
+
+    let mut found = names().enumerate().filter(|(_, name)| !name.is_empty() && is_meant(name));
+    match (found.next(), found.next()) {
+        (Some((_, name)), _) if is_password(name) => {
+            Err("passwords are never imported: remove the option".to_owned())
+        }
+        (Some(only), None) => Ok(only),
+        (Some(_), Some(_)) => Err("the column appears more than once in the header".to_owned()),
+        (None, _) => {
+            let listed: Vec<String> =
+                names().take(20).map(|name| format!("`{}`", abbreviate(name))).collect();
+            let guess = did_you_mean(wanted, names());
+            Err(format!("column not found; the header contains {}{guess}", listed.join(", ")))
+        }
+    }
 }
 
 fn key_of(name: &str, syntax: OptionSyntax) -> Result<LabelKey, String> {
@@ -160,11 +186,13 @@ fn column(header: &Header, index: usize, key: LabelKey) -> LabelColumn {
 fn lost_zeros(table: &Table, column: &LabelColumn) -> Option<String> {
     let name = letters(&column.header);
     ["zip", "postal", "postcode"].iter().find(|word| name.contains(**word))?;
+
     let cells = table.records.iter().filter_map(|it| Some((it.line, it.cells.get(column.index)?)));
     let numbers = cells.filter(|(_, cell)| cell.bytes().all(|byte| byte.is_ascii_digit()));
     let (whole, short): (Vec<_>, Vec<_>) = numbers
         .filter(|(_, cell)| (3..=5).contains(&cell.len()))
         .partition(|(_, it)| it.len() == 5);
+
     let (line, example) = short.first().filter(|_| whole.len() >= short.len())?;
     Some(format!(
         "`{}` has {} of fewer than five digits, such as `{example}` on line {line}: if a \
