@@ -21,19 +21,18 @@ use crate::types::{LogId, StoredMembership};
 /// They serve cursors, diffs and `at_exactly`.
 // limits.md: node
 pub const VIEWS_KEPT_MAX: usize = 1_024;
-/// For how long they are kept.
+/// How long a past revision is kept in memory.
 pub const VIEWS_KEPT_FOR: Duration = Duration::from_secs(600);
-/// Bytes, roughly, that the present view doesn't share with the oldest that is kept: a large import
-/// writes gigabytes.
+/// The approximate limit on the memory that the oldest kept view does not share with the current
+/// one. A large import would otherwise retain gigabytes.
 const UNSHARED_BYTES_MAX: u64 = 64 << 20;
-/// What a record takes that was written to the state or to the index, with the nodes of the trees
-/// that lead to it.
+/// The approximate memory for a record written to the state or the index, including its tree nodes.
 const RECORD_BYTES: u64 = 1_000;
 
 /// How many erasures wait for a subscriber before the oldest is dropped.
 const ERASURES_QUEUED: usize = 1_024;
 
-/// The state at one place of the log, with the index that checks read.
+/// The state after one log entry, with the index that checks read.
 #[derive(Clone, Debug)]
 pub struct View {
     /// The policy, which is all that a check needs.
@@ -59,7 +58,7 @@ impl View {
     }
 }
 
-/// How far the published view has come: the index of the last entry applied, and the revision.
+/// The last applied index and the revision of the published view.
 pub type Progress = (Option<u64>, Revision);
 
 /// The handle through which all views are read. Cheap to clone; all clones see the same views.
@@ -68,7 +67,7 @@ pub struct Views(Arc<Inner>);
 
 struct Inner {
     current: ArcSwap<View>,
-    /// Older ones and the present one, oldest first, one for each revision.
+    /// Recent views including the current one, oldest first, and at most one for each revision.
     kept: Mutex<VecDeque<Kept>>,
     progress: watch::Sender<Progress>,
     epoch: AtomicU64,
@@ -80,7 +79,7 @@ struct Inner {
 struct Kept {
     since: Instant,
     view: Arc<View>,
-    /// Bytes of the audit's rows so far. They have each changed object whole.
+    /// The cumulative size of the audit rows, which contain each changed object in full.
     row_bytes: u64,
 }
 
@@ -115,7 +114,7 @@ impl Views {
         }))
     }
 
-    /// The present view: one pointer, no lock.
+    /// The current view. Takes no lock.
     pub fn load(&self) -> Arc<View> {
         self.0.current.load_full()
     }
@@ -125,23 +124,22 @@ impl Views {
         self.0.current.load().policy.clone()
     }
 
-    /// The view at exactly this revision, if it is kept. A revision in the middle of a batch was
-    /// never published; [`crate::AuditReader::state_at`] rebuilds such ones and older ones.
+    /// The view at exactly this revision, if it is kept. A revision in the middle of a batch is
+    /// never published; [`crate::AuditReader::state_at`] rebuilds those and older ones.
     pub fn at(&self, revision: Revision) -> Option<Arc<View>> {
         let kept = self.kept();
         let at = kept.partition_point(|kept| kept.view.revision < revision);
         kept.get(at).filter(|kept| kept.view.revision == revision).map(|kept| kept.view.clone())
     }
 
-    /// The oldest view that is kept and not older than this revision: from where an older state is
-    /// rebuilt.
+    /// The oldest kept view at or after a revision, from which that revision can be rebuilt.
     pub fn not_before(&self, revision: Revision) -> Option<Arc<View>> {
         let kept = self.kept();
         let at = kept.partition_point(|kept| kept.view.revision < revision);
         kept.get(at).map(|kept| kept.view.clone())
     }
 
-    /// Follows how far the published view has come.
+    /// Subscribes to the progress of the published view.
     pub fn subscribe(&self) -> watch::Receiver<Progress> {
         self.0.progress.subscribe()
     }
@@ -169,38 +167,37 @@ impl Views {
         drop(self.0.erasures.send(Arc::new(redactor.clone())));
     }
 
-    /// Publishes a view that shares nothing with earlier ones, and forgets those: a snapshot was
-    /// installed, or a user was erased.
-    pub(crate) fn publish_installed(&self, view: View) {
+    /// Publishes a view and discards all earlier ones, after a snapshot is installed or a user is
+    /// erased.
+    pub(crate) fn publish_and_invalidate(&self, view: View) {
         self.put(view, 0, true);
     }
 
-    /// Publishes a view. Only the state machine does. `row_bytes` is the size of the audit's rows
-    /// that led to it.
+    /// Publishes a view. `row_bytes` is the size of the audit rows since the previous one.
     pub(crate) fn publish(&self, view: View, row_bytes: u64) {
         self.put(view, row_bytes, false);
     }
 
-    fn put(&self, view: View, row_bytes: u64, installed: bool) {
+    fn put(&self, view: View, row_bytes: u64, invalidates: bool) {
         let progress = (view.applied_index(), view.revision);
         let view = Arc::new(view);
-        self.keep(&view, row_bytes, installed);
+        self.keep(&view, row_bytes, invalidates);
 
         // The view is stored first, so that a reader who sees the new epoch or progress finds it.
         self.0.current.store(view);
-        if installed {
+        if invalidates {
             self.0.epoch.fetch_add(1, Ordering::SeqCst);
         }
         self.0.progress.send_replace(progress);
     }
 
     /// Adds a view to the kept ones, and evicts those that are invalid or beyond the limits.
-    fn keep(&self, view: &Arc<View>, row_bytes: u64, installed: bool) {
+    fn keep(&self, view: &Arc<View>, row_bytes: u64, invalidates: bool) {
         let mut kept = self.kept();
         let row_bytes = row_bytes + kept.back().map_or(0, |last| last.row_bytes);
 
         // Revisions should only increase. If one does not, the later views are not of this log.
-        if installed || kept.back().is_some_and(|last| last.view.revision > view.revision) {
+        if invalidates || kept.back().is_some_and(|last| last.view.revision > view.revision) {
             kept.clear();
         }
 
@@ -253,8 +250,7 @@ mod tests {
         assert!(views.at(Revision(2_000)).is_none());
     }
 
-    /// After an import of a million stores and tills, the older views held more memory than the
-    /// present one.
+    /// Without the limit, the past views of a large import hold more memory than the current one.
     #[test]
     fn of_large_changes_fewer_are_kept() {
         let mut state = State::default();
@@ -292,7 +288,7 @@ mod tests {
         }
         assert_eq!(kept(), 9);
 
-        views.publish_installed(view(200, 200));
+        views.publish_and_invalidate(view(200, 200));
         assert_eq!(
             (views.at(Revision(150)).is_some(), views.at(Revision(200)).is_some()),
             (false, true)

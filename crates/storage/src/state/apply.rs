@@ -96,7 +96,7 @@ impl Applier {
             .iter()
             .map(|entry| self.apply(entry, &mut write_set))
             .collect::<Result<_, _>>()?;
-        write_set.mark(&self.state, self.applied, &self.membership);
+        write_set.set_mark(&self.state, self.applied, &self.membership);
         Ok(Applied { replies, write_set, view: self.view() })
     }
 

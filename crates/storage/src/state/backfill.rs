@@ -10,27 +10,33 @@ use crate::keys::{self, audit_relations};
 const SLICE_ROWS: usize = if cfg!(test) { 4 } else { 2_048 };
 const SLICE_BYTES: usize = 2 << 20;
 
-/// Reads the next rows after `indexed`, of those up to `newest`. Returns the batch that indexes
-/// them, and the mark that it sets.
+/// Reads the next rows after `indexed`, up to `newest`. Returns the batch that indexes them, and
+/// the last revision that it covers. The batch also stores that revision, where a restart resumes.
 pub(super) fn next_slice(
     engine: &dyn Engine,
     indexed: Revision,
     newest: Revision,
 ) -> Result<(Batch, Revision), Fault> {
-    let [from, end] =
-        [indexed, newest].map(|it| keys::audit::key(Revision(it.0.saturating_add(1))));
-    let (mut batch, mut reached) = (Batch::default(), newest);
-    let (mut rows, mut bytes) = (0, 0);
+    let from = keys::audit::key(Revision(indexed.0.saturating_add(1)));
+    let end = keys::audit::key(Revision(newest.0.saturating_add(1)));
+
+    let mut batch = Batch::default();
+    let mut reached = newest;
+    let mut rows = 0;
+    let mut bytes = 0;
     engine.scan(Space::Audit, &from, &end, Order::Up, &mut |key, value| {
         let row = keys::audit::decode(key, value)?.row;
         audit_relations::put_keys(&row, &mut batch);
-        (rows, bytes) = (rows + 1, bytes + value.len());
+
+        rows += 1;
+        bytes += value.len();
         if rows < SLICE_ROWS && bytes < SLICE_BYTES {
             return Ok(Visit::On);
         }
         reached = row.revision;
         Ok(Visit::Stop)
     })?;
+
     audit_relations::put_mark(reached, &mut batch);
     Ok((batch, reached))
 }

@@ -1,6 +1,5 @@
-//! Generations of the state's database. A snapshot is installed into a new one beside the present
-//! one; a pointer file, renamed into place, is the moment at which it takes over: whole or not at
-//! all.
+//! Generations of the state's database. A snapshot is installed into a new generation beside the
+//! current one, and renaming a pointer file switches between them atomically.
 
 #[cfg(feature = "rocksdb")]
 use std::path::{Path, PathBuf};
@@ -29,31 +28,31 @@ impl CurrentEngine {
     }
 }
 
-/// Where generations live.
+/// Stores the generations, on disk or in memory.
 pub(crate) trait Generations: Send + Sync {
-    /// The present generation, if there has been one.
+    /// Opens the current generation, if there is one. Only for startup: it deletes all others.
     fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault>;
-    /// A new one, empty, beside it.
+    /// Creates an empty generation, which has no effect until it is published.
     fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault>;
-    /// Makes that one the present one.
+    /// Durably makes a flushed generation the current one.
     fn publish(&self, generation: u64) -> Result<(), Fault>;
 }
 
-/// Generations as folders `gen-N`, with the pointer file `current`.
+/// Generations in directories named `gen-N`, with the pointer file `current`.
 #[cfg(feature = "rocksdb")]
 pub(crate) struct DiskGenerations {
     directory: PathBuf,
 }
 
 #[cfg(feature = "rocksdb")]
-mod folder {
+mod on_disk {
     use super::{Arc, DiskGenerations, Engine, Fault, Generations, Path, PathBuf};
     use crate::codec::frame;
     use crate::disk;
     use crate::engine::{Database, RocksEngine};
     use crate::fault::FaultKind;
 
-    /// The pointer file: a frame around the number of the generation, eight bytes.
+    /// The pointer file, which holds the generation's number as eight bytes in a frame.
     pub(crate) const POINTER: &str = "current";
     const VERSION: u16 = 1;
 
@@ -66,10 +65,11 @@ mod folder {
             self.directory.join(format!("gen-{generation}"))
         }
 
-        fn pointed(&self) -> Result<Option<u64>, Fault> {
+        fn read_pointer(&self) -> Result<Option<u64>, Fault> {
             let path = self.directory.join(POINTER);
             let place = path.display().to_string();
             let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
+
             let (_version, payload) = frame::unwrap(&place, VERSION, &bytes)?;
             let number = payload
                 .try_into()
@@ -77,8 +77,9 @@ mod folder {
             Ok(Some(u64::from_be_bytes(number)))
         }
 
-        /// Removes what is not the present generation: left by an installation that a crash ended.
-        fn sweep(&self, keep: u64) -> Result<(), Fault> {
+        /// Deletes all other generations. A crash can leave one that was never published, or one
+        /// that was replaced.
+        fn remove_others(&self, keep: u64) -> Result<(), Fault> {
             let fault = |e| Fault::io(self.directory.display().to_string(), &e);
             for entry in std::fs::read_dir(&self.directory).map_err(fault)? {
                 let path = entry.map_err(fault)?.path();
@@ -92,7 +93,7 @@ mod folder {
 
     impl Generations for DiskGenerations {
         fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault> {
-            let Some(generation) = self.pointed()? else { return Ok(None) };
+            let Some(generation) = self.read_pointer()? else { return Ok(None) };
             let path = self.path(generation);
             if !path.is_dir() {
                 return Err(Fault::new(
@@ -101,13 +102,14 @@ mod folder {
                     "the current state generation is missing",
                 ));
             }
-            self.sweep(generation)?;
+
+            self.remove_others(generation)?;
             Ok(Some(Arc::new(RocksEngine::open(&path, Database::State)?)))
         }
 
         fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault> {
-            let mut next = self.pointed()?.map_or(1, |current| current.saturating_add(1));
-            // Readers of a generation replaced before may still hold its directory.
+            let mut next = self.read_pointer()?.map_or(1, |current| current.saturating_add(1));
+            // Skip a directory that still exists, such as that of an abandoned installation.
             while self.path(next).exists() {
                 next = next.saturating_add(1);
             }
@@ -115,8 +117,11 @@ mod folder {
         }
 
         fn publish(&self, generation: u64) -> Result<(), Fault> {
+            // The generation's files and its directory must be durable before the pointer names it.
             disk::sync_folder(&self.path(generation))?;
             disk::sync_folder(&self.directory)?;
+
+            // The next start opens the generation that the pointer names, and deletes the other.
             disk::write_whole(
                 &self.directory.join(POINTER),
                 &frame::wrap(VERSION, &generation.to_be_bytes()),

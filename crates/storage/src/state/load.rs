@@ -1,5 +1,5 @@
-//! Reads the state from its database, and judges it: the watermark is there, every row has its
-//! checksum and its place, the audit ends where the state says.
+//! Loads the state from its database, and verifies it: the watermark exists, every object and
+//! request has a valid checksum, and the audit log ends where the watermark says.
 
 use std::sync::Arc;
 
@@ -11,32 +11,34 @@ use crate::fault::{Fault, FaultKind};
 use crate::keys;
 use crate::keys::watermark::{self, Watermark};
 
-/// A state as it was read, and how far it had come.
+/// A loaded state and its watermark.
 pub(crate) struct Loaded {
     pub(crate) state: State,
     pub(crate) mark: Watermark,
 }
 
-/// Reads a generation.
+/// Loads and verifies the state of one generation.
 pub(crate) fn load(engine: &dyn Engine) -> Result<Loaded, Fault> {
-    let place =
+    let in_engine =
         |fault: Fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault };
     let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
         Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
     })?;
-    let mark = watermark::decode(&value).map_err(place)?;
+    let mark = watermark::decode(&value).map_err(in_engine)?;
+
     let mut state = with_mark(State::default(), &mark);
     engine.scan(Space::Objects, &[0], keys::END, Order::Up, &mut |key, value| {
-        state.put(&keys::object::decode(key, value).map_err(place)?);
+        state.put(&keys::object::decode(key, value).map_err(in_engine)?);
         Ok(Visit::On)
     })?;
     engine.scan(Space::Requests, &[0], keys::END, Order::Up, &mut |key, value| {
-        let (id, recorded) = keys::request::decode(key, value).map_err(place)?;
+        let (id, recorded) = keys::request::decode(key, value).map_err(in_engine)?;
         state.remember(id, Arc::new(recorded));
         Ok(Visit::On)
     })?;
-    check_audit_end(engine, &mark).map_err(place)?;
-    check_content(engine, &mark, &state).map_err(place)?;
+
+    check_audit_end(engine, &mark).map_err(in_engine)?;
+    check_content(engine, &mark, &state).map_err(in_engine)?;
     Ok(Loaded { state, mark })
 }
 
@@ -54,7 +56,8 @@ pub(crate) fn with_mark(state: State, mark: &Watermark) -> State {
     }
 }
 
-/// After a clean restart the content is what it was when it was closed.
+/// Compares the state with the hash from the last clean shutdown, unless it has advanced since.
+/// This detects a lost object, which no checksum does.
 fn check_content(engine: &dyn Engine, mark: &Watermark, state: &State) -> Result<(), Fault> {
     let Some(value) = engine.get(Space::Watermark, keys::content::KEY)? else { return Ok(()) };
     let (applied, content) = keys::content::decode(&value)?;
@@ -67,8 +70,8 @@ fn check_content(engine: &dyn Engine, mark: &Watermark, state: &State) -> Result
     Ok(())
 }
 
-/// The last row kept makes the head that the watermark names. (The whole chain is judged on
-/// demand.)
+/// Checks that the last audit row has the chain head that the watermark records. The whole chain is
+/// verified only on demand.
 fn check_audit_end(engine: &dyn Engine, mark: &Watermark) -> Result<(), Fault> {
     let mut head = mark.audit_floor.1;
     engine.scan(
@@ -81,6 +84,7 @@ fn check_audit_end(engine: &dyn Engine, mark: &Watermark) -> Result<(), Fault> {
             Ok(Visit::Stop)
         },
     )?;
+
     if head != mark.history {
         return Err(Fault::corrupt(
             "audit",

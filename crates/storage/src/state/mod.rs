@@ -1,6 +1,6 @@
-//! Raft's state machine, and the only writer of state: it applies a batch to a private copy,
-//! publishes one view, answers, and leaves the disk to the persister. The quorum's synced log is
-//! the truth until that has caught up.
+//! Raft's state machine, which is the only writer of the state. It applies a batch to a private
+//! copy, publishes a view, responds, and then queues the batch for the persister. Until the
+//! persister has flushed it, the log is the only durable copy.
 
 mod apply;
 mod backfill;
@@ -33,17 +33,17 @@ use crate::worker::{Driver, Step, Worker};
 use apply::{Applied, Applier, Request};
 use generations::Generations;
 use load::Loaded;
-use persist::Persister;
+use persist::{Persister, WriteSet};
 
-/// Entries of one view at most: a node that catches up publishes, and bounds what it holds, on the
-/// way.
+/// The maximum number of entries in one batch. A node that catches up therefore publishes its
+/// progress, and uses bounded memory.
 const BATCH_MAX: usize = 1_024;
 
-/// After how long a snapshot that couldn't be written is tried again.
+/// The delay before a failed snapshot is retried.
 const SNAPSHOT_RETRY: Duration =
     if cfg!(test) { Duration::from_millis(20) } else { Duration::from_secs(15) };
 
-/// The state machine. Given to Raft, which owns it and applies one batch at a time.
+/// The state machine. Raft owns it, and applies one batch at a time.
 pub struct StateMachine {
     applier: Worker<Applier>,
     shared: Arc<Shared>,
@@ -77,7 +77,7 @@ impl StateMachine {
         Ok(Self { applier, shared, _alive: alive })
     }
 
-    /// Asks the thread that has the private copy.
+    /// Sends a request to the applier's thread, and waits for its result.
     async fn call<T>(
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> Request,
@@ -89,61 +89,78 @@ impl StateMachine {
         })
     }
 
-    /// The handle by which everybody reads.
+    /// The handle through which the state is read.
     pub fn views(&self) -> Views {
         self.shared.views.clone()
     }
 
-    async fn apply_all<R>(
+    async fn apply_batch<R>(
         &mut self,
         batch: Vec<(Entry, Option<R>)>,
-        answer: impl Fn(R, Reply),
+        respond: impl Fn(R, Reply),
     ) -> Result<(), Fault> {
         let Some((last, _)) = batch.last() else { return Ok(()) };
-        // The leader commits without its own flush, so what is committed may not be on this disk
-        // yet. What callers have seen here must still be here after a restart.
+
+        // A quorum can commit an entry that this node has not synced yet. If it were applied now, a
+        // crash could leave the state ahead of the log, which the next start refuses.
         tokio::select! {
             biased;
             fault = self.shared.health.failed() => return Err(fault),
             () = self.shared.log.on_disk(last.log_id.index) => {}
             () = async {}, if Planted::ApplyBeforeSync.is_active() => {}
         }
+
         failpoint::at("apply_batch.before");
         let (entries, responders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
         let Applied { replies, write_set, view } =
             self.call(|answer| Request::Apply(entries, answer)).await??;
-        // Rows before the view: whoever sees the revision finds its row.
-        self.shared.pending.add(&write_set.rows);
-        let row_bytes = write_set.rows.iter().map(|chained| chained.value.len() as u64).sum();
-        if write_set.erasures.is_empty() {
-            self.shared.views.publish(view, row_bytes);
-        } else {
-            let jobs = || write_set.erasures.iter().map(|(job, _)| job);
-            jobs().for_each(|job| self.shared.pending.redactions.add(job.clone()));
-            // The earlier views still hold the user.
-            self.shared.views.publish_installed(view);
-            jobs().for_each(|job| self.shared.views.announce_erasure(&job.redactor));
-        }
+        self.publish(view, &write_set);
+
+        // The new state is only in memory. After a crash from here on, the entries that the stored
+        // state lacks are applied again from the log.
         for (responder, reply) in responders.into_iter().zip(replies) {
             if let Some(responder) = responder {
-                answer(responder, reply);
+                respond(responder, reply);
             }
         }
         failpoint::at("apply_batch.after");
-        // Behind the answer, but bounded: a disk that can't follow slows the next batch down.
+
+        // The persister's queue is bounded, so a slow disk delays the next batch.
         self.shared.persister.send(persist::Request::Write(Box::new(write_set))).await
+    }
+
+    /// Makes an applied batch visible to readers.
+    fn publish(&self, view: View, write_set: &WriteSet) {
+        // The audit rows come first, so that a reader who sees a revision finds its row.
+        self.shared.pending.add(&write_set.rows);
+
+        if write_set.erasures.is_empty() {
+            let row_bytes = write_set.rows.iter().map(|chained| chained.value.len() as u64).sum();
+            self.shared.views.publish(view, row_bytes);
+            return;
+        }
+
+        // The earlier views still contain the erased users, so they are discarded.
+        for (job, _) in &write_set.erasures {
+            self.shared.pending.redactions.add(job.clone());
+        }
+        self.shared.views.publish_and_invalidate(view);
+        for (job, _) in &write_set.erasures {
+            self.shared.views.announce_erasure(&job.redactor);
+        }
     }
 
     async fn install(&mut self, meta: &SnapshotMeta, file: SnapshotFile) -> Result<(), Fault> {
         failpoint::at("install.before");
         let installed = snapshot::install(&self.shared, meta, file).await?;
+
         let view = self.call(|answer| Request::Install(Box::new(installed), answer)).await?;
         tracing::info!(
             applied = view.applied_index(),
             revision = view.revision.0,
             "snapshot installed"
         );
-        self.shared.views.publish_installed(view);
+        self.shared.views.publish_and_invalidate(view);
         failpoint::at("install.after");
         Ok(())
     }
@@ -162,28 +179,28 @@ impl<C: Types> RaftStateMachine<C> for StateMachine {
     where
         Strm: Stream<Item = Result<EntryResponder<C>, io::Error>> + Unpin + Send,
     {
-        let mut more = true;
-        while more {
+        let mut has_more = true;
+        while has_more {
             let mut batch = Vec::new();
             while batch.len() < BATCH_MAX {
                 match entries.next().await {
                     Some(item) => batch.push(item?),
                     None => {
-                        more = false;
+                        has_more = false;
                         break;
                     }
                 }
             }
-            // An error stops Raft's core while the process lives on, so it is also latched where
-            // the process looks.
-            let result = self.apply_all(batch, |responder, reply| responder.send(reply)).await;
+
+            // An error stops Raft's core but not the process, so it is also latched in `Health`.
+            let result = self.apply_batch(batch, |responder, reply| responder.send(reply)).await;
             result.inspect_err(|fault| self.shared.health.fail(fault)).map_err(io::Error::from)?;
         }
         Ok(())
     }
 
-    /// openraft forces a snapshot only while a node starts: then a full disk is an error at once.
-    /// Later the builder waits for room.
+    /// openraft forces a snapshot only while a node starts, when a full disk must be an error.
+    /// Later builders retry until there is room.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder> {
         Some(SnapshotBuilder {
             view: self.shared.views.load(),
@@ -218,15 +235,14 @@ impl<C: Types> RaftStateMachine<C> for StateMachine {
 pub struct SnapshotBuilder {
     view: Arc<View>,
     shared: Arc<Shared>,
-    /// Whether it waits until there is room.
+    /// Whether a transient fault, such as a full disk, is retried.
     should_retry: bool,
 }
 
 impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
     type SnapshotData = SnapshotFile;
 
-    /// Raft's core stops at an error, and a full disk is no reason for that: what can't be written
-    /// now is written later.
+    /// Retries transient faults, because any error would stop Raft's core.
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         loop {
             match snapshot::build(&self.shared, self.view.clone()).await {

@@ -35,8 +35,7 @@ use crate::worker::{Driver, Step};
 pub(crate) struct WriteSet {
     /// The audit entries, which also hold the changed objects.
     pub(crate) rows: Vec<Arc<Chained>>,
-    /// Outcomes that were recorded or, without one, forgotten; in that order, since an id can be
-    /// used again.
+    /// Outcomes to store or, for `None`, to delete. The order matters, because an ID can be reused.
     pub(crate) requests: Vec<(RequestId, Option<Arc<Recorded>>)>,
     /// Erasures, each with the objects that it rewrote just before its own audit entry.
     pub(crate) erasures: Vec<(Arc<Job>, Vec<Delta>)>,
@@ -45,7 +44,7 @@ pub(crate) struct WriteSet {
 
 impl WriteSet {
     /// Sets the watermark to that of the state after this batch.
-    pub(crate) fn mark(
+    pub(crate) fn set_mark(
         &mut self,
         state: &State,
         applied: Option<LogId>,
@@ -82,7 +81,7 @@ pub(crate) fn init(engine: &dyn Engine) -> Result<(), Fault> {
     engine.write(batch, true)
 }
 
-/// A new generation that was built from a snapshot and is now the present one.
+/// A generation that was built from a snapshot, and is already the current one on disk.
 pub(crate) struct Replaced {
     pub(crate) engine: Arc<dyn Engine>,
     pub(crate) mark: Watermark,
@@ -94,13 +93,13 @@ pub(crate) enum Request {
     Write(Box<WriteSet>),
     /// Switches to another generation. Earlier writes belong to the old one, and are discarded.
     Replace(Box<Replaced>, oneshot::Sender<()>),
-    /// Adds audit rows below the floor. The answer says whether they still fit.
+    /// Adds audit rows below the floor. The answer is `false` if they must be fetched again.
     Prepend(Box<OlderRows>, oneshot::Sender<bool>),
     /// Checks whether a flush is due.
     Wake,
 }
 
-/// The persister's own state.
+/// The state of the persister's thread.
 pub(crate) struct Persister {
     current_engine: Arc<CurrentEngine>,
     pending: Arc<PendingRows>,
@@ -111,7 +110,7 @@ pub(crate) struct Persister {
     /// The last watermark written.
     mark: Watermark,
     /// When the state was last synced. `None` with the inline driver, which uses no clock.
-    synced: Option<Instant>,
+    synced_at: Option<Instant>,
     /// The erasures that are on disk, but whose rows are not all rewritten. The oldest is first.
     rewrites: VecDeque<Rewrite>,
     /// The revision up to which relations are indexed. `None` after an unreadable row.
@@ -122,11 +121,11 @@ pub(crate) struct Persister {
     erased_at: Revision,
 }
 
-/// How often the state is synced while it is written to. After a loss of power, what was applied
-/// since is applied again.
+/// How often the state is synced while it is being written, which bounds the replay after a power
+/// loss.
 const SYNC_EVERY: Duration = if cfg!(test) { Duration::MAX } else { Duration::from_secs(1) };
 
-/// Coalesces what several batches wrote: of each object and each request only its last state.
+/// The writes of several batches, with only the last value of each object and request.
 #[derive(Default)]
 struct Coalesced {
     objects: BTreeMap<Vec<u8>, Option<Stored>>,
@@ -166,6 +165,8 @@ impl Coalesced {
         }
 
         put_rows(&self.rows, &mut batch);
+
+        // An erasure's job is stored with its audit row, so that a restart resumes the rewrite.
         for job in &self.jobs {
             let key = keys::redaction::key(job.erasure.revision);
             batch.put(Space::Watermark, key, keys::redaction::value(job));
@@ -181,6 +182,7 @@ impl Coalesced {
                 None => batch.delete(Space::Requests, keys::request::key(*id)),
             }
         }
+
         batch.put(Space::Watermark, watermark::KEY, watermark::value(mark));
         batch
     }
@@ -207,11 +209,11 @@ impl Persister {
         driver: Driver,
     ) -> Self {
         // The inline driver is deterministic, so it must not depend on the clock.
-        let synced = (driver == Driver::Thread).then(Instant::now);
+        let synced_at = (driver == Driver::Thread).then(Instant::now);
         let rewrites = pending.redactions.jobs().into_iter().map(Rewrite::new).collect();
         let indexed = Some(audit_relations::read_mark(&*current_engine.load()).unwrap_or_default());
-        let pruned_to = Revision(0);
         let erased_at = mark.revision;
+
         Self {
             current_engine,
             pending,
@@ -219,16 +221,16 @@ impl Persister {
             health,
             views,
             mark,
-            synced,
+            synced_at,
             rewrites,
             indexed,
-            pruned_to,
+            pruned_to: Revision(0),
             erased_at,
         }
     }
 
-    /// `floor`, or that of the last pruning if it is higher and the rows on disk, which end at
-    /// `revision`, include that pruning.
+    /// Returns the floor of the last pruning if it is above `floor`, and the rows on disk, which
+    /// end at `revision`, include that pruning. Otherwise returns `floor`.
     fn raised_floor(&self, floor: (Revision, Head), revision: Revision) -> (Revision, Head) {
         let retention = self.views.load().state.audit_retention.clone();
         // An erasure before the pruning still needs the rows if a crash replays it.
@@ -239,14 +241,16 @@ impl Persister {
         }
     }
 
-    /// Adds audit rows below the floor. Returns false, and writes nothing, if they no longer fit.
+    /// Adds audit rows below the floor. Returns `false`, and writes nothing, if the floor has moved
+    /// or an erasure was applied since they were fetched.
     fn prepend(&mut self, older: &OlderRows) -> Result<bool, Fault> {
-        // A later erasure may already have passed the place of these rows.
+        // The rewrite of a later erasure may already have passed these revisions.
         if older.end != self.mark.audit_floor.0 || older.as_of < self.erased_at {
             return Ok(false);
         }
         self.health.check()?;
 
+        // The rows and the lowered floor are in one batch, so the next start finds both or neither.
         let audit_floor = self.raised_floor(older.floor, self.mark.revision);
         let mark = Watermark { audit_floor, ..self.mark.clone() };
         let mut batch = Batch::default();
@@ -264,16 +268,21 @@ impl Persister {
         self.pruned_to < self.mark.audit_floor.0
     }
 
-    /// Deletes some rows below the floor.
+    /// Deletes some rows below the floor. Progress is not stored: the next start scans from
+    /// revision 0 for the rows that are left.
     fn prune(&mut self) -> Result<(), Fault> {
-        if self.has_pruned_rows() {
-            self.health.check()?;
-            let (engine, floor) = (self.current_engine.load(), self.mark.audit_floor.0);
-            self.pruned_to = pruning::delete_slice(&*engine, self.pruned_to, floor)
-                .map_err(|fault| fault.while_doing("pruning the audit log"))?;
-            if !self.has_pruned_rows() {
-                self.pending.set_pruned();
-            }
+        if !self.has_pruned_rows() {
+            return Ok(());
+        }
+        self.health.check()?;
+
+        let engine = self.current_engine.load();
+        let floor = self.mark.audit_floor.0;
+        self.pruned_to = pruning::delete_slice(&*engine, self.pruned_to, floor)
+            .map_err(|fault| fault.while_doing("pruning the audit log"))?;
+
+        if !self.has_pruned_rows() {
+            self.pending.set_pruned();
         }
         Ok(())
     }
@@ -296,6 +305,8 @@ impl Persister {
             self.indexed = Some(mark.revision);
         }
 
+        // The batch survives a killed process. A power loss can discard it, with its watermark and
+        // all later batches, and the next start then replays the log from the earlier watermark.
         let engine = self.current_engine.load();
         engine.write(batch, false).map_err(|fault| fault.while_doing("writing the state"))?;
 
@@ -326,7 +337,7 @@ impl Persister {
         Ok(())
     }
 
-    /// The mark of the index of relations, if it is behind the rows on disk.
+    /// The revision up to which relations are indexed, if that is behind the rows on disk.
     fn index_backlog(&self) -> Option<Revision> {
         self.indexed.filter(|indexed| *indexed < self.mark.revision)
     }
@@ -335,6 +346,7 @@ impl Persister {
     fn backfill(&mut self) -> Result<(), Fault> {
         let Some(indexed) = self.index_backlog() else { return Ok(()) };
         self.health.check()?;
+
         let engine = self.current_engine.load();
         match backfill::next_slice(&*engine, indexed, self.mark.revision) {
             Ok((batch, reached)) => {
@@ -353,10 +365,11 @@ impl Persister {
     }
 
     fn sync_due(&self) -> bool {
-        self.synced.is_some_and(|at| at.elapsed() >= SYNC_EVERY)
+        self.synced_at.is_some_and(|at| at.elapsed() >= SYNC_EVERY)
             && self.flush_tracker.flushed() != self.flush_tracker.persisted()
     }
 
+    /// Syncs the state. Only then may the log writer delete the entries that it includes.
     fn flush(&mut self) -> Result<(), Fault> {
         self.health.check()?;
         self.current_engine
@@ -364,11 +377,12 @@ impl Persister {
             .flush()
             .map_err(|fault| fault.while_doing("flushing the state"))?;
         self.flush_tracker.set_flushed(self.flush_tracker.persisted());
-        self.synced = self.synced.map(|_| Instant::now());
+        self.synced_at = self.synced_at.map(|_| Instant::now());
         Ok(())
     }
 
-    /// Writes the hash of the state, which the next start computes again and compares.
+    /// Writes the hash of the state with its last applied entry. The next start verifies the hash
+    /// if the state on disk ends at that entry.
     fn write_content_hash(&self) -> Result<(), Fault> {
         let view = self.views.load();
         let Some(applied) = view.applied else { return Ok(()) };
@@ -397,6 +411,8 @@ impl Persister {
         Ok(keys::content::decode(&stored).is_ok_and(|(hashed_at, _)| hashed_at == applied))
     }
 
+    /// Switches to a generation that is already flushed and published. The old one is deleted after
+    /// its last reader has finished, or by the next start.
     fn replace(&mut self, replaced: Replaced) {
         let old = self.current_engine.swap(replaced.engine);
         old.retire();
@@ -422,7 +438,7 @@ impl Persister {
 impl Step for Persister {
     type Request = Request;
     const NAME: &'static str = "state persister";
-    // No answer waits for it.
+    // No response waits for the persister, so it can afford larger batches.
     const LINGER: Duration = Duration::from_millis(10);
 
     fn step(&mut self, requests: Vec<Request>) {

@@ -17,27 +17,39 @@ pub(super) fn delete_slice(
     from: Revision,
     floor: Revision,
 ) -> Result<Revision, Fault> {
-    let [low, high] = [from, floor].map(keys::audit::key);
-    let (mut batch, mut next) = (Batch::default(), floor);
-    let (mut rows, mut bytes) = (0, 0);
+    let low = keys::audit::key(from);
+    let high = keys::audit::key(floor);
+
+    let mut batch = Batch::default();
+    let mut next = floor;
+    let mut rows = 0;
+    let mut bytes = 0;
     engine.scan(Space::Audit, &low, &high, Order::Up, &mut |key, value| {
-        batch.delete(Space::Audit, key);
-        // A damaged row is deleted all the same. Readers ignore the index keys that it leaves.
-        if let Ok(chained) = keys::audit::decode(key, value) {
-            let relations = audit_relations::keys(&chained.row);
-            for key in audit_index::keys(&chained.row).into_iter().chain(relations) {
-                batch.delete(Space::AuditIndex, key);
-            }
-        }
-        (rows, bytes) = (rows + 1, bytes + value.len());
+        delete_row(key, value, &mut batch);
+
+        rows += 1;
+        bytes += value.len();
         if rows < SLICE_ROWS && bytes < SLICE_BYTES {
             return Ok(Visit::On);
         }
         next = Revision(keys::audit::revision(key)?.0 + 1);
         Ok(Visit::Stop)
     })?;
+
     if !batch.is_empty() {
         engine.write(batch, false)?;
     }
     Ok(next)
+}
+
+fn delete_row(key: &[u8], value: &[u8], batch: &mut Batch) {
+    batch.delete(Space::Audit, key);
+
+    // A corrupt row is deleted too. Readers ignore the index keys that it leaves.
+    if let Ok(chained) = keys::audit::decode(key, value) {
+        let relations = audit_relations::keys(&chained.row);
+        for key in audit_index::keys(&chained.row).into_iter().chain(relations) {
+            batch.delete(Space::AuditIndex, key);
+        }
+    }
 }
