@@ -1,10 +1,11 @@
-//! Reads the audit: rows by revision, by org, by actor, by object; judges the chain; rebuilds older
-//! states.
+//! Reads the audit log by revision, organisation, actor or object, verifies its hash chain, and
+//! rebuilds past states from it.
 //!
-//! Rows are written behind the answer, so those that are still on their way are read from memory: a
-//! reader that has seen a revision finds its row.
+//! Rows are written asynchronously, and are read from memory until then. A reader that has seen a
+//! revision therefore always finds its row. The *floor* is the oldest revision whose row is kept.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -21,18 +22,18 @@ use crate::keys;
 use crate::keys::audit::{Chained, Head};
 use crate::keys::audit_index::AuditSubject;
 use crate::keys::{audit_relations, watermark};
-use crate::redaction::{self, Redactions};
+use crate::redaction::{self, Job, Redactions};
 use crate::state::generations::CurrentEngine;
 use crate::views::Views;
 
-/// Which way, from where, and how many.
+/// A range of the audit log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AuditPage {
-    /// The first revision of the page, itself included.
+    /// The revision at which the page starts, inclusive.
     pub from: Revision,
     /// Oldest or newest first.
     pub order: Order,
-    /// Rows at most.
+    /// The maximum number of rows.
     pub max: usize,
 }
 
@@ -54,7 +55,7 @@ impl PendingRows {
         }
     }
 
-    pub(crate) fn written(&self, rows: &[Arc<Chained>]) {
+    pub(crate) fn remove(&self, rows: &[Arc<Chained>]) {
         let mut pending = self.rows();
         for chained in rows {
             pending.remove(&chained.row.revision);
@@ -74,17 +75,17 @@ impl PendingRows {
         self.rows.lock()
     }
 
-    fn matching(&self, has: impl Fn(&AuditRow) -> bool) -> BTreeMap<Revision, Arc<Chained>> {
-        // Only copied under the lock: applying waits for it, and a row may have thousands of
+    fn matching(&self, predicate: impl Fn(&AuditRow) -> bool) -> BTreeMap<Revision, Arc<Chained>> {
+        // Filter outside the lock: the state machine needs it, and a row may have thousands of
         // changes.
         let mut rows = self.rows().clone();
-        rows.retain(|_, chained| has(&chained.row));
+        rows.retain(|_, chained| predicate(&chained.row));
         rows
     }
 }
 
-/// Reads the audit of this node. Cheap to clone. Its calls read the disk: they don't belong on a
-/// runtime's threads.
+/// Reads this node's audit log. It is cheap to clone. Its methods block on the disk, so they must
+/// not run on an async runtime's threads.
 #[derive(Clone)]
 pub struct AuditReader {
     current_engine: Arc<CurrentEngine>,
@@ -92,8 +93,8 @@ pub struct AuditReader {
     views: Views,
 }
 
-/// Told each row, as it lies on disk.
-type EachRow<'a> = &'a mut dyn FnMut(Revision, &[u8]) -> Result<(), Fault>;
+/// Receives each row in its stored encoding.
+type RowVisitor<'a> = &'a mut dyn FnMut(Revision, &[u8]) -> Result<(), Fault>;
 
 impl AuditReader {
     pub(crate) fn new(
@@ -109,7 +110,7 @@ impl AuditReader {
         self.about(&[], AuditPage { from, order: Order::Up, max })?.collect()
     }
 
-    /// A page of the rows about an org, by an actor, or of an object.
+    /// A page of the rows about one subject.
     pub fn page_about(
         &self,
         subject: &AuditSubject,
@@ -118,94 +119,56 @@ impl AuditReader {
         self.about(std::slice::from_ref(subject), page)?.collect()
     }
 
-    /// A page of the rows about any of these subjects, or of all rows if there are none. A row may
-    /// have megabytes: each is read when the iterator comes to it.
+    /// A page of the rows about any of these subjects, or of all rows if there are none. A row can
+    /// have megabytes, so the iterator reads them one at a time.
     pub fn about(
         &self,
         subjects: &[AuditSubject],
         page: AuditPage,
     ) -> Result<impl Iterator<Item = Result<AuditRow, Fault>> + use<>, Fault> {
-        // The view first: all its rows are pending or on disk. Then pending, then the disk: a row
-        // that is written in between is then seen twice, never not at all.
-        let head = self.views.load().revision;
+        // The order matters: the view, then the pending rows, then the disk. Each row of the view
+        // is pending or on disk, so one that is written meanwhile is seen twice instead of missed.
+        let latest = self.views.load().revision;
         let mut jobs = self.pending.redactions.jobs();
-        jobs.retain(|job| job.erasure.revision <= head);
+        jobs.retain(|job| job.erasure.revision <= latest);
         let subjects = redaction::with_original_subjects(&jobs, subjects);
-        let pending = self
-            .pending
-            .matching(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
+        let pending = self.pending.matching(|row| is_about(row, &subjects));
         let engine = self.current_engine.load();
-        let floor = self.floor_head(&*engine)?.0;
-        let (low, high) = match page.order {
-            Order::Up => (page.from.max(floor), head),
-            Order::Down => (floor, page.from.min(head)),
+
+        let floor = read_floor(&*engine)?.0;
+        let range = match page.order {
+            Order::Up => page.from.max(floor)..=latest,
+            Order::Down => floor..=page.from.min(latest),
         };
+
+        // Collect the candidates from memory and from disk.
         let mut revisions: Vec<Revision> =
-            pending.keys().copied().filter(|at| (low..=high).contains(at)).collect();
+            pending.keys().copied().filter(|revision| range.contains(revision)).collect();
         if subjects.is_empty() {
-            // Each revision has a row.
-            let all = low.0.max(1)..=high.0;
-            match page.order {
-                Order::Up => revisions.extend(all.take(page.max).map(Revision)),
-                Order::Down => revisions.extend(all.rev().take(page.max).map(Revision)),
-            }
+            revisions.extend(consecutive_revisions(&range, page));
+        } else {
+            revisions.extend(indexed_revisions(&*engine, &subjects, &range, page)?);
         }
-        let mut scans: Vec<_> = subjects.iter().map(|subject| (subject.clone(), low)).collect();
-        let related = subjects.iter().find_map(|subject| match subject {
-            AuditSubject::Relations(id) => id.org(),
-            _other => None,
-        });
-        if let Some(org) = related {
-            // Any row of the org after the mark may lack its keys.
-            let unindexed = Revision(audit_relations::read_mark(&*engine)?.0.saturating_add(1));
-            scans.push((AuditSubject::Org(org.clone()), low.max(unindexed)));
-        }
-        for (subject, low) in scans.into_iter().filter(|(_, low)| page.max > 0 && *low <= high) {
-            let (mut left, end) = (page.max, Revision(high.0.saturating_add(1)));
-            engine.scan(
-                Space::AuditIndex,
-                &subject.key(low),
-                &subject.key(end),
-                page.order,
-                &mut |key, _nothing| {
-                    revisions.push(keys::audit_index::revision(key)?);
-                    left -= 1;
-                    Ok(if left == 0 { Visit::Stop } else { Visit::On })
-                },
-            )?;
-        }
+
+        // Merge them into one page.
         revisions.sort_unstable();
         revisions.dedup();
         if page.order == Order::Down {
             revisions.reverse();
         }
         revisions.truncate(page.max);
-        Ok(revisions.into_iter().map(move |revision| {
-            if let Some(chained) = pending.get(&revision) {
-                return Ok(redaction::redact(&jobs, chained)
-                    .map_or_else(|| chained.row.clone(), |(_, row)| row));
-            }
-            let key = keys::audit::key(revision);
-            let value = engine.get(Space::Audit, &key)?.ok_or_else(|| {
-                Fault::new(
-                    FaultKind::Missing,
-                    "audit",
-                    format_args!("the entry for revision {revision} is missing"),
-                )
-            })?;
-            let chained = keys::audit::decode(&key, &value)?;
-            let redacted = redaction::redact(&jobs, &chained);
-            Ok(redacted.map_or(chained.row, |(_, row)| row))
-        }))
+
+        Ok(revisions
+            .into_iter()
+            .map(move |revision| read_redacted(&*engine, &pending, &jobs, revision)))
     }
 
-    /// The first revision whose row is kept here. Below it, the answer is `compacted`.
+    /// The oldest revision whose row this node keeps. Reads below it fail with `compacted`.
     pub fn floor(&self) -> Result<Revision, Fault> {
         Ok(self.start()?.0)
     }
 
-    /// The head of the chain after the row of a revision; none if that row isn't kept here, or is
-    /// still to come.
+    /// The head of the hash chain after a revision. `None` if this node does not have that row.
     pub fn head_at(&self, revision: Revision) -> Result<Option<[u8; 32]>, Fault> {
         Ok(self.stored(revision)?.map(|chained| chained.head))
     }
@@ -253,31 +216,34 @@ impl AuditReader {
         self.about(&redactor.sources().map(AuditSubject::Object), page)
     }
 
-    /// Verifies every link of the chain, and that it ends in the head that the state names.
+    /// Verifies every link of the hash chain, and that it ends in the head that the state records.
     pub fn verify(&self) -> Result<ChainVerdict, Fault> {
         loop {
-            let (epoch, view) = (self.views.epoch(), self.views.load());
+            let epoch = self.views.epoch();
+            let view = self.views.load();
             let (from, head) = self.start()?;
+
             let mut verifier = Verifier::new(from, head);
             let verdict = self
                 .values((from, head), view.revision, view.revision, &mut |revision, value| {
                     verifier.link(&keys::audit::key(revision), value)
                 })
                 .and_then(|()| verifier.finish(&view.state.history));
-            // An erasure, a snapshot or a pruning may have changed rows while they were read.
+
+            // Retry if an erasure, a snapshot or a pruning may have changed rows meanwhile.
             if verdict.is_ok() || (self.views.epoch() == epoch && self.floor()? <= from) {
                 return verdict;
             }
         }
     }
 
-    /// The state at an older revision: a kept view, with the rows above it undone. None if it is
-    /// compacted, or still to come. Off the hot path: it costs a row for each revision between.
+    /// Rebuilds the state at a past revision by undoing rows on a kept view, which reads one row
+    /// for each revision in between. `None` if the revision is compacted or in the future.
     pub fn state_at(&self, revision: Revision) -> Result<Option<State>, Fault> {
         loop {
             let epoch = self.views.epoch();
             let state = self.rebuild(revision)?;
-            // A view from before an erasure does not fit the rows that it has rewritten.
+            // A view from before an erasure is inconsistent with the rewritten rows.
             if self.views.epoch() == epoch {
                 return Ok(state);
             }
@@ -292,6 +258,7 @@ impl AuditReader {
         if self.floor()? > Revision(revision.0.saturating_add(1)) {
             return Ok(None);
         }
+
         let mut state = view.state.clone();
         let max = usize::try_from(view.revision.0 - revision.0).unwrap_or(usize::MAX);
         for row in self.about(&[], AuditPage { from: view.revision, order: Order::Down, max })? {
@@ -301,28 +268,31 @@ impl AuditReader {
             }
             state.revision = Revision(row.revision.0.saturating_sub(1));
         }
+
         // Fewer rows are left if a snapshot was installed in the meantime.
         Ok(Some(state).filter(|state| state.revision == revision))
     }
 
-    /// Every row from a floor up to a revision, oldest first, as a snapshot carries it. Fails if an
-    /// erasure after `as_of` has rewritten one of them.
+    /// Visits every row from a floor up to `upto`, oldest first, encoded as in a snapshot. Fails if
+    /// an erasure after `as_of` has rewritten one of them.
     pub(crate) fn values(
         &self,
         (from, mut previous): (Revision, Head),
         upto: Revision,
         as_of: Revision,
-        visit: EachRow<'_>,
+        visit: RowVisitor<'_>,
     ) -> Result<(), Fault> {
         let mut jobs = self.pending.redactions.jobs();
         jobs.retain(|job| job.erasure.revision <= as_of);
         let pending = self.pending.matching(|row| row.revision >= from && row.revision <= upto);
         let engine = self.current_engine.load();
+
         let mut visit_redacted = |revision: Revision, value: &[u8]| {
             let redacted = redaction::redact_value(&jobs, &previous, revision, value, as_of)?;
             previous = keys::audit::head(value)?;
             visit(revision, redacted.as_deref().unwrap_or(value))
         };
+
         let mut last = None;
         let high = keys::audit::key(Revision(upto.0.saturating_add(1)));
         engine.scan(
@@ -337,55 +307,143 @@ impl AuditReader {
                 Ok(Visit::On)
             },
         )?;
+
+        // A row that was written during this call is in both places.
         for (revision, chained) in pending.into_iter().filter(|(at, _)| Some(*at) > last) {
             visit_redacted(revision, &chained.value)?;
         }
         Ok(())
     }
 
-    /// The floor at which the newest rows up to a revision take at most so many bytes, and the head
+    /// The lowest floor at which the rows up to `upto` fit into `bytes_max`, and the chain's head
     /// before it. The newest row is included whatever its size.
     pub(crate) fn newest(&self, upto: Revision, bytes_max: u64) -> Result<(Revision, Head), Fault> {
         let engine = self.current_engine.load();
-        let floor = self.floor_head(&*engine)?;
-        let mut bytes = 0u64;
-        let mut cut = None;
+        let mut floor = read_floor(&*engine)?;
+        let low = keys::audit::key(floor.0);
         let high = keys::audit::key(Revision(upto.0.saturating_add(1)));
-        engine.scan(
-            Space::Audit,
-            &keys::audit::key(floor.0),
-            &high,
-            Order::Down,
-            &mut |key, value| {
-                let is_newest = bytes == 0;
-                bytes += value.len() as u64;
-                if bytes > bytes_max && !is_newest {
-                    // This row is the last that is left out: its head is what the next one follows.
-                    let left_out = keys::audit::decode(key, value)?;
-                    cut =
-                        Some((Revision(left_out.row.revision.0.saturating_add(1)), left_out.head));
-                    return Ok(Visit::Stop);
-                }
-                Ok(Visit::On)
-            },
-        )?;
-        Ok(cut.unwrap_or(floor))
+
+        let mut bytes = 0u64;
+        engine.scan(Space::Audit, &low, &high, Order::Down, &mut |key, value| {
+            let is_newest = bytes == 0;
+            bytes += value.len() as u64;
+            if bytes <= bytes_max || is_newest {
+                return Ok(Visit::On);
+            }
+
+            // The included rows continue the chain from this row's head.
+            let excluded = keys::audit::decode(key, value)?;
+            floor = (Revision(excluded.row.revision.0.saturating_add(1)), excluded.head);
+            Ok(Visit::Stop)
+        })?;
+        Ok(floor)
     }
 
-    /// The floor, and the head before it.
+    /// The floor, and the chain's head before it.
     pub(crate) fn start(&self) -> Result<(Revision, Head), Fault> {
-        self.floor_head(&*self.current_engine.load())
+        read_floor(&*self.current_engine.load())
     }
 
     /// Whether this node has applied a revision.
     pub(crate) fn has_reached(&self, revision: Revision) -> bool {
         self.views.load().revision >= revision
     }
+}
 
-    fn floor_head(&self, engine: &dyn Engine) -> Result<(Revision, Head), Fault> {
-        let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
-            Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
-        })?;
-        Ok(watermark::decode(&value)?.audit_floor)
+/// Reads the floor, and the chain's head before it, from the watermark.
+fn read_floor(engine: &dyn Engine) -> Result<(Revision, Head), Fault> {
+    let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
+        Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
+    })?;
+    Ok(watermark::decode(&value)?.audit_floor)
+}
+
+/// An empty list of subjects matches every row.
+fn is_about(row: &AuditRow, subjects: &[AuditSubject]) -> bool {
+    subjects.is_empty() || subjects.iter().any(|subject| subject.has(row))
+}
+
+/// A page of the revisions in a range. Every revision from 1 on has a row, so this needs no index.
+fn consecutive_revisions(range: &RangeInclusive<Revision>, page: AuditPage) -> Vec<Revision> {
+    let numbers = range.start().0.max(1)..=range.end().0;
+    match page.order {
+        Order::Up => numbers.take(page.max).map(Revision).collect(),
+        Order::Down => numbers.rev().take(page.max).map(Revision).collect(),
     }
+}
+
+/// A page of revisions from the index for each subject. The result can contain duplicates.
+fn indexed_revisions(
+    engine: &dyn Engine,
+    subjects: &[AuditSubject],
+    range: &RangeInclusive<Revision>,
+    page: AuditPage,
+) -> Result<Vec<Revision>, Fault> {
+    let fallback = relations_fallback(engine, subjects)?;
+
+    let mut revisions = Vec::new();
+    for subject in subjects {
+        revisions.extend(scan_index(engine, subject, *range.start(), *range.end(), page)?);
+    }
+    if let Some((org, unindexed)) = fallback {
+        let low = unindexed.max(*range.start());
+        revisions.extend(scan_index(engine, &org, low, *range.end(), page)?);
+    }
+    Ok(revisions)
+}
+
+/// The index of relations may lag behind the rows. If the subjects need it, returns their
+/// organisation and the first unindexed revision, from which all of its rows are candidates.
+fn relations_fallback(
+    engine: &dyn Engine,
+    subjects: &[AuditSubject],
+) -> Result<Option<(AuditSubject, Revision)>, Fault> {
+    let org = subjects.iter().find_map(|subject| match subject {
+        AuditSubject::Relations(id) => id.org(),
+        _other => None,
+    });
+    let Some(org) = org else { return Ok(None) };
+
+    let unindexed = Revision(audit_relations::read_mark(engine)?.0.saturating_add(1));
+    Ok(Some((AuditSubject::Org(org.clone()), unindexed)))
+}
+
+/// A page of one subject's revisions in `low..=high`.
+fn scan_index(
+    engine: &dyn Engine,
+    subject: &AuditSubject,
+    low: Revision,
+    high: Revision,
+    page: AuditPage,
+) -> Result<Vec<Revision>, Fault> {
+    let mut revisions: Vec<Revision> = Vec::new();
+    if page.max == 0 || low > high {
+        return Ok(revisions);
+    }
+
+    let from = subject.key(low);
+    let end = subject.key(Revision(high.0.saturating_add(1)));
+    engine.scan(Space::AuditIndex, &from, &end, page.order, &mut |key, _empty| {
+        revisions.push(keys::audit_index::revision(key)?);
+        Ok(if revisions.len() < page.max { Visit::On } else { Visit::Stop })
+    })?;
+    Ok(revisions)
+}
+
+/// Reads a row from the pending ones or from disk, and applies the unfinished redactions to it.
+fn read_redacted(
+    engine: &dyn Engine,
+    pending: &BTreeMap<Revision, Arc<Chained>>,
+    jobs: &[Arc<Job>],
+    revision: Revision,
+) -> Result<AuditRow, Fault> {
+    if let Some(chained) = pending.get(&revision) {
+        let redacted = redaction::redact(jobs, chained);
+        return Ok(redacted.map_or_else(|| chained.row.clone(), |(_, row)| row));
+    }
+
+    let value = redaction::read_value(engine, revision)?;
+    let chained = keys::audit::decode(&keys::audit::key(revision), &value)?;
+    let redacted = redaction::redact(jobs, &chained);
+    Ok(redacted.map_or(chained.row, |(_, row)| row))
 }

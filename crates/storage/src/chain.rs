@@ -12,14 +12,14 @@ use crate::keys::audit::{Chained, Head, Redaction};
 
 const PLACE: &str = "audit";
 
-/// What verifying the chain found.
+/// A summary of a verified chain.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ChainVerdict {
-    /// Rows that were read.
+    /// The number of rows.
     pub rows: u64,
-    /// The first of them; older ones are not kept here.
+    /// The first revision. Older rows are not kept on this node.
     pub from: Revision,
-    /// The head after the last.
+    /// The head after the last row.
     pub head: [u8; 32],
     /// How many of the rows are redacted.
     pub redacted: u64,
@@ -63,16 +63,19 @@ impl Verifier {
     pub(crate) fn link(&mut self, key: &[u8], value: &[u8]) -> Result<(), Fault> {
         let chained = keys::audit::decode(key, value)?;
         let revision = chained.row.revision;
+
         // A redacted row's head cannot reveal that a row before it is missing.
         let has_gap = chained.redaction.is_some() && revision != self.next;
         if has_gap || !keys::audit::follows(&self.verdict.head, value)? {
             let cause = format_args!("the hash chain is broken before revision {revision}");
             return Err(Fault::corrupt(PLACE, cause));
         }
+
         self.settle_claims(&chained)?;
         if let Some(redaction) = chained.redaction {
             self.add_claim(&chained, redaction);
         }
+
         self.verdict.head = chained.head;
         self.verdict.rows += 1;
         self.next = Revision(revision.0.saturating_add(1));
@@ -107,7 +110,9 @@ impl Verifier {
     fn add_claim(&mut self, chained: &Chained, Redaction { erasure, seal }: Redaction) {
         self.verdict.redacted += 1;
         self.seals.update(seal);
-        let (revision, org) = (chained.row.revision, chained.row.org.clone());
+
+        let revision = chained.row.revision;
+        let org = chained.row.org.clone();
         let claims = self.claims.entry(erasure.revision).or_default();
         if !claims.iter().any(|claim| claim.org == org && claim.erasure_head == erasure.head) {
             claims.push(Claim { revision, org, erasure_head: erasure.head });
@@ -122,6 +127,7 @@ impl Verifier {
         if is_erasure {
             self.verdict.last_erasure = Some(row.revision);
         }
+
         for claim in self.claims.remove(&row.revision).unwrap_or_default() {
             let is_same_org = claim.org.is_none() || claim.org == row.org;
             if !is_erasure || !is_same_org || claim.erasure_head != chained.head {

@@ -1,6 +1,6 @@
-//! The content hash: over what policy says, without times, authors, secrets, keys, retired ids,
-//! incarnation, proposals and audit. Two clusters with equal content have equal hashes; an export,
-//! an undo, a snapshot and a restored cluster are checked by it. Computed on demand.
+//! The content hash, which covers the policy but not times, authors, secrets, keys, retired IDs,
+//! the incarnation, proposals or the audit log. Clusters with the same policy have the same hash,
+//! so it verifies exports, undos, snapshots and restores. It is computed on demand.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use sha2::{Digest, Sha256};
 
 use crate::keys::object;
 
-/// SHA-256 over every object in key order, `Meta` and the bytes of secrets left blank.
+/// The SHA-256 of every object in key order, with `Meta` and secrets blanked.
 pub fn content_hash(state: &State) -> [u8; 32] {
     let mut hash = Sha256::new();
     for mut object in state.objects() {
         *object.meta_mut() = Meta::default();
 
         match &mut object {
-            // Keys and one-time codes are made again wherever a content is put again.
+            // Keys and one-time codes are generated again when the same policy is loaded elsewhere.
             Stored::Credential(credential) => match credential.kind {
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => continue,
                 CredentialKind::Operator
@@ -64,6 +64,7 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             | Stored::Hours(_)
             | Stored::Attachment(_) => {}
         }
+
         for part in [object::key(&object.id()), object::body(&object)] {
             hash.update((part.len() as u64).to_be_bytes());
             hash.update(&part);

@@ -1,5 +1,5 @@
-//! Copies audit rows from one node to below the floor of another, which a snapshot has left without
-//! them. The receiver accepts only rows whose hash chain ends where its own begins.
+//! Transfers the older audit rows that a snapshot omits, from a peer to below this node's floor.
+//! The receiver accepts only rows whose hash chain ends where its own begins.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::state::Shared;
 use crate::state::persist::Request;
 
 const PLACE: &str = "older audit log entries";
-/// The bytes of the rows of one slice. A larger row is a slice by itself.
+/// The maximum size of a slice's rows. A larger row forms a slice by itself.
 const SLICE_BYTES: u64 = if cfg!(test) { 4 << 10 } else { 2 << 20 };
 
 /// Consecutive rows, as they are sent.
@@ -48,8 +48,10 @@ impl AuditReader {
             let cause = format_args!("this node has not reached revision {as_of}");
             return Err(Fault::new(FaultKind::Missing, PLACE, cause));
         }
+
         let last = Revision(end.0.saturating_sub(1));
         let (floor, head) = self.newest(last, SLICE_BYTES)?;
+
         let mut values = Vec::new();
         self.values((floor, head), last, as_of, &mut |_, value| {
             values.push(value.to_vec().into());
@@ -66,12 +68,15 @@ impl AuditReader {
             let cause = format_args!("the entries do not end before revision {end}");
             return Err(Fault::corrupt(PLACE, cause));
         }
-        let (mut verifier, mut rows) = (Verifier::new(floor, head), Vec::new());
+
+        let mut verifier = Verifier::new(floor, head);
+        let mut rows = Vec::new();
         for (revision, value) in revisions.zip(&values) {
             let key = keys::audit::key(Revision(revision));
             verifier.link(&key, value)?;
             rows.push(Arc::new(keys::audit::decode(&key, value)?));
         }
+
         verifier.settle_with(|erasure| self.stored(erasure))?;
         verifier.finish(&own_head)?;
         Ok(OlderRows { floor: (floor, head), rows, end, as_of })
@@ -87,6 +92,7 @@ pub(crate) async fn prepend(
 ) -> Result<bool, Fault> {
     let audit = shared.audit.clone();
     let older = shared.driver.run("audit verifier", move || audit.verify_older(&encoded, as_of));
+
     let (tx, rx) = oneshot::channel();
     shared.persister.send(Request::Prepend(Box::new(older.await?), tx)).await?;
     Ok(rx.await.unwrap_or(false))

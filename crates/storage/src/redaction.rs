@@ -2,7 +2,7 @@
 //!
 //! Rewriting them takes time, so applying an erasure only stores a [`Job`]. The persister rewrites
 //! the rows in slices, and readers apply the unfinished jobs to what they read. Both produce the
-//! same bytes, so nobody can tell how far a job has come.
+//! same bytes, so a job's progress is not observable.
 
 use std::sync::Arc;
 
@@ -85,7 +85,8 @@ pub(crate) fn redact_row(
     result
 }
 
-/// Applies jobs to a row's value, for a chain that ends at `upto`. Returns `None` if it stays.
+/// Applies jobs to a row's value, for a chain that ends at `upto`. Returns `None` if no job changes
+/// it.
 pub(crate) fn redact_value(
     jobs: &[Arc<Job>],
     previous: &Head,
@@ -99,6 +100,7 @@ pub(crate) fn redact_value(
     if jobs.is_empty() {
         return Ok(None);
     }
+
     let chained = keys::audit::decode(&keys::audit::key(revision), value)?;
     let Some((erasure, row)) = redact(jobs, &chained) else { return Ok(None) };
     ensure_follows(previous, &chained)?;
@@ -111,10 +113,20 @@ pub(crate) fn with_original_subjects(
     jobs: &[Arc<Job>],
     subjects: &[AuditSubject],
 ) -> Vec<AuditSubject> {
-    let original = |job: &Job, subject: &AuditSubject| match subject {
-        AuditSubject::Object(id) => job.redactor.original_id(id).map(AuditSubject::Object),
+    let mut all = Vec::new();
+    for job in jobs {
+        all.extend(subjects.iter().filter_map(|subject| original_subject(&job.redactor, subject)));
+    }
+    all.extend_from_slice(subjects);
+    all
+}
+
+/// What a subject was called before an erasure, if the erasure renamed it.
+fn original_subject(redactor: &Redactor, subject: &AuditSubject) -> Option<AuditSubject> {
+    match subject {
+        AuditSubject::Object(id) => redactor.original_id(id).map(AuditSubject::Object),
         AuditSubject::Actor(Actor::Credential(id)) => {
-            match job.redactor.original_id(&ObjectId::Credential(id.clone()))? {
+            match redactor.original_id(&ObjectId::Credential(id.clone()))? {
                 ObjectId::Credential(id) => Some(AuditSubject::Actor(Actor::Credential(id))),
                 _other => None,
             }
@@ -123,13 +135,7 @@ pub(crate) fn with_original_subjects(
         | AuditSubject::Org(_)
         | AuditSubject::Relations(_)
         | AuditSubject::GroupAssignments(_) => None,
-    };
-    let mut all = Vec::new();
-    for job in jobs {
-        all.extend(subjects.iter().filter_map(|subject| original(job, subject)));
     }
-    all.extend_from_slice(subjects);
-    all
 }
 
 /// A new seal must not hide that a row was altered before its redaction.
@@ -144,7 +150,7 @@ fn ensure_follows(previous: &Head, chained: &Chained) -> Result<(), Fault> {
     ))
 }
 
-/// The progress of a job. After a restart the job starts again, and skips what it has done.
+/// The progress of a job. It is not stored: a restart scans again, and skips the rewritten rows.
 pub(crate) struct Rewrite {
     job: Arc<Job>,
     next: Revision,
@@ -170,39 +176,64 @@ impl Rewrite {
         failpoint::at("redact.before");
         self.next = self.next.max(floor.0);
         let revisions = self.next_revisions(engine)?;
-        let (mut batch, mut bytes) = (Batch::default(), 0);
-        for revision in &revisions {
+
+        let mut batch = Batch::default();
+        let mut bytes = 0;
+        for &revision in &revisions {
             if bytes >= SLICE_BYTES {
                 break;
             }
-            let value = read(engine, *revision)?;
+            let value = read_value(engine, revision)?;
             bytes += value.len();
-            let chained = keys::audit::decode(&keys::audit::key(*revision), &value)?;
-            if let Some((erasure, row)) = redact(std::slice::from_ref(&self.job), &chained) {
-                let previous = if *revision > floor.0.max(Revision(1)) {
-                    keys::audit::head(&read(engine, Revision(revision.0 - 1))?)?
-                } else {
-                    floor.1
-                };
-                ensure_follows(&previous, &chained)?;
-                let value = keys::audit::redacted(&previous, &chained.head, erasure, &row);
-                batch.put(Space::Audit, keys::audit::key(*revision), value);
-                move_index_keys(&chained.row, &row, &mut batch);
-            }
+
+            let chained = keys::audit::decode(&keys::audit::key(revision), &value)?;
+            self.rewrite_row(engine, floor, &chained, &mut batch)?;
             self.next = Revision(revision.0 + 1);
         }
-        if revisions.is_empty() {
+
+        // The job is deleted after its last slice. A power loss discards only the latest batches,
+        // so the next start finds the job whenever a row still needs it.
+        let is_finished = revisions.is_empty();
+        if is_finished {
             batch.delete(Space::Watermark, keys::redaction::key(self.revision()));
         }
         if !batch.is_empty() {
             engine.write(batch, false)?;
         }
-        Ok(revisions.is_empty())
+        Ok(is_finished)
+    }
+
+    /// Adds a row's redacted value and index keys to the batch, if the job changes the row.
+    fn rewrite_row(
+        &self,
+        engine: &dyn Engine,
+        floor: (Revision, Head),
+        chained: &Chained,
+        batch: &mut Batch,
+    ) -> Result<(), Fault> {
+        let Some((erasure, row)) = redact(std::slice::from_ref(&self.job), chained) else {
+            return Ok(());
+        };
+
+        let revision = chained.row.revision;
+        let previous = if revision > floor.0.max(Revision(1)) {
+            keys::audit::head(&read_value(engine, Revision(revision.0 - 1))?)?
+        } else {
+            floor.1
+        };
+        ensure_follows(&previous, chained)?;
+
+        let value = keys::audit::redacted(&previous, &chained.head, erasure, &row);
+        batch.put(Space::Audit, keys::audit::key(revision), value);
+        move_index_keys(&chained.row, &row, batch);
+        Ok(())
     }
 
     fn next_revisions(&self, engine: &dyn Engine) -> Result<Vec<Revision>, Fault> {
         let org = AuditSubject::Org(self.job.redactor.org().clone());
-        let (from, to) = (org.key(self.next), org.key(self.revision()));
+        let from = org.key(self.next);
+        let to = org.key(self.revision());
+
         let mut revisions = Vec::new();
         engine.scan(Space::AuditIndex, &from, &to, Order::Up, &mut |key, _empty| {
             revisions.push(audit_index::revision(key)?);
@@ -221,7 +252,8 @@ fn move_index_keys(old: &AuditRow, new: &AuditRow, batch: &mut Batch) {
     }
 }
 
-fn read(engine: &dyn Engine, revision: Revision) -> Result<Vec<u8>, Fault> {
+/// Reads the stored value of a row that must exist.
+pub(crate) fn read_value(engine: &dyn Engine, revision: Revision) -> Result<Vec<u8>, Fault> {
     engine.get(Space::Audit, &keys::audit::key(revision))?.ok_or_else(|| {
         let cause = format_args!("the entry for revision {revision} is missing");
         Fault::new(FaultKind::Missing, "audit", cause)

@@ -1,9 +1,7 @@
-//! When grants were last used, as this node saw it: a small database of the node's own beside the
-//! state.
+//! A small node-local database, separate from the state, that records when grants were used.
 //!
-//! It is advice, and treated so: what can't be read is started again, with a window that begins
-//! now, and what can't be written stays in memory; neither keeps a node from starting or stops it.
-//! One batch is written at a time, of what changed, and is on the disk when `write` returns.
+//! The data is advisory, so no fault in it prevents a start or stops the node. A corrupt database
+//! is recreated with a new observation window, and data that cannot be written stays in memory.
 
 #[cfg(feature = "rocksdb")]
 use std::path::Path;
@@ -16,92 +14,73 @@ use crate::engine::{Batch, Engine, MemoryEngine, Order, Space, Visit};
 use crate::fault::Fault;
 use crate::keys::{self, usage as family};
 
-/// The directory in a data directory.
+/// The database's name in a data directory.
 #[cfg(feature = "rocksdb")]
 const DIRECTORY: &str = "usage";
 
 /// When a grant was used, in minutes since 1970, by the node's clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct UsageMark {
-    /// The first minute that is known of.
+    /// The first recorded use.
     pub first: u32,
-    /// The last.
+    /// The last recorded use.
     pub last: u32,
 }
 
-/// What marks are to be measured by.
+/// The observation window, which shows how meaningful the absence of a use is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct UsageWindow {
-    /// Uses have been counted from here on, but for while the node was down and answered nobody.
+    /// When recording began. It includes any time for which the node was down.
     pub since: Tick,
-    /// Uses that found no room, since then.
+    /// The number of uses since then that were dropped for lack of capacity.
     pub missed: u64,
 }
 
-/// A mark with what it is of.
+/// The usage of one grant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UsageRow {
-    /// The org's code.
+    /// The organisation's code.
     pub org: String,
-    /// What policy calls the grant.
+    /// The policy's name for the grant.
     pub grant: String,
-    /// When.
+    /// The first and the last use.
     pub mark: UsageMark,
 }
 
-/// All that a database held when it was opened.
+/// The contents of the database when it was opened.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UsageRead {
-    /// The window.
+    /// The observation window.
     pub window: UsageWindow,
-    /// The marks, by org and grant.
+    /// The rows, ordered by organisation and grant.
     pub rows: Vec<UsageRow>,
 }
 
-/// The database. One that can't be opened or written to is opened again for the next write.
+/// The usage database. After a failure to open or write it, the next write reopens it.
 pub struct UsageStore {
     engine: Option<Arc<dyn Engine>>,
-    /// Where it is on the disk; none if it is in memory only.
+    /// `None` if the database is only in memory.
     directory: Option<PathBuf>,
 }
 
 impl UsageStore {
-    /// That of a data directory, made if it isn't there, started again if it is damaged; in memory if
-    /// even that can't be.
+    /// Opens the database of a data directory, and creates it if it is missing or corrupt. If that
+    /// fails, it starts empty, and each write tries to open it again.
     #[cfg(feature = "rocksdb")]
     pub fn open(data: &Path, now: Tick) -> (Self, UsageRead) {
         use crate::engine::{Database, RocksEngine};
-        use crate::fault::FaultKind;
 
         let directory = data.join(DIRECTORY);
         let opened = RocksEngine::open(&directory, Database::Usage)
             .and_then(|engine| Self::load(Arc::new(engine), now));
-        let fault = match opened {
-            Ok((store, read)) => return (Self { directory: Some(directory), ..store }, read),
-            Err(fault) => fault,
+        let opened = match opened {
+            Ok(opened) => Ok(opened),
+            // The data may be intact, so a transient fault must not delete it.
+            Err(fault) if fault.kind.may_pass() => Err(fault),
+            Err(fault) => Self::recreate(&directory, &fault, now),
         };
-        let recreated = match fault.kind {
-            // The disk may be well again, and then what is on it counts.
-            FaultKind::Io | FaultKind::Full => Err(fault),
-            FaultKind::Corrupt
-            | FaultKind::Missing
-            | FaultKind::Stranger
-            | FaultKind::Newer
-            | FaultKind::Rules
-            | FaultKind::Stopped
-            | FaultKind::Misuse => {
-                if directory.exists() {
-                    tracing::warn!(
-                        error = %fault,
-                        "cannot read the grant usage data: resetting it"
-                    );
-                }
-                remove_database(&directory)
-                    .and_then(|()| RocksEngine::create(&directory, Database::Usage))
-                    .and_then(|engine| Self::load(Arc::new(engine), now))
-            }
-        };
-        let (store, read) = recreated.unwrap_or_else(|fault| {
+
+        let (store, read) = opened.unwrap_or_else(|fault| {
             tracing::warn!(
                 error = %fault,
                 "cannot store grant usage data: resetting it and keeping it in memory until it can \
@@ -112,8 +91,22 @@ impl UsageStore {
         (Self { directory: Some(directory), ..store }, read)
     }
 
+    /// Replaces a database that is missing or unreadable with an empty one.
     #[cfg(feature = "rocksdb")]
-    fn reopened(&self) -> Result<Arc<dyn Engine>, Fault> {
+    fn recreate(directory: &Path, fault: &Fault, now: Tick) -> Result<(Self, UsageRead), Fault> {
+        use crate::engine::{Database, RocksEngine};
+
+        if directory.exists() {
+            tracing::warn!(error = %fault, "cannot read the grant usage data: resetting it");
+        }
+
+        remove_database(directory)?;
+        let engine = RocksEngine::create(directory, Database::Usage)?;
+        Self::load(Arc::new(engine), now)
+    }
+
+    #[cfg(feature = "rocksdb")]
+    fn reopen(&self) -> Result<Arc<dyn Engine>, Fault> {
         use crate::engine::{Database, RocksEngine};
 
         let directory = self.directory.as_deref().unwrap_or(Path::new(DIRECTORY));
@@ -126,11 +119,11 @@ impl UsageStore {
     }
 
     #[cfg(not(feature = "rocksdb"))]
-    fn reopened(&self) -> Result<Arc<dyn Engine>, Fault> {
+    fn reopen(&self) -> Result<Arc<dyn Engine>, Fault> {
         Ok(Arc::new(MemoryEngine::default()))
     }
 
-    /// A new one in memory.
+    /// Creates an empty database in memory.
     pub fn memory(now: Tick) -> (Self, UsageRead) {
         let window = UsageWindow { since: now, missed: 0 };
         (
@@ -154,6 +147,7 @@ impl UsageStore {
                 window
             }
         };
+
         let mut rows = Vec::new();
         engine.scan(Space::Usage, family::FIRST, keys::END, Order::Up, &mut |key, value| {
             let (org, grant, mark) = family::decode(key, value)?;
@@ -163,14 +157,15 @@ impl UsageStore {
         Ok((Self { engine: Some(engine), directory: None }, UsageRead { window, rows }))
     }
 
-    /// Drops forgotten marks from the database's files.
+    /// Removes deleted rows from the database's files.
     pub fn compact(&self) -> Result<bool, Fault> {
         self.engine
             .as_ref()
             .map_or(Ok(false), |engine| engine.compact(crate::engine::Database::Usage))
     }
 
-    /// Writes the window and what changed, all or nothing; a grant without a mark is forgotten.
+    /// Writes the window and the changed rows atomically, and syncs them. A grant without a mark is
+    /// deleted.
     pub fn write<'a>(
         &mut self,
         window: UsageWindow,
@@ -184,9 +179,10 @@ impl UsageStore {
                 None => batch.delete(Space::Usage, family::key(org, grant)),
             }
         }
-        let engine = self.engine.take().map_or_else(|| self.reopened(), Ok)?;
+
+        let engine = self.engine.take().map_or_else(|| self.reopen(), Ok)?;
         let written = engine.write(batch, true);
-        // After a write that has failed, RocksDB takes no other until it is opened again.
+        // After a failed write, RocksDB accepts no other until it is reopened.
         if written.is_ok() || self.directory.is_none() {
             self.engine = Some(engine);
         }

@@ -310,7 +310,7 @@ impl Persister {
         let engine = self.current_engine.load();
         engine.write(batch, false).map_err(|fault| fault.while_doing("writing the state"))?;
 
-        self.pending.written(&coalesced.rows);
+        self.pending.remove(&coalesced.rows);
         self.erased_at = coalesced.jobs.last().map_or(self.erased_at, |job| job.erasure.revision);
         self.rewrites.extend(coalesced.jobs.into_iter().map(Rewrite::new));
         self.flush_tracker.set_persisted(mark.applied.map(|id| id.index));
