@@ -34,6 +34,7 @@ pub fn payload_for(state: &State, envelope: &Envelope) -> Result<Payload, StepEr
     if version == ClusterVersion::V1 {
         return Ok(encode_envelope(envelope));
     }
+
     let position = Position { id: EntryId(rand::random()), follows: state.last_entry, version };
     let mut state = state.clone();
     let step = execute(&mut state, envelope).step(&state);

@@ -1,5 +1,5 @@
-//! Values for the tests of this crate. The golden files are made of them, so they are added to,
-//! never edited.
+//! Sample values for this crate's tests. The golden files are generated from them, so add new ones
+//! instead of editing these.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -157,7 +157,7 @@ pub(crate) fn store(code: &str, name: &str, active: bool) -> Stored {
     }))
 }
 
-/// One of every kind, in an order that loads.
+/// One object of every kind, in an order in which they load.
 pub(crate) fn objects() -> Vec<Stored> {
     let org = || id::<OrgCode>("acme");
     vec![
@@ -257,7 +257,7 @@ pub(crate) fn objects() -> Vec<Stored> {
     ]
 }
 
-/// Objects with what their kinds have got since, each with the name of its golden file.
+/// Objects that use fields added in later releases, each with the name of its golden file.
 pub(crate) fn later() -> Vec<(&'static str, Stored)> {
     let mut later = Vec::new();
     for mut object in objects() {
@@ -312,7 +312,7 @@ pub(crate) fn later() -> Vec<(&'static str, Stored)> {
     later
 }
 
-/// The same without their names.
+/// The objects of [`later`], without their names.
 pub(crate) fn later_objects() -> Vec<Stored> {
     later().into_iter().map(|(_, object)| object).collect()
 }

@@ -83,6 +83,7 @@ impl StepRecord {
     /// be applied as a tombstone.
     fn decode(bytes: &[u8]) -> Result<Self, Fault> {
         let record: Self = strict::from_slice(PLACE, bytes)?;
+
         let written = record.writes.iter().filter_map(|write| match write {
             Write::Put(object) => Some(object),
             Write::Remove(_) => None,
@@ -114,10 +115,12 @@ impl EncodedStep {
             forget_upto,
             erasure,
         };
+
         let plain = strict::to_positional(&record);
         let inflated_len = plain.len();
         ensure_within(inflated_len, STEP_INFLATED_BYTES_MAX)?;
         StepRecord::decode(&plain).map_err(StepError::Undecodable)?;
+
         let is_deflated = inflated_len > PLAIN_STEP_BYTES;
         let bytes = if is_deflated { deflate(&plain) } else { plain };
         ensure_within(bytes.len(), STEP_BYTES_MAX)?;
@@ -136,6 +139,7 @@ impl EncodedStep {
         } else {
             StepRecord::decode(&self.bytes)?
         };
+
         let StepRecord {
             tick,
             requests_floor,
@@ -159,11 +163,14 @@ pub fn encode_effects(position: Position, steps: Vec<EncodedStep>) -> Payload {
 /// Decodes a payload without its version.
 pub(super) fn decode(body: &[u8]) -> Result<Effects, Fault> {
     let (position, steps): EntryRecord = strict::from_slice(PLACE, body)?;
-    let (version, supported) = (position.version, VersionRange::SUPPORTED);
+
+    let version = position.version;
+    let supported = VersionRange::SUPPORTED;
     if !supported.contains(version) {
         let cause = format_args!("unsupported cluster version {version} (supported: {supported})");
         return Err(Fault::new(FaultKind::Newer, PLACE, cause));
     }
+
     let steps = steps.iter().map(EncodedStep::decode).collect::<Result<_, _>>()?;
     Ok(Effects { position, steps })
 }

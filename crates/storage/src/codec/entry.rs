@@ -1,5 +1,5 @@
-//! An entry of the log, on disk and between peers: a frame around named MessagePack. The envelope
-//! inside is carried as the bytes it came in.
+//! A log entry, on disk and between peers: named MessagePack in a frame. Its payload is opaque
+//! here.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use super::{frame, strict};
 use crate::fault::Fault;
 use crate::types::{Entry, EntryPayload, Payload};
 
-/// The version of entries written here, and the newest that is read.
+/// The version that this build writes, and the newest that it reads.
 const VERSION: u16 = 1;
 
 const PLACE: &str = "log entry";
@@ -43,7 +43,7 @@ enum ReadBody {
     Membership(MembershipRecord),
 }
 
-/// Encodes an entry with its checksum, for the log and for a peer alike.
+/// Encodes an entry with its checksum, for the log or for a peer.
 pub fn encode_entry(entry: &Entry) -> Bytes {
     let body = match &entry.payload {
         EntryPayload::Blank => WrittenBody::Blank,
@@ -54,12 +54,12 @@ pub fn encode_entry(entry: &Entry) -> Bytes {
     Bytes::from(frame::wrap(VERSION, &strict::to_named(&record)))
 }
 
-/// Judges the checksum of an encoded entry.
+/// Verifies the frame of an encoded entry, without decoding it.
 pub(crate) fn verify_entry(bytes: &[u8]) -> Result<(), Fault> {
     frame::unwrap(PLACE, VERSION, bytes).map(|_payload| ())
 }
 
-/// Decodes an entry; whatever is not exactly what was encoded is a fault.
+/// Decodes an entry strictly.
 pub fn decode_entry(bytes: &[u8]) -> Result<Entry, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, bytes)?;
     let record: Read = strict::from_slice(PLACE, payload)?;

@@ -13,7 +13,7 @@ pub const ENVELOPE_VERSION: u16 = 1;
 
 const PLACE: &str = "log entry envelope";
 
-/// Encodes an envelope; from here on its bytes are shared, not made again.
+/// Encodes an envelope. The log, the peers and the state machine then share these bytes.
 pub fn encode_envelope(envelope: &Envelope) -> Payload {
     let body = strict::to_named(envelope);
     let mut out = Vec::with_capacity(2 + body.len());
@@ -22,8 +22,8 @@ pub fn encode_envelope(envelope: &Envelope) -> Payload {
     Payload(Bytes::from(out))
 }
 
-/// Decodes an envelope. An unknown version, an unknown field or a byte too many is a fault: every
-/// replica must plan the same, or stop.
+/// Decodes an envelope. An unknown version, an unknown field or trailing data is a fault, because
+/// every replica must execute the same command or stop.
 pub fn decode_envelope(payload: &Payload) -> Result<Envelope, Fault> {
     let Some((&version, body)) = payload.0.split_first_chunk::<2>() else {
         return Err(Fault::corrupt(PLACE, "the version is missing"));

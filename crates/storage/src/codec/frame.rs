@@ -1,12 +1,11 @@
-//! The frame around every value on disk: `[format u8][version u16][crc32c u32][payload]`,
-//! big-endian. The checksum covers format, version and payload, so that no single flipped byte
-//! passes.
+//! The frame around values on disk: `[format u8][version u16][crc32c u32][payload]`, big-endian.
+//! The checksum covers the format, the version and the payload.
 
 use crate::fault::{Fault, FaultKind};
 
-/// The frame itself, as laid out here.
+/// The version of the frame's own layout.
 pub(crate) const FORMAT: u8 = 1;
-/// Bytes before the payload.
+/// The size of the header.
 pub(crate) const HEAD_BYTES: usize = 7;
 
 /// Puts a payload into a frame.
@@ -19,8 +18,8 @@ pub fn wrap(version: u16, payload: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Takes the payload out of a frame whose version is at most `newest`. `place` names the key family
-/// in a fault.
+/// Verifies a frame whose version is at most `newest`, and returns its version and payload. `place`
+/// names the file or key space in a fault.
 pub fn unwrap<'a>(place: &str, newest: u16, bytes: &'a [u8]) -> Result<(u16, &'a [u8]), Fault> {
     let Some((&[format, v0, v1, c0, c1, c2, c3], payload)) =
         bytes.split_first_chunk::<HEAD_BYTES>()
@@ -28,14 +27,17 @@ pub fn unwrap<'a>(place: &str, newest: u16, bytes: &'a [u8]) -> Result<(u16, &'a
         return Err(Fault::corrupt(place, format_args!("truncated frame ({} bytes)", bytes.len())));
     };
     let version = u16::from_be_bytes([v0, v1]);
+
+    // The checksum comes first, so that corruption is not mistaken for a newer version.
     let stored = u32::from_be_bytes([c0, c1, c2, c3]);
-    let found = checksum(format, version, payload);
-    if stored != found {
+    let computed = checksum(format, version, payload);
+    if stored != computed {
         return Err(Fault::corrupt(
             place,
-            format_args!("checksum mismatch (computed {found:08x}, stored {stored:08x})"),
+            format_args!("checksum mismatch (computed {computed:08x}, stored {stored:08x})"),
         ));
     }
+
     if format != FORMAT {
         return Err(Fault::new(
             FaultKind::Newer,

@@ -1,5 +1,5 @@
-//! Encodings that later versions must still read: frames with a checksum, strict decoding, and our
-//! own shapes of what Raft keeps (openraft's serde shapes are not a stable format).
+//! Encodings that later versions must still read: checksummed frames, strict decoding, and our own
+//! records for Raft's types, because openraft's serialisation is not a stable format.
 
 mod effects;
 mod entry;

@@ -16,7 +16,7 @@ pub enum Logged {
     Effects(Effects),
 }
 
-/// Decodes a payload strictly. A node that meets something unknown halts instead of skipping it.
+/// Decodes a payload strictly. A node halts at anything unknown instead of skipping it.
 pub fn decode_payload(payload: &Payload) -> Result<Logged, Fault> {
     match effects_body(payload) {
         Some(body) => effects::decode(body).map(Logged::Effects),

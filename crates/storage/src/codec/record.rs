@@ -1,5 +1,4 @@
-//! Our shapes of what Raft keeps: log ids, votes and memberships, in named fields that don't change
-//! with a library.
+//! The stored forms of Raft's log IDs, votes and memberships, which do not change with openraft.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use crate::fault::Fault;
 use crate::types::{LeaderId, LogId, Membership, PeerNode, StoredMembership, Vote};
 
-/// A place in the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct LogIdRecord {
     term: u64,
@@ -31,7 +29,6 @@ impl From<LogIdRecord> for LogId {
     }
 }
 
-/// A vote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct VoteRecord {
     term: u64,
@@ -54,12 +51,11 @@ impl From<VoteRecord> for Vote {
     }
 }
 
-/// Voters and learners.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct MembershipRecord {
-    /// One set of voters, or two while it changes.
+    /// One set of voters, or two during joint consensus.
     voters: Vec<BTreeSet<u64>>,
-    /// Every node; one that votes nowhere is a learner.
+    /// All members. One that is in no set of voters is a learner.
     nodes: Vec<NodeRecord>,
 }
 
@@ -85,7 +81,7 @@ impl From<&Membership> for MembershipRecord {
 }
 
 impl MembershipRecord {
-    /// What Raft makes of it; a voter without an address is a fault.
+    /// Fails if a voter has no address.
     pub(crate) fn into_membership(self, place: &str) -> Result<Membership, Fault> {
         let nodes: BTreeMap<u64, PeerNode> = self
             .nodes
@@ -96,7 +92,7 @@ impl MembershipRecord {
     }
 }
 
-/// Voters and learners, and the entry that made them so.
+/// A membership, and the entry that established it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct StoredMembershipRecord {
     log_id: Option<LogIdRecord>,
@@ -113,7 +109,6 @@ impl From<&StoredMembership> for StoredMembershipRecord {
 }
 
 impl StoredMembershipRecord {
-    /// What Raft makes of it.
     pub(crate) fn into_stored(self, place: &str) -> Result<StoredMembership, Fault> {
         Ok(StoredMembership::new(
             self.log_id.map(LogId::from),

@@ -1,6 +1,5 @@
-//! MessagePack without leniency: a field that nobody here knows, or a byte too many, is an error.
-//! On the wire the same types are lenient; on disk and in the log a field that is skipped would be
-//! a change that is not made.
+//! Strict MessagePack: an unknown field or trailing data is an error. The wire protocol decodes the
+//! same types leniently, but skipping a field on disk or in the log would drop part of a change.
 
 use bailiwick_model::codec::deserialize_noting_unknown;
 use serde::Serialize;
@@ -8,18 +7,18 @@ use serde::de::DeserializeOwned;
 
 use crate::fault::{Fault, FaultKind};
 
-/// Named fields: for the log and for metadata, where versions differ and room doesn't matter.
+/// Encodes with field names, for the log and for metadata, where evolution matters more than size.
 pub fn to_named<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec_named(value)
         .expect("plain values without maps of unknown length always encode")
 }
 
-/// Positions: for rows in bulk.
+/// Encodes fields by position, for bulk rows.
 pub fn to_positional<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec(value).expect("plain values without maps of unknown length always encode")
 }
 
-/// Decodes either, and refuses what it would have to ignore.
+/// Decodes either encoding, and fails on anything that it would have to ignore.
 pub fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Result<T, Fault> {
     let mut decoder = rmp_serde::Deserializer::new(std::io::Cursor::new(bytes));
     let (value, ignored) =
@@ -27,6 +26,7 @@ pub fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Result<T, F
     if let Some(field) = ignored {
         return Err(Fault::new(FaultKind::Newer, place, format_args!("unknown field `{field}`")));
     }
+
     let read = decoder.position();
     if read != bytes.len() as u64 {
         return Err(Fault::corrupt(

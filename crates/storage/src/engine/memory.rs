@@ -1,5 +1,5 @@
-//! The engine in memory: for tests. It remembers what would have survived the loss of
-//! power, and it fails when it is told to.
+//! The in-memory engine for tests. It tracks what would survive a power loss, and can inject
+//! faults.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry::{Occupied, Vacant};
@@ -32,9 +32,9 @@ impl Default for MemoryEngine {
 struct Inner {
     live: Rows,
     durable: Rows,
-    /// Written since the last sync: what a loss of power takes.
+    /// The batches since the last sync, which a power loss may discard.
     unsynced: Vec<Batch>,
-    /// What the next write or flush answers.
+    /// The fault that the next write or flush returns.
     fail_next: Option<Fault>,
     retired: bool,
     writes: u64,
@@ -54,25 +54,27 @@ impl MemoryEngine {
         for batch in inner.unsynced.iter().take(survivors(inner.unsynced.len())) {
             apply(&mut rows, batch.clone());
         }
-        let left = Inner { live: rows.clone(), durable: rows, ..Inner::default() };
-        Self { inner: Mutex::new(left), on_sync: self.on_sync }
+
+        let recovered = Inner { live: rows.clone(), durable: rows, ..Inner::default() };
+        Self { inner: Mutex::new(recovered), on_sync: self.on_sync }
     }
 
-    /// The next write or flush fails with this, having written nothing.
+    /// Makes the next write or flush fail without any effect.
     pub fn fail_next(&self, fault: Fault) {
         self.inner().fail_next = Some(fault);
     }
 
-    /// Whether it has been replaced; on a disk, its files are gone.
+    /// Whether the engine has been replaced. On disk, its files would be deleted.
     pub(crate) fn is_retired(&self) -> bool {
         self.inner().retired
     }
 
-    /// Flips a bit of the value of the `nth` row of a space, in memory and on the pretended disk.
+    /// Flips a bit in the value of a space's `nth` row, in both the live and the durable copy.
     pub fn rot(&self, space: Space, nth: usize, byte: usize) {
         let mut inner = self.inner();
         inner.sync();
         let key = inner.live.keys().filter(|(of, _)| *of == space).nth(nth).cloned();
+
         let Inner { live, durable, .. } = &mut *inner;
         for rows in [live, durable] {
             if let Some(value) = key.as_ref().and_then(|key| rows.get_mut(key)) {
@@ -84,7 +86,7 @@ impl MemoryEngine {
         }
     }
 
-    /// Batches written and syncs made: a test of group commit reads these.
+    /// The number of batches written, and the number of syncs.
     pub fn counts(&self) -> (u64, u64) {
         let inner = self.inner();
         (inner.writes, inner.syncs)
@@ -123,9 +125,9 @@ fn apply(rows: &mut Rows, batch: Batch) {
             },
             Op::Delete(space, key) => drop(rows.remove(&(space, key))),
             Op::DeleteRange(space, from, to) => {
-                let gone: Vec<_> =
+                let deleted: Vec<_> =
                     range(rows, space, &from, &to).map(|(key, _)| key.clone()).collect();
-                for key in gone {
+                for key in deleted {
                     rows.remove(&key);
                 }
             }
@@ -139,7 +141,7 @@ fn range<'a>(
     from: &[u8],
     to: &[u8],
 ) -> impl DoubleEndedIterator<Item = (&'a (Space, Vec<u8>), &'a Vec<u8>)> + use<'a> {
-    // A range whose ends are the wrong way round is empty here, not a panic.
+    // `BTreeMap::range` panics if the bounds are reversed.
     let to = to.max(from);
     rows.range((Bound::Included((space, from.to_vec())), Bound::Excluded((space, to.to_vec()))))
 }
@@ -161,7 +163,7 @@ impl Engine for MemoryEngine {
         order: Order,
         visit: Visitor<'_>,
     ) -> Result<(), Fault> {
-        // Copied out, so that a visitor may call the engine again.
+        // The rows are copied, so that a visitor can call the engine without a deadlock.
         let mut rows: Vec<(Vec<u8>, Vec<u8>)> = {
             let inner = self.inner();
             range(&inner.live, space, from, to)
@@ -171,6 +173,7 @@ impl Engine for MemoryEngine {
         if order == Order::Down {
             rows.reverse();
         }
+
         for (key, value) in rows {
             if visit(&key, &value)? == Visit::Stop {
                 break;
@@ -186,6 +189,7 @@ impl Engine for MemoryEngine {
         apply(&mut inner.live, batch.clone());
         inner.unsynced.push(batch);
         drop(inner);
+
         if sync { self.sync() } else { Ok(()) }
     }
 

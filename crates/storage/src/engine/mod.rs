@@ -1,6 +1,5 @@
-//! The seam through which tests put faults of the disk in: an ordered key-value store with key
-//! spaces, atomic batches and bounded scans. Everything above it is the same over RocksDB and over
-//! memory.
+//! An ordered key-value store with key spaces, atomic batches and range scans. The rest of the
+//! crate runs unchanged on RocksDB and on the in-memory engine, where tests inject disk faults.
 
 mod memory;
 #[cfg(feature = "rocksdb")]
@@ -14,21 +13,19 @@ pub use rocks::RocksEngine;
 
 use crate::fault::Fault;
 
-/// The databases of a node: the first two are written under opposite rules, the third holds what
-/// this node alone has seen.
+/// The databases of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Database {
-    /// Votes and entries: every batch that asks for it is on the disk before `write` returns.
+    /// The Raft log and the vote. Writes are synced before they are acknowledged.
     Raft,
-    /// State, written behind: a batch is on the disk after `flush`, all key spaces of it at once.
+    /// The applied state. It is written asynchronously, and is durable after `flush`.
     State,
-    /// When grants were last used, as this node saw it: outside the state, small, and started again
-    /// if it is lost.
+    /// Node-local grant usage, which is recreated if it is lost.
     Usage,
 }
 
 impl Database {
-    /// Its key spaces.
+    /// The database's key spaces.
     pub fn spaces(self) -> &'static [Space] {
         match self {
             Self::Raft => &[Space::Log, Space::Marks],
@@ -44,29 +41,29 @@ impl Database {
     }
 }
 
-/// A key space: one family of keys with their own order. The names are on disk; they never change.
+/// A key space, which is a column family in RocksDB.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Space {
     /// Entries by index.
     Log,
-    /// Vote, committed, purged.
+    /// The vote, the rules version, and the committed and purged markers.
     Marks,
-    /// Objects by kind, org and code.
+    /// Objects by kind, organisation and code.
     Objects,
     /// Audit rows by revision.
     Audit,
-    /// Revisions by org, actor and object.
+    /// Revisions by organisation, actor and object.
     AuditIndex,
-    /// Outcomes by request id.
+    /// Outcomes by request ID.
     Requests,
-    /// How far the state has come.
+    /// The watermark, the content hash and the unfinished erasures.
     Watermark,
-    /// Minutes by org and grant.
+    /// Times of use by organisation and grant.
     Usage,
 }
 
 impl Space {
-    /// Its name on disk.
+    /// The name on disk, which must never change.
     pub fn name(self) -> &'static str {
         match self {
             Self::Log => "log",
@@ -81,21 +78,21 @@ impl Space {
     }
 }
 
-/// One step of a batch.
+/// One operation of a batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Op {
-    /// Puts a value in the place of whatever has this key.
+    /// Inserts or overwrites a value.
     Put(Space, Vec<u8>, Vec<u8>),
-    /// Takes a key away, if it is there.
+    /// Deletes a key, if it exists.
     Delete(Space, Vec<u8>),
-    /// Takes every key from the first up to, not including, the second.
+    /// Deletes the keys from the first, inclusive, to the second, exclusive.
     DeleteRange(Space, Vec<u8>, Vec<u8>),
 }
 
-/// Steps that happen all or not at all, in order.
+/// Operations that are applied atomically and in order.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Batch {
-    /// The steps.
+    /// The operations.
     pub ops: Vec<Op>,
 }
 
@@ -115,13 +112,13 @@ impl Batch {
         self.ops.push(Op::DeleteRange(space, from.into(), to.into()));
     }
 
-    /// Whether there is nothing to do.
+    /// Whether the batch has no operations.
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty()
     }
 }
 
-/// Which way a scan goes.
+/// The direction of a scan.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Order {
     /// Smallest key first.
@@ -130,10 +127,10 @@ pub enum Order {
     Down,
 }
 
-/// What a visitor says to each row.
+/// Whether a scan continues after a row.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Visit {
-    /// Go on with the next row.
+    /// Continue with the next row.
     On,
     /// End the scan.
     Stop,
@@ -144,17 +141,17 @@ pub type Visitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<Visit, Fault>;
 
 /// An ordered key-value store.
 ///
-/// - A batch is seen whole or not at all, also after a crash.
-/// - After a batch with `sync` has returned, it and all before it survive the loss of power. One
-///   without `sync` may be lost, but only together with all after it.
-/// - A scan sees one moment: nothing written after it began.
-/// - An error of `write` or `flush` is fatal. Nobody retries.
+/// - A batch is atomic, even across a crash.
+/// - Once a batch with `sync` is written, it and all earlier ones survive a power loss. A batch
+///   without `sync` may be lost, but only together with all later ones.
+/// - A scan reads a consistent snapshot, taken when it begins.
+/// - An error from `write` or `flush` is fatal, and must not be retried.
 pub trait Engine: Send + Sync + 'static {
-    /// Where it is, for a fault's text.
+    /// The database's location, for error messages.
     fn place(&self) -> String;
-    /// One value.
+    /// Reads a value.
     fn get(&self, space: Space, key: &[u8]) -> Result<Option<Vec<u8>>, Fault>;
-    /// Rows from `from` up to, not including, `to`.
+    /// Visits the rows in `from..to`.
     fn scan(
         &self,
         space: Space,
@@ -163,9 +160,9 @@ pub trait Engine: Send + Sync + 'static {
         order: Order,
         visit: Visitor<'_>,
     ) -> Result<(), Fault>;
-    /// Writes a batch.
+    /// Writes a batch, and with `sync` waits until it is durable.
     fn write(&self, batch: Batch, sync: bool) -> Result<(), Fault>;
-    /// Makes everything written so far survive the loss of power.
+    /// Makes all earlier batches durable.
     fn flush(&self) -> Result<(), Fault>;
     /// Drops deleted and overwritten values from its files. Returns `false` if that was skipped for
     /// a key space that is too large.
@@ -180,6 +177,6 @@ pub trait Engine: Send + Sync + 'static {
     fn reclaim(&self, _space: Space, _end: &[u8]) -> Result<(), Fault> {
         Ok(())
     }
-    /// Says that the database has been replaced: its files go when nobody reads them any more.
+    /// Marks the database as replaced. Its files are deleted when its last reader has finished.
     fn retire(&self) {}
 }

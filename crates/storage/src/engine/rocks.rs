@@ -1,11 +1,12 @@
-//! The engine on disk: RocksDB under the options that were found to lose nothing.
+//! The RocksDB engine. Every batch goes to RocksDB's write-ahead log (WAL). `manual_wal_flush` and
+//! WAL recycling stay off, and a batch survives a killed process even without a sync.
 //!
-//! - Log: write-ahead log synced; `TolerateCorruptedTailRecords`, which leaves out a last batch
-//!   that is cut short, and refuses damage. A last batch that has holes is left out too, by
-//!   `write_ahead`; no recycling of write-ahead logs (with it every write without one fails); no
-//!   `manual_wal_flush`.
-//! - State and usage: a write-ahead log that is synced now and then; small memtables. After a loss
-//!   of power it is read up to the first record that didn't reach the disk.
+//! The databases recover differently after a power loss:
+//!
+//! - The Raft log discards a last batch that is truncated or torn, which was never acknowledged.
+//!   Any other corruption is an error, because it may affect an acknowledged batch.
+//! - The state and the usage data are recovered up to the first invalid WAL record. The Raft log
+//!   then restores the rest of the state.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -21,31 +22,30 @@ use super::{Batch, Database, Engine, Op, Order, Space, Visit, Visitor, write_ahe
 use crate::disk;
 use crate::fault::{Fault, FaultKind};
 
-/// Bytes of a memtable of the state: small, since the log can repeat what is in it.
+/// The size of a memtable of the state or the usage data.
 const STATE_MEMTABLE_BYTES: usize = 4 << 20;
-/// Bytes of a memtable of the log: after a crash as much is read and written out before anything
-/// else begins.
+/// The size of a memtable of the log. After a crash, this much is replayed before the node starts.
 const LOG_MEMTABLE_BYTES: usize = 8 << 20;
-/// Bytes of write-ahead logs: the marks are few, and would keep every old file alive that one of
-/// them is in.
+/// The total size of a database's WAL files. Without a limit, the rarely flushed `marks` family
+/// would keep every file that it has a record in.
 const WAL_BYTES_MAX: u64 = 4 * LOG_MEMTABLE_BYTES as u64;
-/// Threads for flushes and compactions of one database: a node shares its machine with its
-/// listeners.
+/// The threads for one database's flushes and compactions, which share the machine with requests.
 const BACKGROUND_JOBS: i32 = 2;
-/// Files of RocksDB's own log that are kept, and the bytes of each.
+/// The number of RocksDB's diagnostic log files that are kept, and the size of each.
 const INFO_LOGS_KEPT: usize = 4;
 const INFO_LOG_BYTES_MAX: usize = 16 << 20;
 
 /// The largest key space that is compacted on request, which rewrites all of it.
 const COMPACTED_BYTES_MAX: u64 = 256 << 20;
 
-/// A database of RocksDB.
+/// A RocksDB database.
 pub struct RocksEngine {
-    // Closed before the directory is removed: fields are dropped in this order.
+    // Fields are dropped in order, so the database is closed before its directory is deleted.
     db: DB,
     directory: Directory,
 }
 
+/// Deletes the directory of a retired database when dropped.
 struct Directory {
     path: PathBuf,
     retired: AtomicBool,
@@ -56,7 +56,7 @@ impl Drop for Directory {
         if self.retired.load(Ordering::Acquire)
             && let Err(error) = std::fs::remove_dir_all(&self.path)
         {
-            // Swept again at the next start.
+            // The next start deletes it.
             tracing::warn!(
                 path = %self.path.display(),
                 %error,
@@ -68,7 +68,7 @@ impl Drop for Directory {
 
 impl RocksEngine {
     /// Opens a database that exists.
-    pub fn open(path: &Path, which: Database) -> Result<Self, Fault> {
+    pub fn open(path: &Path, database: Database) -> Result<Self, Fault> {
         if !path.join("CURRENT").is_file() {
             return Err(Fault::new(
                 FaultKind::Missing,
@@ -76,26 +76,30 @@ impl RocksEngine {
                 "the database file is missing",
             ));
         }
-        // Earlier versions let every user of the machine read some folders. Only the owner of a
-        // directory can change that.
+
+        // Older builds created world-readable directories. Only the owner can change that, so a
+        // failure is ignored.
         drop(std::fs::set_permissions(path, Permissions::from_mode(0o700)));
-        Self::open_with(path, which, false)
+        Self::open_with_recovery(path, database, false)
     }
 
-    /// Makes a database that does not exist.
-    pub fn create(path: &Path, which: Database) -> Result<Self, Fault> {
+    /// Creates a new database.
+    pub fn create(path: &Path, database: Database) -> Result<Self, Fault> {
         disk::make_folder(path)?;
-        Self::open_with(path, which, true)
+        Self::open_with_recovery(path, database, true)
     }
 
-    fn open_with(path: &Path, which: Database, new: bool) -> Result<Self, Fault> {
-        let mode = match which {
+    fn open_with_recovery(path: &Path, database: Database, create: bool) -> Result<Self, Fault> {
+        let mode = match database {
             Database::Raft => DBRecoveryMode::TolerateCorruptedTailRecords,
             Database::State | Database::Usage => DBRecoveryMode::PointInTime,
         };
-        match Self::open_in(path, which, new, mode) {
+
+        match Self::open_in_mode(path, database, create, mode) {
+            // The log's mode accepts a truncated last batch, but not one with unwritten sectors.
+            // `PointInTime` would also hide real corruption, so the WAL is inspected first.
             Err(fault)
-                if which == Database::Raft
+                if database == Database::Raft
                     && fault.kind == FaultKind::Corrupt
                     && write_ahead::is_only_torn(path).unwrap_or(false) =>
             {
@@ -103,40 +107,37 @@ impl RocksEngine {
                     path = %path.display(),
                     "discarded an unacknowledged write torn by a power failure"
                 );
-                Self::open_in(path, which, new, DBRecoveryMode::PointInTime)
+                Self::open_in_mode(path, database, create, DBRecoveryMode::PointInTime)
             }
             opened => opened,
         }
     }
 
-    fn open_in(
+    fn open_in_mode(
         path: &Path,
-        which: Database,
-        new: bool,
+        database: Database,
+        create: bool,
         mode: DBRecoveryMode,
     ) -> Result<Self, Fault> {
         let mut options = Options::default();
-        options.create_if_missing(new);
-        options.create_missing_column_families(new);
+        options.create_if_missing(create);
+        options.create_missing_column_families(create);
         options.set_paranoid_checks(true);
         options.set_wal_recovery_mode(mode);
         options.set_max_background_jobs(BACKGROUND_JOBS);
         options.set_keep_log_file_num(INFO_LOGS_KEPT);
         options.set_max_log_file_size(INFO_LOG_BYTES_MAX);
-        options.set_atomic_flush(which == Database::State);
+        options.set_atomic_flush(database == Database::State);
         options.set_max_total_wal_size(WAL_BYTES_MAX);
-        let families = which.spaces().iter().map(|space| {
-            let mut family = Options::default();
-            family.set_compression_type(rocksdb::DBCompressionType::Lz4);
-            family.set_write_buffer_size(match which {
-                Database::Raft => LOG_MEMTABLE_BYTES,
-                Database::State | Database::Usage => STATE_MEMTABLE_BYTES,
-            });
-            ColumnFamilyDescriptor::new(space.name(), family)
-        });
+
+        let families = database
+            .spaces()
+            .iter()
+            .map(|space| ColumnFamilyDescriptor::new(space.name(), family_options(database)));
         let default = ColumnFamilyDescriptor::new("default", Options::default());
         let db = DB::open_cf_descriptors(&options, path, families.chain([default]))
             .map_err(|e| fault(path, &e))?;
+
         let directory = Directory { path: path.to_owned(), retired: AtomicBool::new(false) };
         Ok(Self { db, directory })
     }
@@ -156,6 +157,17 @@ impl RocksEngine {
     }
 }
 
+fn family_options(database: Database) -> Options {
+    let mut options = Options::default();
+    options.set_compression_type(rocksdb::DBCompressionType::Lz4);
+    options.set_write_buffer_size(match database {
+        Database::Raft => LOG_MEMTABLE_BYTES,
+        Database::State | Database::Usage => STATE_MEMTABLE_BYTES,
+    });
+    options
+}
+
+/// Classifies a RocksDB error. The bindings expose the cause of an I/O error only as text.
 fn fault(path: &Path, error: &rocksdb::Error) -> Fault {
     let text = error.as_ref();
     let kind = if text.contains("No space left on device") || text.contains("Disk quota exceeded") {
@@ -163,7 +175,7 @@ fn fault(path: &Path, error: &rocksdb::Error) -> Fault {
     } else {
         match error.kind() {
             rocksdb::ErrorKind::Corruption => FaultKind::Corrupt,
-            // A file that the manifest names and the directory lacks.
+            // A file that the manifest lists does not exist.
             rocksdb::ErrorKind::NotFound => FaultKind::Missing,
             rocksdb::ErrorKind::IOError if text.contains("No such file") => FaultKind::Missing,
             _other => FaultKind::Io,
@@ -192,6 +204,7 @@ impl Engine for RocksEngine {
         if from >= to {
             return Ok(());
         }
+
         let mut read = ReadOptions::default();
         read.set_iterate_lower_bound(from);
         read.set_iterate_upper_bound(to);
@@ -199,6 +212,7 @@ impl Engine for RocksEngine {
             Order::Up => IteratorMode::Start,
             Order::Down => IteratorMode::End,
         };
+
         for row in self.db.iterator_cf_opt(self.family(space)?, read, mode) {
             let (key, value) = row.map_err(|e| self.fault(&e))?;
             if visit(&key, &value)? == Visit::Stop {
@@ -219,6 +233,7 @@ impl Engine for RocksEngine {
                 }
             }
         }
+
         let mut options = WriteOptions::default();
         options.set_sync(sync);
         self.db.write_opt(write, &options).map_err(|e| self.fault(&e))
@@ -231,11 +246,13 @@ impl Engine for RocksEngine {
     fn compact(&self, database: Database) -> Result<bool, Fault> {
         let mut options = CompactOptions::default();
         options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+
         let mut is_complete = true;
         for space in database.spaces() {
             let family = self.family(*space)?;
             // The write-ahead logs are deleted once every key space is flushed.
             self.db.flush_cf(family).map_err(|e| self.fault(&e))?;
+
             let bytes = self.db.property_int_value_cf(family, "rocksdb.live-sst-files-size");
             if bytes.map_err(|e| self.fault(&e))?.is_some_and(|bytes| bytes > COMPACTED_BYTES_MAX) {
                 is_complete = false;
@@ -287,8 +304,7 @@ mod tests {
         assert_eq!(mode(), 0o700);
     }
 
-    /// As some file systems leave it: the file has its length, and some of its sectors were never
-    /// written.
+    /// Some file systems leave a file at its full length, with sectors that were never written.
     #[test]
     fn a_last_write_that_a_loss_of_power_has_torn_is_left_out_and_damage_is_refused() {
         let directory = tempfile::tempdir().unwrap();
@@ -298,8 +314,7 @@ mod tests {
             batch.put(Space::Log, vec![key], vec![key; 100_000]);
             db.write(batch, true).unwrap();
         }
-        // The keys that are there after sectors around a place are lost, or bits flipped, in a
-        // copy.
+        // Damages one page of the WAL in a copy, and returns which keys survive.
         let after = |at: f64, value: fn(u8) -> u8| {
             let copy = tempfile::tempdir().unwrap();
             for file in

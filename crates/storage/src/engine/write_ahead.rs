@@ -1,43 +1,45 @@
-//! RocksDB's write-ahead logs, read as far as it takes to tell damage from a write that a loss of
-//! power has torn.
+//! Parses RocksDB's write-ahead logs just enough to distinguish corruption from a write that a
+//! power loss has torn.
 //!
-//! They consist of blocks, and these of records: the checksum (4 bytes), the length (2) and the
-//! kind (1) of what follows. A batch that doesn't fit into its block is continued in the next.
-//! Source: RocksDB's `db/log_format.h`.
+//! A log consists of blocks, and a block of records: `[checksum u32][length u16][kind u8][data]`. A
+//! batch that does not fit into its block continues in the next. See RocksDB's `db/log_format.h`.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Bytes of a block.
+/// The size of a block.
 const BLOCK: usize = 32 * 1024;
-/// Bytes of a record before what is in it.
+/// The size of a record's header.
 const HEADER: usize = 7;
-/// Kinds of records that begin a batch.
-const BEGINS: [u8; 2] = [1, 2];
-/// Bytes that reach a disk all or not at all.
+/// The kinds of record that begin a batch: `kFullType` and `kFirstType`.
+const FIRST_KINDS: [u8; 2] = [1, 2];
+/// The unit that a disk writes atomically.
 const SECTOR: usize = 512;
 
-/// The length of the record at a place, with its header; none if there is no whole one.
-fn record(log: &[u8], at: usize) -> Option<usize> {
+/// The length of the record at an offset, including its header. `None` if it is not valid.
+fn record_len(log: &[u8], at: usize) -> Option<usize> {
     let &[c0, c1, c2, c3, l0, l1, kind] = log.get(at..)?.first_chunk()?;
     let length = HEADER + usize::from(u16::from_le_bytes([l0, l1]));
-    // RocksDB masks checksums, since they may be of data with checksums.
-    let sum = crc32c::crc32c(log.get(at + HEADER - 1..at + length)?)
+
+    // The checksum covers the kind and the data. RocksDB masks it, as the data may hold checksums.
+    let checksum = crc32c::crc32c(log.get(at + HEADER - 1..at + length)?)
         .rotate_right(15)
         .wrapping_add(0xa282_ead8);
-    (kind != 0 && at % BLOCK + length <= BLOCK && sum == u32::from_le_bytes([c0, c1, c2, c3]))
-        .then_some(length)
+
+    let fits_block = at % BLOCK + length <= BLOCK;
+    let is_valid = kind != 0 && fits_block && checksum == u32::from_le_bytes([c0, c1, c2, c3]);
+    is_valid.then_some(length)
 }
 
-/// Where the whole records end, from the first on.
-fn whole(log: &[u8]) -> usize {
+/// The length of the log's prefix of valid records.
+fn valid_len(log: &[u8]) -> usize {
     let mut at = 0;
     loop {
         let left = BLOCK - at % BLOCK;
-        // No header fits there.
+        // The rest of the block is padding, because no header fits.
         if left < HEADER && at < log.len() {
             at += left;
-        } else if let Some(length) = record(log, at) {
+        } else if let Some(length) = record_len(log, at) {
             at += length;
         } else {
             return at.min(log.len());
@@ -48,33 +50,38 @@ fn whole(log: &[u8]) -> usize {
 /// Whether a log ends with a torn batch: some of its sectors never reached the disk and read as
 /// zeros, and no other batch follows.
 fn is_torn(log: &[u8]) -> bool {
-    let end = whole(log);
-    let is_blank = |from: usize, to: usize| {
-        to >= from + HEADER
-            && log.get(from..to).is_some_and(|bytes| bytes.iter().all(|byte| *byte == 0))
-    };
-    let first = end.next_multiple_of(SECTOR);
-    let is_missing = is_blank(end, first)
-        || (first..log.len()).step_by(SECTOR).any(|at| is_blank(at, at + SECTOR));
-    let begins = |at: usize| {
-        log.get(at + HEADER - 1).is_some_and(|kind| BEGINS.contains(kind))
-            && record(log, at).is_some()
-    };
-    is_missing && !(end + 1..log.len()).any(begins)
+    let end = valid_len(log);
+    let next_sector = end.next_multiple_of(SECTOR);
+    let has_unwritten_sector = is_zeroed(log, end, next_sector)
+        || (next_sector..log.len()).step_by(SECTOR).any(|at| is_zeroed(log, at, at + SECTOR));
+
+    has_unwritten_sector && !(end + 1..log.len()).any(|at| begins_batch(log, at))
 }
 
-/// Whether nothing is wrong with the write-ahead logs in a directory, but for the last batch, which is
-/// torn. No write that waits for the disk was confirmed then.
+/// Whether a range is all zeros. One that is shorter than a header could be so by chance.
+fn is_zeroed(log: &[u8], from: usize, to: usize) -> bool {
+    to >= from + HEADER
+        && log.get(from..to).is_some_and(|bytes| bytes.iter().all(|byte| *byte == 0))
+}
+
+fn begins_batch(log: &[u8], at: usize) -> bool {
+    log.get(at + HEADER - 1).is_some_and(|kind| FIRST_KINDS.contains(kind))
+        && record_len(log, at).is_some()
+}
+
+/// Whether the only damage to a directory's write-ahead logs is a torn last batch. The sync of that
+/// batch never completed, so it was not acknowledged.
 pub(super) fn is_only_torn(directory: &Path) -> io::Result<bool> {
     let mut logs: Vec<PathBuf> =
         std::fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
-    // Their names are numbers of the same length; RocksDB's own log is `LOG`.
-    logs.retain(|path| path.extension().is_some_and(|end| end == "log"));
+    // The names are zero-padded numbers, so they sort by age.
+    logs.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     logs.sort();
+
     let Some(last) = logs.pop() else { return Ok(false) };
     for earlier in logs {
         let log = std::fs::read(earlier)?;
-        if whole(&log) < log.len() {
+        if valid_len(&log) < log.len() {
             return Ok(false);
         }
     }

@@ -19,27 +19,26 @@ const VERSION: u16 = 1;
 const REDACTED_VERSION: u16 = 2;
 const PLACE: &str = "audit";
 
-/// A head of the chain.
+/// A head of the hash chain, which covers all rows up to one revision.
 pub(crate) type Head = [u8; 32];
 
-/// A row as it is kept, with the head that it makes.
+/// A row with its place in the hash chain and its stored encoding.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Chained {
-    /// The head after it.
+    /// The head after this row.
     pub head: Head,
-    /// The row.
     pub row: AuditRow,
-    /// Its value on disk.
+    /// The encoded value.
     pub value: Vec<u8>,
     /// Set if the row is redacted.
     pub redaction: Option<Redaction>,
 }
 
-/// The entry of an erasure.
+/// Identifies the audit row of an erasure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ErasureRef {
     pub revision: Revision,
-    /// The head after that entry.
+    /// The head after that row.
     pub head: Head,
 }
 
@@ -51,12 +50,10 @@ pub(crate) struct Redaction {
     pub seal: Head,
 }
 
-/// The key of a revision.
 pub(crate) fn key(revision: Revision) -> [u8; 8] {
     revision.0.to_be_bytes()
 }
 
-/// The revision of a key.
 pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
     let bytes = key
         .try_into()
@@ -67,7 +64,7 @@ pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
 /// Adds a row to the chain.
 pub(crate) fn chain(previous: &Head, row: AuditRow) -> Chained {
     let body = strict::to_positional(&row);
-    let head = next(previous, VERSION, &body);
+    let head = link_hash(previous, VERSION, &body);
     let mut payload = Vec::with_capacity(32 + body.len());
     payload.extend_from_slice(&head);
     payload.extend_from_slice(&body);
@@ -89,18 +86,18 @@ pub(crate) fn redacted(
 
 /// The head of a value, without decoding its row.
 pub(crate) fn head(value: &[u8]) -> Result<Head, Fault> {
-    Ok(open(value)?.1)
+    Ok(split_head(value)?.1)
 }
 
 /// The redaction of a value, without decoding its row.
 pub(crate) fn redaction(value: &[u8]) -> Result<Option<Redaction>, Fault> {
-    let (version, _head, body) = open(value)?;
+    let (version, _head, body) = split_head(value)?;
     Ok(split_redaction(version, body)?.0)
 }
 
-/// The row of a value, by its own checksum. Whether it belongs to the chain, [`follows`] says.
+/// Decodes a row, and checks its checksum and key. [`follows`] checks its link in the chain.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Chained, Fault> {
-    let (version, head, body) = open(value)?;
+    let (version, head, body) = split_head(value)?;
     let (redaction, body) = split_redaction(version, body)?;
     let row: AuditRow = strict::from_slice(PLACE, body)?;
     if self::key(row.revision) != key {
@@ -112,14 +109,14 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Chained, Fault> {
     Ok(Chained { head, row, value: value.to_vec(), redaction })
 }
 
-/// Whether a row of the chain comes right after this head.
+/// Whether a row's hash, or its seal if it is redacted, continues the chain from `previous`.
 pub(crate) fn follows(previous: &Head, value: &[u8]) -> Result<bool, Fault> {
-    let (version, head, body) = open(value)?;
+    let (version, head, body) = split_head(value)?;
     Ok(match body.split_first_chunk::<32>() {
         Some((stored, sealed)) if version == REDACTED_VERSION => {
             seal(previous, &head, sealed) == *stored
         }
-        _intact => next(previous, version, body) == head,
+        _intact => link_hash(previous, version, body) == head,
     })
 }
 
@@ -136,10 +133,10 @@ fn split_redaction(version: u16, body: &[u8]) -> Result<(Option<Redaction>, &[u8
 }
 
 fn seal(previous: &Head, head: &Head, sealed: &[u8]) -> Head {
-    next(previous, REDACTED_VERSION, &[head.as_slice(), sealed].concat())
+    link_hash(previous, REDACTED_VERSION, &[head.as_slice(), sealed].concat())
 }
 
-fn open(value: &[u8]) -> Result<(u16, Head, &[u8]), Fault> {
+fn split_head(value: &[u8]) -> Result<(u16, Head, &[u8]), Fault> {
     let (version, payload) = frame::unwrap(PLACE, REDACTED_VERSION, value)?;
     let (head, body) = payload
         .split_first_chunk::<32>()
@@ -147,7 +144,7 @@ fn open(value: &[u8]) -> Result<(u16, Head, &[u8]), Fault> {
     Ok((version, *head, body))
 }
 
-fn next(previous: &Head, version: u16, body: &[u8]) -> Head {
+fn link_hash(previous: &Head, version: u16, body: &[u8]) -> Head {
     let mut hash = Sha256::new();
     hash.update(previous);
     hash.update(version.to_be_bytes());

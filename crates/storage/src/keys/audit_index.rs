@@ -1,6 +1,6 @@
-//! Space `audit-index`: which revisions are about an org, by an actor, of an object. Key:
-//! `[kind u8][length u16] [subject][revision u64]`, so that one subject's revisions lie together,
-//! in order. Value: none.
+//! Space `audit-index`: the revisions about each organisation, actor and object. The key is
+//! `[kind u8][length u16][subject][revision u64]`, so a subject's revisions are adjacent and in
+//! order. The value is empty.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use bailiwick_model::stored::Delta;
 use super::object;
 use crate::fault::Fault;
 
-// On disk for good: never change one, never use one again.
+// These are stored on disk: never change or reuse one.
 const ORG: u8 = 1;
 const ACTOR: u8 = 2;
 const OBJECT: u8 = 3;
@@ -27,21 +27,21 @@ const CREDENTIAL: u8 = 1;
 /// What a list of audit rows is about.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AuditSubject {
-    /// All that was done in an org, and what entries that are no org's changed there.
+    /// The changes in an organisation, including those that cluster-wide entries made to it.
     Org(OrgCode),
-    /// All that somebody did.
+    /// The changes that an actor made.
     Actor(Actor),
-    /// All that was done to an object.
+    /// The changes to an object.
     Object(ObjectId),
     /// The changes to an object's relations, such as its members. Until older rows are indexed, a
-    /// list also has unrelated rows of the object's org.
+    /// list also has unrelated rows of the object's organisation.
     Relations(ObjectId),
     /// The changes to the assignments of a permission set to user groups.
     GroupAssignments(ObjectId),
 }
 
 impl AuditSubject {
-    /// Whether a row is about it.
+    /// Whether a row is about this subject.
     pub fn has(&self, row: &AuditRow) -> bool {
         match self {
             Self::Org(org) => orgs(row).contains(org),
@@ -66,7 +66,8 @@ impl AuditSubject {
             Self::Relations(id) => (RELATIONS, object::key(id)),
             Self::GroupAssignments(id) => (GROUP_ASSIGNMENTS, object::key(id)),
         };
-        // Ids are bounded far below this; a longer one would only share its place with its equals.
+
+        // IDs are limited to far less than this.
         let length = u16::try_from(subject.len()).unwrap_or(u16::MAX);
         let mut key = vec![kind];
         key.extend_from_slice(&length.to_be_bytes());
@@ -74,7 +75,7 @@ impl AuditSubject {
         key
     }
 
-    /// The key of one of its revisions.
+    /// The index key for this subject and a revision.
     pub(crate) fn key(&self, revision: Revision) -> Vec<u8> {
         let mut key = self.prefix();
         key.extend_from_slice(&revision.0.to_be_bytes());
@@ -82,7 +83,6 @@ impl AuditSubject {
     }
 }
 
-/// The revision of a key.
 pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
     let (_subject, revision) = key
         .split_last_chunk::<8>()
@@ -90,7 +90,7 @@ pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
     Ok(Revision(u64::from_be_bytes(*revision)))
 }
 
-/// The orgs that a row is about.
+/// The organisations that a row is about.
 fn orgs(row: &AuditRow) -> BTreeSet<&OrgCode> {
     match &row.org {
         Some(org) => BTreeSet::from([org]),
@@ -98,7 +98,7 @@ fn orgs(row: &AuditRow) -> BTreeSet<&OrgCode> {
     }
 }
 
-/// The keys of a row for its orgs, its actor and its objects.
+/// The index keys of a row for its organisations, its actor and its objects.
 pub(crate) fn keys(row: &AuditRow) -> Vec<Vec<u8>> {
     let org = orgs(row).into_iter().cloned().map(AuditSubject::Org);
     let actor = AuditSubject::Actor(row.actor.clone());

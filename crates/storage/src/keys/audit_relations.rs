@@ -1,8 +1,8 @@
 //! Further keys in the space `audit-index`: the revisions that changed an object's relations, and a
-//! mark up to which these keys are complete.
+//! marker for the revision up to which these keys are complete.
 //!
 //! The keys are local to a node, and no snapshot or hash includes them. Release 4a0de200 ignores
-//! them and writes rows without them, which leaves the mark behind.
+//! them and writes rows without them, so the marker can lag.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use super::audit_index::AuditSubject;
 use crate::engine::{Batch, Engine, Space};
 use crate::fault::Fault;
 
-/// The kind of the mark, and the version of the keys. A new version indexes all rows again.
+/// The marker's key: its kind, and the version of the keys. A new version indexes all rows again.
 pub(crate) const MARK: [u8; 2] = [6, 1];
 
 /// Every key that a row has for relations.
@@ -41,7 +41,7 @@ pub(crate) fn put_mark(revision: Revision, batch: &mut Batch) {
     batch.put(Space::AuditIndex, MARK, revision.0.to_be_bytes());
 }
 
-/// The revision up to which every row has its keys. An unreadable mark counts as none.
+/// The revision up to which every row has its keys. A missing or unreadable marker counts as 0.
 pub(crate) fn read_mark(engine: &dyn Engine) -> Result<Revision, Fault> {
     let value = engine.get(Space::AuditIndex, &MARK)?;
     let bytes = value.and_then(|value| <[u8; 8]>::try_from(value).ok());

@@ -1,6 +1,5 @@
-//! Space `watermark`, key `content`: the content hash of the state as it was closed. After a clean
-//! restart it is computed again from what was read; a state that has gone on since has another last
-//! entry, and isn't judged by it.
+//! Space `watermark`, key `content`: the content hash at the last clean shutdown. The next start
+//! verifies it, unless the state has advanced since.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +8,6 @@ use crate::codec::{frame, strict};
 use crate::fault::Fault;
 use crate::types::LogId;
 
-/// Its key.
 pub(crate) const KEY: &[u8] = b"content";
 
 const VERSION: u16 = 1;
@@ -22,12 +20,11 @@ struct Record {
     content: [u8; 32],
 }
 
-/// Its value: the last entry applied, and the hash of the content after it.
+/// Encodes the last applied entry, and the content hash after it.
 pub(crate) fn value(applied: LogId, content: [u8; 32]) -> Vec<u8> {
     frame::wrap(VERSION, &strict::to_named(&Record { applied: applied.into(), content }))
 }
 
-/// The entry and the hash of a value.
 pub(crate) fn decode(value: &[u8]) -> Result<(LogId, [u8; 32]), Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let record: Record = strict::from_slice(PLACE, payload)?;

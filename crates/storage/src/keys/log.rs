@@ -1,21 +1,19 @@
-//! Space `log`: the entry at an index. Key: index, eight bytes, big-endian. Value: see
-//! `codec::entry`.
+//! Space `log`: the entries. The key is the index as a big-endian `u64`, and `codec::entry` defines
+//! the value.
 
 use crate::codec;
 use crate::fault::Fault;
 use crate::types::Entry;
 
-/// The key of an index.
 pub(crate) fn key(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-/// The value of an entry.
 pub(crate) fn value(entry: &Entry) -> Vec<u8> {
     codec::encode_entry(entry).into()
 }
 
-/// The index of a row whose checksum is right. What the entry says isn't looked at.
+/// Verifies a row's checksum without decoding the entry, and returns its index.
 pub(crate) fn verify(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
     codec::verify_entry(value)?;
     let index = key.try_into().map_err(|_length| {
@@ -24,7 +22,7 @@ pub(crate) fn verify(key: &[u8], value: &[u8]) -> Result<u64, Fault> {
     Ok(u64::from_be_bytes(index))
 }
 
-/// The entry of a row; one that lies under another's index is a fault.
+/// Decodes a row, and checks that the entry is stored under its own index.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Entry, Fault> {
     let entry = codec::decode_entry(value)?;
     if key != self::key(entry.log_id.index) {

@@ -1,24 +1,22 @@
-//! Space `marks`, keys `committed` and `purged`: how far Raft has come, and where the log begins.
-//! Written when the database is made, so that their absence is damage and not a beginning.
+//! Space `marks`, keys `committed` and `purged`: a log ID each. Both are written when the database
+//! is created, so a missing one indicates corruption.
 
 use crate::codec::record::LogIdRecord;
 use crate::codec::{frame, strict};
 use crate::fault::Fault;
 use crate::types::LogId;
 
-/// What Raft had committed when the log was synced last.
+/// The last entry known to be committed. It may lag, and is never ahead of the entries on disk.
 pub(crate) const COMMITTED: &[u8] = b"committed";
-/// The last entry that is no longer kept.
+/// The last entry that is deleted from the log.
 pub(crate) const PURGED: &[u8] = b"purged";
 
 const VERSION: u16 = 1;
 
-/// The value of either.
 pub(crate) fn value(id: Option<LogId>) -> Vec<u8> {
     frame::wrap(VERSION, &strict::to_named(&id.map(LogIdRecord::from)))
 }
 
-/// The log id of either.
 pub(crate) fn decode(place: &str, value: &[u8]) -> Result<Option<LogId>, Fault> {
     let (_version, payload) = frame::unwrap(place, VERSION, value)?;
     Ok(strict::from_slice::<Option<LogIdRecord>>(place, payload)?.map(LogId::from))

@@ -1,5 +1,5 @@
-//! Key families: one file each, with what a key and a value look like. Ordinals are written out and
-//! never reused; `tests/golden` holds the bytes of every version.
+//! The encodings of keys and values, with one file for each kind of record. Tag numbers are
+//! explicit and never reused, and `tests/golden` holds the bytes of every version.
 
 pub(crate) mod audit;
 pub(crate) mod audit_index;
@@ -15,5 +15,5 @@ pub(crate) mod usage;
 pub(crate) mod vote;
 pub(crate) mod watermark;
 
-/// Greater than every key of a space whose keys begin with an ordinal or an index of eight bytes.
+/// An upper bound for scans. It exceeds every key that begins with a tag or an eight-byte index.
 pub(crate) const END: &[u8] = &[0xff; 24];

@@ -1,7 +1,8 @@
-//! Space `objects`: every object of the state. Key: `[kind u8]`, then the parts of its id, each but
-//! the last ended by a zero byte (no code has one). Kinds are numbered so that reading in order
-//! loads: an org before what is in it, a store before its tills. Nothing in an org needs anything
-//! else of it to be there first. Value: the object by position.
+//! Space `objects`: every object of the state. The key is `[kind u8]` and the parts of the ID,
+//! separated by zero bytes, which no code contains. The value is positional MessagePack.
+//!
+//! Kinds are numbered so that objects load in key order: an organisation before its contents, and a
+//! store before its tills. There are no other dependencies.
 
 use std::sync::Arc;
 
@@ -16,7 +17,7 @@ use crate::fault::Fault;
 const VERSION: u16 = 1;
 const PLACE: &str = "objects";
 
-// On disk for good: never change one, never use one again.
+// These are stored on disk: never change or reuse one.
 const CLUSTER: u8 = 1;
 const ORG: u8 = 2;
 const ZONE: u8 = 3;
@@ -42,7 +43,6 @@ const PLATFORM: u8 = 22;
 const CLOCK: u8 = 23;
 const PROPOSAL: u8 = 24;
 
-/// The key of an id.
 pub(crate) fn key(id: &ObjectId) -> Vec<u8> {
     match id {
         ObjectId::Cluster => vec![CLUSTER],
@@ -85,12 +85,11 @@ fn join(kind: u8, parts: &[&str]) -> Vec<u8> {
     key
 }
 
-/// The value of an object.
 pub(crate) fn value(object: &Stored) -> Vec<u8> {
     frame::wrap(VERSION, &body(object))
 }
 
-/// The object by position, without its kind: also what the content hash is made of.
+/// The object's fields without its kind. The content hash also covers these bytes.
 pub(crate) fn body(object: &Stored) -> Vec<u8> {
     match &Object::from(object.clone()) {
         Object::Cluster(o) => strict::to_positional(o),
@@ -120,9 +119,10 @@ pub(crate) fn body(object: &Stored) -> Vec<u8> {
     }
 }
 
-/// The object of a row; one that lies under another's key is a fault.
+/// Decodes a row, and checks that the object is stored under its own key.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Stored, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
+
     let kind = key.first().copied().unwrap_or(0);
     let object = match kind {
         CLUSTER => Object::Cluster(read(payload)?),
@@ -153,6 +153,7 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Stored, Fault> {
             return Err(Fault::corrupt(PLACE, format_args!("unknown object kind {unknown}")));
         }
     };
+
     if self::key(&object.id()) != key {
         return Err(Fault::corrupt(
             PLACE,

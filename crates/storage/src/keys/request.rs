@@ -1,5 +1,5 @@
-//! Space `requests`: what became of a request. Key: its id, sixteen bytes, big-endian, so in order
-//! of making. Value: by position.
+//! Space `requests`: the outcome of each request. The key is its ID as a big-endian `u128`, which
+//! sorts by creation time. The value is positional MessagePack.
 
 use bailiwick_model::ids::RequestId;
 use bailiwick_model::outcome::Recorded;
@@ -10,17 +10,14 @@ use crate::fault::Fault;
 const VERSION: u16 = 1;
 const PLACE: &str = "requests";
 
-/// The key of a request.
 pub(crate) fn key(id: RequestId) -> [u8; 16] {
     id.0.to_be_bytes()
 }
 
-/// The value of an outcome.
 pub(crate) fn value(recorded: &Recorded) -> Vec<u8> {
     frame::wrap(VERSION, &strict::to_positional(recorded))
 }
 
-/// The request and the outcome of a row.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(RequestId, Recorded), Fault> {
     let id = key
         .try_into()

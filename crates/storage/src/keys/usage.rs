@@ -1,7 +1,8 @@
-//! Space `usage`: when a grant was used first and last. Key: the org's code, a zero, and what
-//! policy calls the grant. Value: two minutes since 1970, four bytes each, big-endian. Under the
-//! key of one zero alone stands the window: since when is counted, in milliseconds since 1970, and
-//! how many uses found no room, eight bytes each.
+//! Space `usage`: the first and last use of each grant. The key is the organisation's code, a zero
+//! byte and the grant's name. The value is two big-endian `u32`s, in minutes since 1970.
+//!
+//! The key `[0]` holds the observation window as two `u64`s: its start in milliseconds since 1970,
+//! and the number of dropped uses.
 
 use bailiwick_model::ids::Tick;
 
@@ -12,34 +13,34 @@ use crate::usage::{UsageMark, UsageWindow};
 const VERSION: u16 = 1;
 const PLACE: &str = "usage";
 
-/// The key of the window: before all others, since no org's code begins with a zero.
+/// The key of the window. It sorts first, because no organisation's code begins with a zero byte.
 pub(crate) const WINDOW: &[u8] = &[0];
-/// The first key of a grant that there can be.
+/// The lower bound of the grants' keys.
 pub(crate) const FIRST: &[u8] = &[1];
 
-/// The key of a grant.
 pub(crate) fn key(org: &str, grant: &str) -> Vec<u8> {
     [org.as_bytes(), &[0], grant.as_bytes()].concat()
 }
 
-/// The value of a mark.
 pub(crate) fn value(mark: UsageMark) -> Vec<u8> {
     frame::wrap(VERSION, &[mark.first.to_be_bytes(), mark.last.to_be_bytes()].concat())
 }
 
-/// The org, the grant and the mark of a row.
+/// Decodes a row into its organisation, grant and mark.
 pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(String, String, UsageMark), Fault> {
     let text = std::str::from_utf8(key)
         .map_err(|why| Fault::corrupt(PLACE, format_args!("invalid key: {why}")))?;
     let (org, grant) = text.split_once('\0').ok_or_else(|| {
         Fault::corrupt(PLACE, "invalid key: no separator between the organisation and the grant")
     })?;
+
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
-    let [a, b, c, d, e, f, g, h] = payload else { return Err(length(payload, 8)) };
+    let [a, b, c, d, e, f, g, h] = payload else { return Err(invalid_length(payload, 8)) };
     let mark = UsageMark {
         first: u32::from_be_bytes([*a, *b, *c, *d]),
         last: u32::from_be_bytes([*e, *f, *g, *h]),
     };
+
     if mark.first > mark.last {
         return Err(Fault::corrupt(
             PLACE,
@@ -52,25 +53,24 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<(String, String, UsageM
     Ok((org.to_owned(), grant.to_owned(), mark))
 }
 
-/// The value of the window.
+/// Encodes the window.
 pub(crate) fn window(window: UsageWindow) -> Vec<u8> {
     frame::wrap(VERSION, &[window.since.0.to_be_bytes(), window.missed.to_be_bytes()].concat())
 }
 
-/// The window of its value.
 pub(crate) fn decode_window(value: &[u8]) -> Result<UsageWindow, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let halves = payload
         .split_first_chunk::<8>()
         .and_then(|(since, rest)| Some((since, <[u8; 8]>::try_from(rest).ok()?)));
-    let (since, missed) = halves.ok_or_else(|| length(payload, 16))?;
+    let (since, missed) = halves.ok_or_else(|| invalid_length(payload, 16))?;
     Ok(UsageWindow { since: Tick(u64::from_be_bytes(*since)), missed: u64::from_be_bytes(missed) })
 }
 
-fn length(payload: &[u8], wanted: usize) -> Fault {
+fn invalid_length(payload: &[u8], expected: usize) -> Fault {
     Fault::corrupt(
         PLACE,
-        format_args!("invalid length (found {} bytes, expected {wanted})", payload.len()),
+        format_args!("invalid length (found {} bytes, expected {expected})", payload.len()),
     )
 }
 

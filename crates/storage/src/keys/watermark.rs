@@ -1,5 +1,6 @@
-//! Space `watermark`: how far the state on disk has come, in one row, written with every batch and
-//! when the database is made, so that its absence is damage. Key `state`; named fields.
+//! Space `watermark`, key `state`: the position of the stored state in the log, with named fields.
+//! It is written when the database is created and in every applied batch, so a missing one
+//! indicates corruption.
 
 use bailiwick_model::effects::EntryId;
 use bailiwick_model::ids::{RequestId, Revision, Tick};
@@ -12,32 +13,31 @@ use crate::codec::{frame, strict};
 use crate::fault::{Fault, FaultKind};
 use crate::types::{LogId, StoredMembership};
 
-/// Its key.
 pub(crate) const KEY: &[u8] = b"state";
 
 const VERSION: u16 = 1;
 const PLACE: &str = "watermark";
 
-/// How far the state has come.
+/// The position of a state in the log, and the state's fields that are not objects.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Watermark {
     /// The last entry applied.
     pub applied: Option<LogId>,
     /// Voters and learners as of that entry.
     pub membership: StoredMembership,
-    /// The revision after it.
+    /// The revision after that entry.
     pub revision: Revision,
-    /// Replicated time after it.
+    /// The replicated time after that entry.
     pub tick: Tick,
-    /// Head of the chain over the audit.
+    /// The head of the audit log's hash chain.
     pub history: Head,
-    /// Rows in that chain.
+    /// The number of rows in that chain.
     pub audit_rows: u64,
     /// No outcome of a request up to this one is kept.
     pub requests_floor: RequestId,
-    /// The last entry in the snapshot that this state began as.
+    /// The last entry of the snapshot from which this generation was built, if any.
     pub installed: Option<LogId>,
-    /// Rows before this revision are not kept here, and the head of the chain before it.
+    /// The oldest revision whose audit row is kept, and the chain's head before it.
     pub audit_floor: (Revision, Head),
     /// The cluster version.
     pub cluster_version: ClusterVersion,
@@ -66,7 +66,6 @@ struct Record {
     last_entry: Option<EntryId>,
 }
 
-/// Its value.
 pub(crate) fn value(mark: &Watermark) -> Vec<u8> {
     let record = Record {
         applied: mark.applied.map(LogIdRecord::from),
@@ -85,17 +84,19 @@ pub(crate) fn value(mark: &Watermark) -> Vec<u8> {
     frame::wrap(VERSION, &strict::to_named(&record))
 }
 
-/// The watermark of a value.
+/// Decodes a watermark, and refuses a cluster version that this build does not support.
 pub(crate) fn decode(value: &[u8]) -> Result<Watermark, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let record: Record = strict::from_slice(PLACE, payload)?;
-    let (cluster_version, supported) =
-        (record.cluster_version.unwrap_or_default(), VersionRange::SUPPORTED);
+
+    let cluster_version = record.cluster_version.unwrap_or_default();
+    let supported = VersionRange::SUPPORTED;
     if !supported.contains(cluster_version) {
         let cause =
             format_args!("unsupported cluster version {cluster_version} (supported: {supported})");
         return Err(Fault::new(FaultKind::Newer, PLACE, cause));
     }
+
     Ok(Watermark {
         applied: record.applied.map(LogId::from),
         membership: record.membership.into_stored(PLACE)?,

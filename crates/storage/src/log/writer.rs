@@ -345,8 +345,8 @@ mod tests {
         assert_eq!((shared.syncs().0, engine.counts().1 - before), (1, 1));
     }
 
-    /// The others may commit an entry that this node has not written yet. When the power goes, its
-    /// log ends before that entry, and is whole.
+    /// A quorum may commit an entry that this node has not written yet. After a power loss, its log
+    /// ends before that entry, and must still open.
     #[test]
     fn the_committed_mark_is_never_ahead_of_the_entries_on_disk() {
         let disk = MemoryDisk::new().unwrap();

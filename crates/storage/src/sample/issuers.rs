@@ -1,4 +1,4 @@
-//! Samples of issuers of tokens. A list of its own: golden files hold the lists of before.
+//! Sample token issuers. They have their own list, because golden files fix the earlier lists.
 
 use std::sync::Arc;
 

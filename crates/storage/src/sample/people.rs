@@ -1,4 +1,4 @@
-//! Samples of what came with scopes, people and applications.
+//! Sample scopes, users, applications and related objects.
 
 use std::sync::Arc;
 

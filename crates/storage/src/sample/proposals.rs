@@ -1,5 +1,5 @@
-//! Samples of proposals and of what came with them. A list of its own: golden files hold the lists
-//! of before.
+//! Sample proposals and related objects. They have their own list, because golden files fix the
+//! earlier lists.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! The snapshot file format: `magic[8] [format u8] [version u16]`, followed by blocks of `[kind
-//! u8][length u32][crc32c u32][payload]`.
+//! The snapshot file format: `magic[8] [format u8] [version u16]`, followed by blocks of
+//! `[kind u8][length u32][crc32c u32][payload]`.
 //!
 //! ```text
 //! head        watermark, content hash, numbers of records        ┐
@@ -607,7 +607,7 @@ mod tests {
         assert!(verify("here", [bytes.as_slice(), b"x"].concat().as_slice()).is_err());
     }
 
-    /// Taking a permission set from everybody who has it is one entry, with each of them before and
+    /// Removing a permission set from all of its holders is one row, with each holder before and
     /// after.
     #[test]
     fn a_row_of_any_size_is_written_and_read() {
