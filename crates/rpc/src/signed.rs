@@ -103,6 +103,20 @@ impl Signed {
 /// Whether the holder of a certificate could act as a node.
 pub fn is_node_certificate(der: &[u8], peer_name: Option<&str>) -> bool {
     dns_names(der).unwrap_or_default().iter().any(|name| {
-        name.ends_with(NODE_SUFFIX) || peer_name.is_some_and(|it| it.eq_ignore_ascii_case(name))
+        name.to_ascii_lowercase().ends_with(NODE_SUFFIX)
+            || peer_name.is_some_and(|it| it.eq_ignore_ascii_case(name))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_nodes_name_is_recognised_in_any_case() {
+        for (name, is_node) in [("n1.shop.Bailiwick.Internal", true), ("s1.shop.example", false)] {
+            let issued = rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
+            assert_eq!(is_node_certificate(issued.cert.der(), None), is_node, "{name}");
+        }
+    }
 }
