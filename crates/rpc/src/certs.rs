@@ -386,8 +386,10 @@ fn replace_atomically(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
 
-    // The directory is not synced, so a power loss can undo the rename even after this returns.
-    fs::rename(&temporary, path)
+    // Until the directory is synced, a power loss can undo the rename.
+    fs::rename(&temporary, path)?;
+    let directory = path.parent().filter(|it| !it.as_os_str().is_empty());
+    fs::File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
 }
 
 #[cfg(test)]
