@@ -111,6 +111,11 @@ impl Disk {
         Ok(())
     }
 
+    /// Whether no file of a copy is left.
+    pub fn is_empty(&self) -> bool {
+        self.files().is_ok_and(|files| files.is_empty())
+    }
+
     fn file(&self, name: &str) -> PathBuf {
         file_in(&self.directory, name)
     }
@@ -155,4 +160,21 @@ fn read_record(directory: &Path) -> Result<Option<Record>, BoxError> {
 
 fn file_in(directory: &Path, name: &str) -> PathBuf {
     directory.join(format!("{PREFIX}{name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_without_its_record_is_not_a_deleted_copy() {
+        let directory = tempfile::tempdir().unwrap();
+        let disk = Disk::open(directory.path()).unwrap();
+
+        fs::write(disk.file("0a"), "users").unwrap();
+        assert!(disk.load().unwrap().is_none() && !disk.is_empty());
+
+        disk.delete_except(&[]).unwrap();
+        assert!(disk.is_empty());
+    }
 }

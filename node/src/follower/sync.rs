@@ -240,9 +240,10 @@ impl Synchroniser {
     /// A last poll takes a revoked follower off the cluster's list. If the process dies before it,
     /// the next start has no copy and does not confirm, so the follower stays listed as revoked.
     async fn confirm_deletion(&mut self) {
-        let is_deleted = matches!(self.disk.load(), Ok(None));
         let poll = Poll { has_deleted_copy: true, ..Poll::default() };
-        if is_deleted && let Err(error) = self.upstream.poll(&poll).await {
+        if self.disk.is_empty()
+            && let Err(error) = self.upstream.poll(&poll).await
+        {
             debug!(%error, "cannot confirm that the copy is deleted");
         }
     }
