@@ -112,6 +112,14 @@ pub(super) async fn last_log_id(opened: &mut Opened) -> Result<Option<LogId>, Bo
     Ok(log(opened).get_log_state().await?.last_log_id)
 }
 
+/// The entries of the log that the state does not include yet.
+pub(super) async fn unapplied_entries(opened: &mut Opened) -> Result<Vec<Entry>, BoxError> {
+    let first = opened.views.load().applied_index().map_or(0, |index| index + 1);
+    let mut reader = log(opened).get_log_reader().await;
+
+    Ok(RaftLogReader::<TypeConfig>::try_get_log_entries(&mut reader, first..).await?)
+}
+
 /// Selects the log's `RaftLogStorage` implementation for `TypeConfig`.
 fn log(opened: &mut Opened) -> &mut (impl RaftLogStorage<TypeConfig> + use<>) {
     &mut opened.log
@@ -130,12 +138,8 @@ async fn next_term(opened: &mut Opened, last: Option<LogId>) -> Result<u64, BoxE
 /// The state after the last entry of the log. The entries are applied to a copy, because they
 /// become committed only together with the new incarnation.
 async fn state_after_log(opened: &mut Opened) -> Result<State, BoxError> {
-    let view = opened.views.load();
-    let unapplied = view.applied_index().map_or(0, |index| index + 1)..;
-    let mut reader = log(opened).get_log_reader().await;
-
-    let mut state = view.state.clone();
-    for entry in RaftLogReader::<TypeConfig>::try_get_log_entries(&mut reader, unapplied).await? {
+    let mut state = opened.views.load().state.clone();
+    for entry in unapplied_entries(opened).await? {
         if let EntryPayload::Normal(payload) = &entry.payload {
             offline::replay(&mut state, payload)?;
         }

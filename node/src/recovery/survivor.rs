@@ -1,21 +1,24 @@
 //! Forms a cluster from one surviving node, for when a majority of the nodes is permanently lost
 //! and no backup is as recent as the survivor's data.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::impact::counted;
-use bailiwick_storage::{Folders, Identity, IdentityExpectation, LogId, Opened, PeerNode, View};
+use bailiwick_storage::{
+    EntryPayload, Folders, Identity, IdentityExpectation, LogId, Opened, PeerNode, View,
+};
 
 use super::open::open_stopped;
-use super::renew::{Renewal, catch_up, last_log_id, renew, replace_log};
+use super::renew::{Renewal, catch_up, last_log_id, renew, replace_log, unapplied_entries};
 use super::{operator_secret, refuse_diverged};
 use crate::config::Config;
 use crate::error::BoxError;
 
 /// Makes this node the only member of a new incarnation of its cluster. Unless `confirm` is the
 /// cluster's name, fails with a description of what would be lost. A node that is already the only
-/// member needs no confirmation, unless an `operator` is to be added.
+/// member says so instead, unless an `operator` is to be added.
 ///
 /// If the process dies at any point, repeating the command completes the work.
 pub async fn force_new_cluster(
@@ -33,19 +36,24 @@ pub async fn force_new_cluster(
     let Some(cluster) = &view.state.cluster else {
         return Err(format!("node {node} has no cluster state to recover from").into());
     };
-    let other_nodes = other_members(&view, node);
+    let other_nodes = other_members(&mut opened, node).await?;
+    let is_confirmed = confirm == Some(identity.cluster.as_str());
 
-    // An earlier attempt may have died after it committed the new membership, so redo the steps
-    // that follow the commit. Only a new incarnation can add an operator.
+    // Only a new incarnation can add an operator.
     if other_nodes.is_empty() && operator.is_none() {
-        replace_log(&mut opened).await?;
-        forget_peers_and_close(&opened, &config.data)?;
+        // An earlier attempt may have died after it committed the new membership, so redo the steps
+        // that follow the commit.
+        if is_confirmed {
+            replace_log(&mut opened).await?;
+            forget_peers(&config.data)?;
+        }
+        opened.storage.close();
         return Ok(format!("node {node} is already the only member of the cluster: start it"));
     }
 
     let log_end = last_log_id(&mut opened).await?;
     let warning = format_warning(&identity, &view, &other_nodes, log_end);
-    if confirm != Some(identity.cluster.as_str()) {
+    if !is_confirmed {
         opened.storage.close();
         return Err(format!(
             "{warning}\n\nNothing was changed. To proceed, add `--confirm {}`",
@@ -68,7 +76,9 @@ pub async fn force_new_cluster(
 
     // This comes after the renewal, so that a crash cannot leave a copied or refused directory free
     // to start as a member of the old cluster.
-    forget_peers_and_close(&opened, &config.data)?;
+    forget_peers(&config.data)?;
+    opened.storage.close();
+
     Ok(format!(
         "{warning}\n\nDone. Next: start node {node}, then add new nodes (`bailiwick cluster add`)"
     ))
@@ -85,9 +95,18 @@ fn open_survivor(config: &Config) -> Result<(Identity, Opened), BoxError> {
     Ok((identity, opened))
 }
 
-/// The other voters and learners in the last applied membership.
-fn other_members(view: &View, node: u64) -> Vec<u64> {
-    view.membership.membership().nodes().map(|(id, _)| *id).filter(|id| *id != node).collect()
+/// The other voters and learners in the last applied membership, and in those that follow it in the
+/// log, which the renewal will commit.
+async fn other_members(opened: &mut Opened, node: u64) -> Result<Vec<u64>, BoxError> {
+    let view = opened.views.load();
+    let mut members = BTreeSet::from_iter(view.membership.membership().nodes().map(|(id, _)| *id));
+
+    for entry in unapplied_entries(opened).await? {
+        if let EntryPayload::Membership(membership) = &entry.payload {
+            members.extend(membership.nodes().map(|(id, _)| *id));
+        }
+    }
+    Ok(members.into_iter().filter(|id| *id != node).collect())
 }
 
 /// This node's addresses: those in the membership, or else in `initial_members`, or else those that
@@ -102,12 +121,10 @@ fn own_addresses(config: &Config, view: &View, node: u64) -> PeerNode {
     }
 }
 
-/// Deletes the record of the cluster's data directories, and closes the storage. It no longer
-/// matters whether the lost nodes refused this directory, or whether it is a copy.
-fn forget_peers_and_close(opened: &Opened, data: &Path) -> Result<(), BoxError> {
-    Folders::forget(data)?;
-    opened.storage.close();
-    Ok(())
+/// Deletes the record of the cluster's data directories. It no longer matters whether the lost
+/// nodes refused this directory, or whether it is a copy.
+fn forget_peers(data: &Path) -> Result<(), BoxError> {
+    Ok(Folders::forget(data)?)
 }
 
 /// Describes what may be lost, and how to choose among several survivors.

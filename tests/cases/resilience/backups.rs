@@ -253,6 +253,14 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     node_cli.expect(0, &[&force[..], &["--confirm", "tests"]].concat());
     cluster.start_node(3).await;
     cluster.fresh_node(3).await;
+
+    progress.phase("without the word, a sole member keeps its guard against copies");
+    cluster.node(3).process.kill();
+    assert!(data.join("folders").exists());
+    let sole = node_cli.expect(0, &force);
+    assert!(sole.stdout.contains("already the only member") && data.join("folders").exists());
+    cluster.start_node(3).await;
+    cluster.fresh_node(3).await;
     let status = cluster.node(3).caller.status(true).await.expect("its status");
     assert_eq!((status.revision.0, status.content_hash), (revision.0 + 1, Some(content)));
     assert!(
