@@ -121,14 +121,11 @@ fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Resu
     let part = Path::new(&part);
     let fail = |error: io::Error| path_error(part, error);
 
-    // A crash before the rename leaves only the `.part` file, which a repeated command overwrites.
-    let mut target = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(part)
-        .map_err(fail)?;
+    // A crash before the rename leaves only the `.part` file. A repeated command replaces it, since
+    // an existing file would keep its permissions. If the removal fails, so does the creation.
+    drop(std::fs::remove_file(part));
+    let mut target =
+        OpenOptions::new().write(true).create_new(true).mode(0o600).open(part).map_err(fail)?;
     if let Err(error) = copy(from, recipients, &mut target, part) {
         // The failure to write is the error to report.
         drop(std::fs::remove_file(part));
