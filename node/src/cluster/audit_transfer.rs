@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use tracing::{info, warn};
 
 use super::consensus::Consensus;
-use super::wire;
+use super::{clock, wire};
 use crate::error::BoxError;
 
 /// The topic of a request for a node's oldest revision.
@@ -98,9 +98,17 @@ impl AuditTransfer {
         self.ask_floors().await.ensure_complete()
     }
 
-    /// Fails if a member answers, and has entries that no other member has.
+    /// Fails if a member is running, and has entries that no other running member has.
     pub async fn ensure_dispensable(&self, node: u64) -> Result<(), ApiError> {
-        self.ask_floors().await.ensure_dispensable(node)
+        let mut floors = self.ask_floors().await;
+
+        // A busy member reads its floor late, but tells the time at once.
+        if floors.silent.contains(&node)
+            && self.consensus.ask_member(node, clock::TOPIC, Bytes::new(), FLOOR_WAIT).await.is_ok()
+        {
+            floors.silent.retain(|other| *other != node);
+        }
+        floors.ensure_dispensable(node)
     }
 
     async fn ask_floors(&self) -> Floors {
@@ -189,6 +197,7 @@ struct Floors {
     known: BTreeMap<u64, Revision>,
     /// The members that did not answer this time.
     silent: Vec<u64>,
+    oldest_retained: Revision,
 }
 
 impl Floors {
@@ -209,11 +218,20 @@ impl Floors {
                 known.insert(node, oldest_retained.max(floor));
             }
         }
-        Self { known, silent }
+        Self { known, silent, oldest_retained }
     }
 
     fn ensure_complete(&self) -> Result<(), ApiError> {
         let lowest = self.known.values().min();
+        let unknown = self.silent.iter().find(|node| !self.known.contains_key(node));
+        if let Some(node) = unknown.filter(|_| lowest > Some(&self.oldest_retained)) {
+            let message = format!(
+                "node {node} does not answer, and may have older audit log entries than the \
+                 others: start or remove it"
+            );
+            return Err(ApiError::new(ApiError::UNAVAILABLE, message));
+        }
+
         let Some((node, _)) = self.known.iter().find(|(_, floor)| Some(*floor) > lowest) else {
             return Ok(());
         };
@@ -229,7 +247,9 @@ impl Floors {
     }
 
     fn ensure_dispensable(mut self, node: u64) -> Result<(), ApiError> {
-        let own = self.known.remove(&node).filter(|_| !self.silent.contains(&node));
+        self.known.retain(|member, _| !self.silent.contains(member));
+
+        let own = self.known.remove(&node);
         if own.zip(self.known.values().min()).is_some_and(|(own, others)| own < *others) {
             let message = format!(
                 "only node {node} has the oldest audit log entries: remove it after the others \
@@ -246,7 +266,17 @@ mod tests {
     use super::*;
 
     fn floors(revisions: [u64; 3], silent: &[u64]) -> Floors {
-        Floors { known: (1..).zip(revisions.map(Revision)).collect(), silent: silent.to_vec() }
+        let known = (1..).zip(revisions.map(Revision)).collect();
+        Floors { known, silent: silent.to_vec(), oldest_retained: Revision(1) }
+    }
+
+    #[test]
+    fn an_erasure_waits_for_an_unknown_member_only_if_the_others_lack_entries() {
+        for (floor, is_complete) in [(1, true), (40, false)] {
+            let replies = [(1, None), (2, Some(Revision(floor))), (3, Some(Revision(floor)))];
+            let floors = Floors::new(&replies, &BTreeMap::new(), Revision(1));
+            assert_eq!(floors.ensure_complete().is_ok(), is_complete, "{floor}");
+        }
     }
 
     #[test]
@@ -265,5 +295,6 @@ mod tests {
         assert!(floors([1, 40, 40], &[1]).ensure_dispensable(1).is_ok());
         assert!(floors([1, 40, 40], &[]).ensure_dispensable(2).is_ok());
         assert!(floors([1, 1, 40], &[]).ensure_dispensable(1).is_ok());
+        assert!(floors([1, 1, 40], &[2]).ensure_dispensable(1).is_err(), "node 2 may be lost");
     }
 }
