@@ -63,10 +63,17 @@ pub async fn read_and_validate(
         }
     }
 
-    if let Some(leavers) = file.sync.as_ref().filter(|_| validation.errors.is_empty()) {
-        leavers.check_count(&file.notes, layout)?;
+    if validation.errors.is_empty() {
+        file.check_leavers(layout)?;
     }
     Ok((file, validation))
+}
+
+impl ParsedFile {
+    /// Fails if the file is a sync with more leavers than its limit.
+    pub fn check_leavers(&self, layout: &Layout) -> Result<(), ImportError> {
+        self.sync.as_ref().map_or(Ok(()), |leavers| leavers.check_count(&self.notes, layout))
+    }
 }
 
 /// Parses a file, orders its rows, and matches them with the organisation's users and groups.

@@ -84,6 +84,11 @@ pub(super) async fn resume(
         )));
     }
 
+    // A sync finds its leavers in the current state, so there may be more than at its start.
+    if !batches.is_empty() {
+        file.check_leavers(&layout).map_err(|error| csv_error(path, error))?;
+    }
+
     send::submit_remaining(context, job, &batches, file, None, out).await
 }
 

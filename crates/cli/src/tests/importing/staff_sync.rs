@@ -3,9 +3,12 @@
 use serde_json::json;
 
 use super::import_options::{imported, refused};
+use super::imports::job;
 use super::staff_lists::jobs;
+use crate::api::SubmitOutcome;
 use crate::testing::Fake;
 use crate::tests::access_rules::rules::{field, shop, signed_in};
+use crate::tests::bailiwick;
 use crate::tests::in_acme::done;
 
 const HEADER: &str = "id,Name,Store,Group,Status\n";
@@ -142,6 +145,25 @@ fn um_18_a_proposed_sync_suspends_at_once_and_hires_on_approval() {
         ["jo", "lou", "kim"].map(|id| jobs(&fake, id)),
         ["cashiers@east-1", "cashiers@east-1", ""]
     );
+}
+
+#[test]
+fn um_18_a_resumed_proposal_of_a_sync_keeps_the_limit_on_leavers() {
+    let fake = shop();
+    imported(&fake, MISSING, &cashiers(1));
+    done(&fake, "credential create user ada-key --user ada");
+    let fake = signed_in(fake, "ada");
+    let path = fake.jobs.path().join("short.csv");
+    std::fs::write(&path, cashiers(0)).unwrap();
+
+    fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
+    let cut = bailiwick(&fake, &format!("--org acme propose import {MISSING} {}", path.display()));
+    imported(&fake, "users --sync", &cashiers(30));
+
+    let line = format!("--org acme propose import users --resume {}", job(&cut.stderr));
+    let resumed = bailiwick(&fake, &line);
+    assert!(resumed.stderr.contains("too many leavers"), "{}", resumed.stderr);
+    assert!(is_active(&fake, "c29"));
 }
 
 #[test]
