@@ -245,7 +245,7 @@ async fn start(
     send::submit_remaining(context, job, &batches, file, impact, out).await
 }
 
-/// Fails if the preview is not the one that `--expect` names, or if the user declines.
+/// Fails if the preview is not the one that the dry run showed, or if the user declines.
 async fn confirm_import(
     context: &Context<'_>,
     args: &Import,
@@ -254,6 +254,12 @@ async fn confirm_import(
     notes: &Notes,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
+    let digest = preview.map(|preview| &preview.digest);
+    if args.expect.is_some() && args.expect.as_ref() != digest {
+        let message = "the change or its impact differs from the dry run: repeat the dry run";
+        return Err(CliError::Local(message.to_owned()));
+    }
+
     let Some(preview) = preview else {
         if confirm::is_interactive(context) {
             confirm::note_warnings(&notes.warnings, out)?;
@@ -261,10 +267,6 @@ async fn confirm_import(
         return confirm::without_preview(context, commands, out).await;
     };
 
-    if args.expect.as_ref().is_some_and(|digest| *digest != preview.digest) {
-        let message = "the change or its impact differs from the dry run: repeat the dry run";
-        return Err(CliError::Local(message.to_owned()));
-    }
     confirm::review(context, commands, preview, true, out).await
 }
 
