@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::config::{ClientConfig, Credential};
 use crate::home::{Lookup, state_file};
 
-/// The file's name in the user's state folder.
+/// The file's name in the user's state directory.
 pub const DEV_FILE: &str = "dev.json";
 
 /// A running development cluster.
@@ -44,7 +44,7 @@ pub struct DevNode {
     pub web: String,
     /// Its process id.
     pub pid: u32,
-    /// The folder with its data.
+    /// The directory with its data.
     pub dir: PathBuf,
 }
 
@@ -101,8 +101,8 @@ impl DevCluster {
     /// or else where the XDG rules have it.
     pub fn path(lookup: Lookup<'_>) -> Result<PathBuf, DevError> {
         let set = lookup("BAILIWICK_DEV_STATE")
-            .filter(|folder| !folder.is_empty())
-            .map(|folder| PathBuf::from(folder).join(DEV_FILE));
+            .filter(|directory| !directory.is_empty())
+            .map(|directory| PathBuf::from(directory).join(DEV_FILE));
         set.or_else(|| state_file(lookup, DEV_FILE)).ok_or(DevError::NoHome)
     }
 
@@ -137,8 +137,8 @@ mod tests {
 
     #[test]
     fn dev_json_makes_a_client_of_the_first_operator() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join(DEV_FILE);
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join(DEV_FILE);
         std::fs::write(&path, TEXT).unwrap();
         let dev = DevCluster::read(&path).unwrap();
         assert_eq!((dev.org.as_str(), dev.owner_token.clone()), ("demo", None));
@@ -159,8 +159,8 @@ mod tests {
 
     #[test]
     fn errors_name_the_file_and_the_remedy() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join(DEV_FILE);
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join(DEV_FILE);
         assert!(
             DevCluster::read(&path)
                 .unwrap_err()

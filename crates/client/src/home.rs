@@ -20,7 +20,7 @@ pub fn config_file(lookup: Lookup<'_>, name: &str) -> Option<PathBuf> {
     under(lookup, "XDG_CONFIG_HOME", ".config", name)
 }
 
-/// The user's home folder.
+/// The user's home directory.
 pub fn home(lookup: Lookup<'_>) -> Option<PathBuf> {
     lookup("HOME").filter(|home| !home.is_empty()).map(PathBuf::from)
 }

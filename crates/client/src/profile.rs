@@ -14,7 +14,7 @@ use serde::Deserialize;
 use crate::config::{ClientConfig, Credential};
 use crate::home::{Lookup, config_file, home};
 
-/// The file's name in the user's configuration folder.
+/// The file's name in the user's configuration directory.
 pub const PROFILE_FILE: &str = "config.toml";
 
 /// The content of the file.
@@ -144,7 +144,7 @@ impl Profiles {
     }
 
     /// Reads the file; one that isn't there has no profiles. Relative paths in it count from its
-    /// folder, `~/` from the user's home.
+    /// directory, `~/` from the user's home.
     pub fn read(path: &Path, lookup: Lookup<'_>) -> Result<Self, ProfileError> {
         let bad = |cause: String| ProfileError::File { path: path.to_owned(), cause };
         let text = match bailiwick_text::read(path) {
@@ -167,9 +167,9 @@ impl Profiles {
             };
             bad(format!("line {line}: {}{remedy}", error.message()))
         })?;
-        let folder = path.parent().unwrap_or(Path::new("."));
+        let directory = path.parent().unwrap_or(Path::new("."));
         for profile in profiles.profile.values_mut() {
-            profile.root(folder, home(lookup).as_deref());
+            profile.root(directory, home(lookup).as_deref());
         }
         Ok(profiles)
     }
@@ -224,12 +224,12 @@ impl Profile {
         }
     }
 
-    fn root(&mut self, folder: &Path, home: Option<&Path>) {
+    fn root(&mut self, directory: &Path, home: Option<&Path>) {
         let optional = [&mut self.certificate, &mut self.key, &mut self.token_file];
         for path in std::iter::once(&mut self.ca).chain(optional.into_iter().flatten()) {
             *path = match (path.strip_prefix("~"), home) {
                 (Ok(rest), Some(home)) => home.join(rest),
-                (Ok(_), None) | (Err(_), _) => folder.join(&*path),
+                (Ok(_), None) | (Err(_), _) => directory.join(&*path),
             };
         }
     }
@@ -240,22 +240,22 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> (tempfile::TempDir, Result<Profiles, ProfileError>) {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join(PROFILE_FILE);
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join(PROFILE_FILE);
         std::fs::write(&path, text).unwrap();
         let profiles =
             Profiles::read(&path, &|name| (name == "HOME").then(|| "/home/a".to_owned()));
-        (folder, profiles)
+        (directory, profiles)
     }
 
     #[test]
     fn paths_count_from_the_file_or_from_home() {
-        let (folder, profiles) = read(
+        let (directory, profiles) = read(
             "[profile.north]\nnodes = [\"n1:7001\"]\nca = \"ca.pem\"\ncertificate = \"~/me.pem\"\nkey = \"/k\"\nread_only = true",
         );
         let profiles = profiles.unwrap();
         let config = profiles.client_config("north").unwrap();
-        assert_eq!(config.ca, folder.path().join("ca.pem"));
+        assert_eq!(config.ca, directory.path().join("ca.pem"));
         assert_eq!(
             config.credential,
             Credential::Certificate(KeyFiles {
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn an_unknown_key_is_an_error_that_shows_its_place() {
-        let (_folder, profiles) =
+        let (_directory, profiles) =
             read("[profile.north]\nnodes = [\"n1:7001\"]\nca = \"ca.pem\"\nreadonly = true");
         let told = profiles.unwrap_err().to_string();
         assert!(
@@ -277,13 +277,13 @@ mod tests {
         );
         // One line, as everything is that the console and scripts show.
         assert!(!told.contains('\n'), "{told}");
-        let (_folder, profiles) = read("[north]\nnodes = []");
+        let (_directory, profiles) = read("[north]\nnodes = []");
         assert!(profiles.unwrap_err().to_string().ends_with("in a `[profile.NAME]` section"));
     }
 
     #[test]
     fn an_unknown_profile_is_told_with_those_there_are() {
-        let (_folder, profiles) = read(
+        let (_directory, profiles) = read(
             "[profile.north]\nnodes = []\nca = \"c\"\ntoken_file = \"t\"\n[profile.south]\nnodes = []\nca = \"c\"",
         );
         let profiles = profiles.unwrap();

@@ -107,7 +107,7 @@ impl AuditReader {
 
     /// Rows from a revision on, oldest first.
     pub fn rows(&self, from: Revision, max: usize) -> Result<Vec<AuditRow>, Fault> {
-        self.about(&[], AuditPage { from, order: Order::Up, max })?.collect()
+        self.about(&[], AuditPage { from, order: Order::Ascending, max })?.collect()
     }
 
     /// A page of the rows about one subject.
@@ -137,8 +137,8 @@ impl AuditReader {
 
         let floor = read_floor(&*engine)?.0;
         let range = match page.order {
-            Order::Up => page.from.max(floor)..=latest,
-            Order::Down => floor..=page.from.min(latest),
+            Order::Ascending => page.from.max(floor)..=latest,
+            Order::Descending => floor..=page.from.min(latest),
         };
 
         // Collect the candidates from memory and from disk.
@@ -153,7 +153,7 @@ impl AuditReader {
         // Merge them into one page.
         revisions.sort_unstable();
         revisions.dedup();
-        if page.order == Order::Down {
+        if page.order == Order::Descending {
             revisions.reverse();
         }
         revisions.truncate(page.max);
@@ -212,7 +212,8 @@ impl AuditReader {
         redactor: &Redactor,
         state: &State,
     ) -> Result<impl Iterator<Item = Result<AuditRow, Fault>> + use<>, Fault> {
-        let page = AuditPage { from: state.oldest_retained(), order: Order::Up, max: usize::MAX };
+        let page =
+            AuditPage { from: state.oldest_retained(), order: Order::Ascending, max: usize::MAX };
         self.about(&redactor.sources().map(AuditSubject::Object), page)
     }
 
@@ -261,7 +262,9 @@ impl AuditReader {
 
         let mut state = view.state.clone();
         let max = usize::try_from(view.revision.0 - revision.0).unwrap_or(usize::MAX);
-        for row in self.about(&[], AuditPage { from: view.revision, order: Order::Down, max })? {
+        for row in
+            self.about(&[], AuditPage { from: view.revision, order: Order::Descending, max })?
+        {
             let row = row?;
             for change in row.changes.iter().rev() {
                 state.apply(&change.inverse());
@@ -299,7 +302,7 @@ impl AuditReader {
             Space::Audit,
             &keys::audit::key(from),
             &high,
-            Order::Up,
+            Order::Ascending,
             &mut |key, value| {
                 let revision = keys::audit::revision(key)?;
                 last = Some(revision);
@@ -324,7 +327,7 @@ impl AuditReader {
         let high = keys::audit::key(Revision(upto.0.saturating_add(1)));
 
         let mut bytes = 0u64;
-        engine.scan(Space::Audit, &low, &high, Order::Down, &mut |key, value| {
+        engine.scan(Space::Audit, &low, &high, Order::Descending, &mut |key, value| {
             let is_newest = bytes == 0;
             bytes += value.len() as u64;
             if bytes <= bytes_max || is_newest {
@@ -367,8 +370,8 @@ fn is_about(row: &AuditRow, subjects: &[AuditSubject]) -> bool {
 fn consecutive_revisions(range: &RangeInclusive<Revision>, page: AuditPage) -> Vec<Revision> {
     let numbers = range.start().0.max(1)..=range.end().0;
     match page.order {
-        Order::Up => numbers.take(page.max).map(Revision).collect(),
-        Order::Down => numbers.rev().take(page.max).map(Revision).collect(),
+        Order::Ascending => numbers.take(page.max).map(Revision).collect(),
+        Order::Descending => numbers.rev().take(page.max).map(Revision).collect(),
     }
 }
 

@@ -40,14 +40,17 @@ impl Confirmation {
     pub fn read(directory: &Path) -> Result<Option<Self>, Fault> {
         let file = directory.join(FILE);
         let place = file.display().to_string();
-        disk::read_if_there(&file)?
+        disk::read_if_exists(&file)?
             .map(|bytes| strict::from_slice(&place, frame::unwrap(&place, VERSION, &bytes)?.1))
             .transpose()
     }
 
     /// Replaces the record atomically. Blocks until the disk has synced it.
     pub fn write(&self, directory: &Path) -> Result<(), Fault> {
-        disk::write_whole(&directory.join(FILE), &frame::wrap(VERSION, &strict::to_named(self)))
+        disk::write_atomically(
+            &directory.join(FILE),
+            &frame::wrap(VERSION, &strict::to_named(self)),
+        )
     }
 }
 

@@ -26,7 +26,7 @@ pub(crate) fn data_directory(
 
     // Only the marker distinguishes an interrupted creation from a node that has lost its identity
     // file, whose data must not be deleted.
-    let was_interrupted = disk::read_if_there(&marker)?.is_some();
+    let was_interrupted = disk::read_if_exists(&marker)?.is_some();
     for database in [&raft, &state] {
         if was_interrupted {
             remove_leftover(database)?;
@@ -37,12 +37,12 @@ pub(crate) fn data_directory(
 
     // After a crash from here on, the next start finds the marker but no identity. It deletes both
     // databases and creates them again.
-    disk::make_folder(directory)?;
-    disk::write_whole(&marker, b"")?;
+    disk::create_directory(directory)?;
+    disk::write_atomically(&marker, b"")?;
 
     log::init(&RocksEngine::create(&raft, Database::Raft)?)?;
 
-    disk::make_folder(&state)?;
+    disk::create_directory(&state)?;
     let generations = DiskGenerations::new(&state);
     let (generation, engine) = generations.create()?;
     persist::init(&*engine)?;

@@ -9,7 +9,7 @@ use std::path::Path;
 use crate::fault::Fault;
 
 /// Replaces a file atomically. The new content is durable when this returns.
-pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
+pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
     let fault = |e| Fault::io(path.display().to_string(), &e);
 
@@ -31,7 +31,7 @@ pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
 pub(crate) fn publish(from: &Path, to: &Path) -> Result<(), Fault> {
     fs::rename(from, to).map_err(|e| Fault::io(to.display().to_string(), &e))?;
     match to.parent() {
-        Some(directory) => sync_folder(directory),
+        Some(directory) => sync_directory(directory),
         None => Ok(()),
     }
 }
@@ -40,36 +40,36 @@ pub(crate) fn publish(from: &Path, to: &Path) -> Result<(), Fault> {
 pub(crate) fn remove_and_sync(directory: &Path, name: &str) -> Result<(), Fault> {
     let file = directory.join(name);
     match fs::remove_file(&file) {
-        Ok(()) => sync_folder(directory),
+        Ok(()) => sync_directory(directory),
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(()),
         Err(e) => Err(Fault::io(file.display().to_string(), &e)),
     }
 }
 
 /// Syncs a directory, so that the files created, renamed or deleted in it survive a power loss.
-pub fn sync_folder(directory: &Path) -> Result<(), Fault> {
+pub fn sync_directory(directory: &Path) -> Result<(), Fault> {
     let fault = |e| Fault::io(directory.display().to_string(), &e);
     File::open(directory).map_err(fault)?.sync_all().map_err(fault)
 }
 
 /// Creates a directory that only its owner can access, and syncs it and its parent. An existing
 /// directory keeps its permissions.
-pub fn make_folder(directory: &Path) -> Result<(), Fault> {
+pub fn create_directory(directory: &Path) -> Result<(), Fault> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
         .create(directory)
         .map_err(|e| Fault::io(directory.display().to_string(), &e))?;
 
-    sync_folder(directory)?;
+    sync_directory(directory)?;
     match directory.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => sync_folder(parent),
+        Some(parent) if !parent.as_os_str().is_empty() => sync_directory(parent),
         Some(_) | None => Ok(()),
     }
 }
 
 /// Reads a file. Returns `None` if it does not exist.
-pub fn read_if_there(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
+pub fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
@@ -92,15 +92,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_folder_is_its_owners_alone_and_one_that_is_there_stays_as_it_is() {
+    fn a_new_directory_is_its_owners_alone_and_one_that_is_there_stays_as_it_is() {
         use std::os::unix::fs::PermissionsExt;
         let parent = tempfile::tempdir().unwrap();
         let mode = |directory: &Path| fs::metadata(directory).unwrap().permissions().mode() & 0o777;
         let data = parent.path().join("data");
-        make_folder(&data.join("state")).unwrap();
+        create_directory(&data.join("state")).unwrap();
         assert_eq!((mode(&data), mode(&data.join("state"))), (0o700, 0o700));
         fs::set_permissions(&data, fs::Permissions::from_mode(0o755)).unwrap();
-        make_folder(&data).unwrap();
+        create_directory(&data).unwrap();
         assert_eq!(mode(&data), 0o755);
     }
 
@@ -108,9 +108,9 @@ mod tests {
     fn a_file_is_replaced_whole() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("name");
-        write_whole(&path, b"one").unwrap();
-        write_whole(&path, b"two").unwrap();
-        assert_eq!(read_if_there(&path), Ok(Some(b"two".to_vec())));
+        write_atomically(&path, b"one").unwrap();
+        write_atomically(&path, b"two").unwrap();
+        assert_eq!(read_if_exists(&path), Ok(Some(b"two".to_vec())));
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1, "no temporary file is left");
     }
 }

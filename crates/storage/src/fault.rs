@@ -14,7 +14,7 @@ pub enum FaultKind {
     /// A required file or record does not exist.
     Missing,
     /// The directory belongs to another node or another cluster.
-    Stranger,
+    WrongOwner,
     /// The data was written by a newer version.
     Newer,
     /// The log has unapplied commands that need another rules version.
@@ -32,12 +32,12 @@ pub enum FaultKind {
 impl FaultKind {
     /// Whether the fault may be transient: the device was full or failed, but the existing data is
     /// intact.
-    pub fn may_pass(self) -> bool {
+    pub fn is_transient(self) -> bool {
         match self {
             Self::Full | Self::Io => true,
             Self::Corrupt
             | Self::Missing
-            | Self::Stranger
+            | Self::WrongOwner
             | Self::Newer
             | Self::Rules
             | Self::Stopped
@@ -52,7 +52,7 @@ impl FaultKind {
                 "do not restart this node on this data directory: remove it from the cluster, \
                  then add it under a new node ID with an empty data directory"
             }
-            Self::Stranger => {
+            Self::WrongOwner => {
                 "point the node at its own data directory, or correct the node ID and cluster \
                  name in its configuration"
             }
@@ -133,7 +133,7 @@ impl From<Fault> for std::io::Error {
                 std::io::ErrorKind::InvalidData
             }
             FaultKind::Full => std::io::ErrorKind::StorageFull,
-            FaultKind::Stranger | FaultKind::Misuse => std::io::ErrorKind::InvalidInput,
+            FaultKind::WrongOwner | FaultKind::Misuse => std::io::ErrorKind::InvalidInput,
             FaultKind::Io | FaultKind::Stopped => std::io::ErrorKind::Other,
         };
         Self::new(kind, fault)

@@ -140,17 +140,17 @@ impl Storage {
 
     /// The recent failure to write or receive a snapshot, if any. It is retried, and does not stop
     /// the node.
-    pub fn snapshot_trouble(&self) -> Option<Fault> {
+    pub fn snapshot_fault(&self) -> Option<Fault> {
         self.snapshots.recent_failure()
     }
 
     /// Records a failure to receive a snapshot.
-    pub fn note_snapshot_trouble(&self, fault: &Fault) {
+    pub fn record_snapshot_fault(&self, fault: &Fault) {
         self.snapshots.record_failure(fault);
     }
 
     /// The directory to pass to [`crate::snapshot::Receiving::create`].
-    pub fn snapshot_folder(&self) -> &Path {
+    pub fn snapshot_directory(&self) -> &Path {
         self.snapshots.directory()
     }
 

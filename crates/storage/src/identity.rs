@@ -54,13 +54,13 @@ impl Identity {
     /// Reads a directory's identity. Returns `None` if the file does not exist.
     pub fn read(directory: &Path) -> Result<Option<Self>, Fault> {
         let path = directory.join(FILE);
-        let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
+        let Some(bytes) = disk::read_if_exists(&path)? else { return Ok(None) };
         Self::decode(&path.display().to_string(), &bytes).map(Some)
     }
 
     /// Writes the identity file atomically and durably.
     pub fn write(&self, directory: &Path) -> Result<(), Fault> {
-        disk::write_whole(&directory.join(FILE), &self.encode())
+        disk::write_atomically(&directory.join(FILE), &self.encode())
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -85,7 +85,7 @@ impl Identity {
             return Ok(());
         }
         Err(Fault::new(
-            FaultKind::Stranger,
+            FaultKind::WrongOwner,
             directory.join(FILE).display().to_string(),
             format_args!(
                 "this data directory belongs to node {} of cluster `{}`, not to node {} of \
@@ -113,7 +113,7 @@ mod tests {
         assert_eq!(found.check(directory.path(), &expected("c1", 2)), Ok(()));
         for stranger in [expected("c1", 3), expected("c2", 2)] {
             let fault = found.check(directory.path(), &stranger).unwrap_err();
-            assert_eq!(fault.kind, FaultKind::Stranger);
+            assert_eq!(fault.kind, FaultKind::WrongOwner);
             assert!(fault.cause.contains("node 2 of cluster `c1`"), "{fault}");
         }
     }

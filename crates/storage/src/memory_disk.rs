@@ -94,7 +94,7 @@ impl MemoryDisk {
     }
 
     /// The directory that holds the files.
-    pub fn folder(&self) -> &Path {
+    pub fn directory(&self) -> &Path {
         &self.directory.0
     }
 

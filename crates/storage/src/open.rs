@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! identity            the node and cluster that own the directory
-//! folders             the data directory on which each node was last seen
+//! directories             the data directory on which each node was last seen
 //! confirmation        the age of the state
 //! raft/               the log, the vote, and the committed and purged markers
 //! state/current       the number of the current generation

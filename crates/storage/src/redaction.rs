@@ -56,7 +56,7 @@ impl Redactions {
 pub(crate) fn load(engine: &dyn Engine) -> Result<Vec<Job>, Fault> {
     let [first, end] = [Revision(0), Revision(u64::MAX)].map(keys::redaction::key);
     let mut jobs = Vec::new();
-    engine.scan(Space::Watermark, &first, &end, Order::Up, &mut |_key, value| {
+    engine.scan(Space::Watermark, &first, &end, Order::Ascending, &mut |_key, value| {
         jobs.push(keys::redaction::decode(value)?);
         Ok(Visit::On)
     })?;
@@ -235,7 +235,7 @@ impl Rewrite {
         let to = org.key(self.revision());
 
         let mut revisions = Vec::new();
-        engine.scan(Space::AuditIndex, &from, &to, Order::Up, &mut |key, _empty| {
+        engine.scan(Space::AuditIndex, &from, &to, Order::Ascending, &mut |key, _empty| {
             revisions.push(audit_index::revision(key)?);
             Ok(if revisions.len() < SLICE_ROWS { Visit::On } else { Visit::Stop })
         })?;

@@ -76,7 +76,7 @@ impl UsageStore {
         let opened = match opened {
             Ok(opened) => Ok(opened),
             // The data may be intact, so a transient fault must not delete it.
-            Err(fault) if fault.kind.may_pass() => Err(fault),
+            Err(fault) if fault.kind.is_transient() => Err(fault),
             Err(fault) => Self::recreate(&directory, &fault, now),
         };
 
@@ -149,11 +149,17 @@ impl UsageStore {
         };
 
         let mut rows = Vec::new();
-        engine.scan(Space::Usage, family::FIRST, keys::END, Order::Up, &mut |key, value| {
-            let (org, grant, mark) = family::decode(key, value)?;
-            rows.push(UsageRow { org, grant, mark });
-            Ok(Visit::On)
-        })?;
+        engine.scan(
+            Space::Usage,
+            family::FIRST,
+            keys::END,
+            Order::Ascending,
+            &mut |key, value| {
+                let (org, grant, mark) = family::decode(key, value)?;
+                rows.push(UsageRow { org, grant, mark });
+                Ok(Visit::On)
+            },
+        )?;
         Ok((Self { engine: Some(engine), directory: None }, UsageRead { window, rows }))
     }
 

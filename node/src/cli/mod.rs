@@ -301,7 +301,7 @@ fn flag_variables(command: &clap::Command) -> Vec<String> {
 /// Whether the node stopped for a permanent fault in its data directory, rather than for a device
 /// error or another condition that may be transient.
 fn needs_operator(error: BoxError) -> bool {
-    error.downcast::<Fault>().is_ok_and(|fault| !fault.kind.may_pass())
+    error.downcast::<Fault>().is_ok_and(|fault| !fault.kind.is_transient())
 }
 
 #[cfg(test)]
@@ -322,7 +322,7 @@ mod tests {
     fn only_a_permanent_storage_fault_needs_an_operator() {
         let needs_operator_for = |kind| needs_operator(Fault::new(kind, "data", "wrong").into());
         assert!(
-            needs_operator_for(FaultKind::Stranger)
+            needs_operator_for(FaultKind::WrongOwner)
                 && needs_operator_for(FaultKind::Rules)
                 && !needs_operator_for(FaultKind::Full)
         );

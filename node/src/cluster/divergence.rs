@@ -88,7 +88,7 @@ impl Divergence {
         audit: AuditReader,
         membership: Arc<Membership>,
     ) -> Self {
-        let corruption = consensus.peers.folders().wrong().as_deref().map(alarm).into();
+        let corruption = consensus.peers.registry().divergence().as_deref().map(alarm).into();
         Self {
             consensus,
             views,
@@ -244,7 +244,7 @@ impl Divergence {
 
         let peers = self.consensus.peers.clone();
         let writing =
-            tokio::task::spawn_blocking(move || peers.folders().set_wrong(reason.as_deref()));
+            tokio::task::spawn_blocking(move || peers.registry().set_divergence(reason.as_deref()));
         if let Ok(Err(fault)) = writing.await {
             warn!(error = %fault, "cannot record whether the state has diverged");
         }

@@ -52,7 +52,7 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::renewal::NodeTls;
-use bailiwick_storage::{Folders, Opened, Storage, Views};
+use bailiwick_storage::{DirectoryRegistry, Opened, Storage, Views};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -127,7 +127,7 @@ impl Cluster {
     pub async fn start(
         config: Arc<Config>,
         opened: Opened,
-        folders: Folders,
+        registry: DirectoryRegistry,
         net: Arc<dyn Net>,
         tls: Arc<NodeTls>,
         pool: BackgroundPool,
@@ -140,7 +140,7 @@ impl Cluster {
             .initial_members
             .iter()
             .filter_map(|member| Some((member.id?, member.peer.clone())));
-        let peers = Peers::new(config.node, net, tls, folders, addresses.collect(), views.clone());
+        let peers = Peers::new(config.node, net, tls, registry, addresses.collect(), views.clone());
         let (consensus, proposals) =
             Consensus::start(&config, peers, log, machine, pool.clone()).await?;
 
@@ -369,7 +369,7 @@ impl Cluster {
         }
 
         let peers = self.consensus.peers.clone();
-        let recording = tokio::task::spawn_blocking(move || peers.folders().refused());
+        let recording = tokio::task::spawn_blocking(move || peers.registry().record_refusal());
         if let Ok(Err(fault)) = recording.await {
             error!(
                 error = %fault,

@@ -101,15 +101,15 @@ impl Handler<PeerIdentity> for PeerApi {
 
         // `serve` verifies that a restarted node is not a clone. Without a leader that is skipped,
         // because the node's vote may be needed immediately.
-        let folders = peers.folders();
-        if folders.has_started_again(who.node, &hello.folder, own)
+        let registry = peers.registry();
+        if registry.has_restarted(who.node, &hello.folder, own)
             && self.cluster.consensus.leader().is_some()
         {
             return Ok(supports);
         }
 
-        folders
-            .meet(who.node, &hello.folder, (own, hello.incarnation))
+        registry
+            .verify_peer(who.node, &hello.folder, (own, hello.incarnation))
             .map_err(|reason| Refusal::new(RefusalCode::FORGOT, reason))?;
         Ok(supports)
     }
@@ -191,16 +191,16 @@ impl PeerConnection {
             return false;
         }
 
-        let folders = self.cluster.consensus.peers.folders();
-        folders.meet(self.from, &hello.folder, (own, hello.incarnation)).is_ok()
+        let registry = self.cluster.consensus.peers.registry();
+        registry.verify_peer(self.from, &hello.folder, (own, hello.incarnation)).is_ok()
     }
 
     /// If the peer claims to have restarted, but another process of that node still responds at its
     /// address, returns that address. `own` is this node's incarnation.
     async fn find_original(&self, hello: &ClientHello, own: u64) -> Option<String> {
         let consensus = &self.cluster.consensus;
-        let folders = consensus.peers.folders();
-        if !folders.has_started_again(self.from, &hello.folder, own) {
+        let registry = consensus.peers.registry();
+        if !registry.has_restarted(self.from, &hello.folder, own) {
             return None;
         }
 
@@ -210,7 +210,7 @@ impl PeerConnection {
 
         // The claim is checked again, because the node may have restarted once more meanwhile.
         let is_clone =
-            *directory != *hello.folder && folders.has_started_again(self.from, &hello.folder, own);
+            *directory != *hello.folder && registry.has_restarted(self.from, &hello.folder, own);
         is_clone.then_some(address)
     }
 
@@ -304,10 +304,10 @@ impl Peer for PeerConnection {
         };
 
         self.incoming_snapshots
-            .receive(self.from, self.cluster.storage.snapshot_folder(), chunk, install)
+            .receive(self.from, self.cluster.storage.snapshot_directory(), chunk, install)
             .await
             .map_err(|fault| {
-                self.cluster.storage.note_snapshot_trouble(&fault);
+                self.cluster.storage.record_snapshot_fault(&fault);
                 PeerFault::new(
                     PeerFaultCode::UNAVAILABLE,
                     format!("{}: {}", fault.place, fault.cause),

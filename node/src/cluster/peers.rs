@@ -19,7 +19,7 @@ use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient, PeerFault};
 use bailiwick_rpc::pool::{Dialled, Link, Slot};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::renewal::NodeTls;
-use bailiwick_storage::{Folders, View, Views};
+use bailiwick_storage::{DirectoryRegistry, View, Views};
 use futures::FutureExt;
 use futures::future::select_ok;
 use tarpc::client::RpcError;
@@ -168,7 +168,7 @@ pub struct Peers(Arc<Inner>);
 struct Inner {
     net: Arc<dyn Net>,
     tls: Arc<NodeTls>,
-    folders: Folders,
+    registry: DirectoryRegistry,
     /// The members' configured addresses. Those in the log are outdated if a member has moved.
     configured: BTreeMap<u64, String>,
     /// Provides the cluster's incarnation and version.
@@ -204,14 +204,14 @@ impl Peers {
         id: u64,
         net: Arc<dyn Net>,
         tls: Arc<NodeTls>,
-        folders: Folders,
+        registry: DirectoryRegistry,
         configured: BTreeMap<u64, String>,
         views: Views,
     ) -> Self {
         Self(Arc::new(Inner {
             net,
             tls,
-            folders,
+            registry,
             configured,
             views,
             admission: PeerAdmission::new(id),
@@ -253,8 +253,8 @@ impl Peers {
     }
 
     /// The record of each node's data directory.
-    pub fn folders(&self) -> &Folders {
-        &self.0.folders
+    pub fn registry(&self) -> &DirectoryRegistry {
+        &self.0.registry
     }
 
     /// Persists the record of the peers' data directories on a blocking thread. A slow or failed
@@ -263,12 +263,12 @@ impl Peers {
     /// Once the record is synced, this node recognises a peer that has lost data even after its own
     /// restart. After a crash before that, it knows only what it had recorded earlier.
     pub async fn flush_directories(&self) {
-        if !self.folders().needs_flush() {
+        if !self.registry().needs_flush() {
             return;
         }
 
         let peers = self.clone();
-        let flushing = tokio::task::spawn_blocking(move || peers.folders().flush());
+        let flushing = tokio::task::spawn_blocking(move || peers.registry().flush());
         if let Ok(Ok(Err(fault))) = tokio::time::timeout(FLUSH_WAIT, flushing).await {
             warn!(error = %fault, "cannot record the data directory of a peer");
         }
@@ -406,11 +406,11 @@ impl Peers {
 
     /// Connects to one address, and verifies the peer's versions and data directory.
     async fn dial_at(&self, node: u64, addr: &str) -> Result<PeerLink, ConnectError> {
-        let Inner { net, tls, folders, views, admission, .. } = &*self.0;
+        let Inner { net, tls, registry, views, admission, .. } = &*self.0;
         let versions = self.versions();
         let hello =
             ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION")))
-                .on_folder(folders.own())
+                .on_folder(registry.own())
                 .of_incarnation(incarnation(&views.load()))
                 .with_versions(versions);
         let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
@@ -429,8 +429,8 @@ impl Peers {
         // nothing is recorded, since the state that it later gets may be another cluster's.
         let own = incarnation(&views.load());
         if own > 0 {
-            folders
-                .meet(node, &connected.hello.folder, (own, own))
+            registry
+                .verify_peer(node, &connected.hello.folder, (own, own))
                 .map_err(|reason| refused(Refusal::new(RefusalCode::FORGOT, reason)))?;
             self.flush_directories().await;
         }

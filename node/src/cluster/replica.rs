@@ -56,7 +56,7 @@ impl Replica {
             let is_stale =
                 self.freshness.staleness().is_none_or(|age| age > config.staleness_bound());
             if is_stale && polled.elapsed() > REMOVAL_POLL_INTERVAL {
-                self.membership.ask_whether_removed().await;
+                self.membership.poll_for_removal().await;
                 polled = Instant::now();
             }
         }

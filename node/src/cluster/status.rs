@@ -134,7 +134,7 @@ pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
         let free = space.map_or_else(|| "0 MiB".to_owned(), |space| space.free());
         alarms.push(AlarmKind::DiskSpace.alarm(format!("disk nearly full: {free} free")));
     }
-    if let Some(fault) = cluster.storage.snapshot_trouble() {
+    if let Some(fault) = cluster.storage.snapshot_fault() {
         alarms.push(AlarmKind::SnapshotFailed.alarm(format!(
             "snapshot failed: {}: {}; check the disk (the node retries automatically)",
             fault.place, fault.cause

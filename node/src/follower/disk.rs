@@ -11,7 +11,7 @@ use bailiwick_policy::report::projection::assemble;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_storage::codec::{frame, strict};
-use bailiwick_storage::{make_folder, read_if_there, sync_folder, write_whole};
+use bailiwick_storage::{create_directory, read_if_exists, sync_directory, write_atomically};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -43,7 +43,7 @@ struct Record {
 impl Disk {
     /// Creates and locks the directory. The kernel releases the lock if the process dies.
     pub fn open(directory: &Path) -> Result<Self, BoxError> {
-        make_folder(directory)?;
+        create_directory(directory)?;
 
         let failed =
             |cause: &dyn std::fmt::Display| format!("cannot use `data` {directory:?}: {cause}");
@@ -84,7 +84,7 @@ impl Disk {
         for part in &copy.parts {
             let file = self.file(&hex::encode(part.hash.as_slice()));
             if !fs::read(&file).is_ok_and(|stored| stored == part.bytes) {
-                write_whole(&file, &part.bytes)?;
+                write_atomically(&file, &part.bytes)?;
             }
             kept.push(file);
         }
@@ -92,7 +92,7 @@ impl Disk {
         // This is the commit point: once the record is replaced, the next start uses the new copy.
         let record =
             Record { lease: copy.signed.clone(), anchor: anchor.clone(), marks: marks.clone() };
-        write_whole(&self.file(LEASE), &frame::wrap(VERSION, &strict::to_named(&record)))?;
+        write_atomically(&self.file(LEASE), &frame::wrap(VERSION, &strict::to_named(&record)))?;
 
         // A crash here leaves unused parts, which the next save deletes.
         self.delete_except(&kept)
@@ -106,7 +106,7 @@ impl Disk {
         files.retain(|file| !kept.contains(file));
         if !files.is_empty() {
             files.iter().try_for_each(fs::remove_file)?;
-            sync_folder(&self.directory)?;
+            sync_directory(&self.directory)?;
         }
         Ok(())
     }
@@ -152,7 +152,7 @@ pub fn read_unverified(directory: &Path) -> Result<State, BoxError> {
 }
 
 fn read_record(directory: &Path) -> Result<Option<Record>, BoxError> {
-    let Some(bytes) = read_if_there(&file_in(directory, LEASE))? else { return Ok(None) };
+    let Some(bytes) = read_if_exists(&file_in(directory, LEASE))? else { return Ok(None) };
     let record =
         frame::unwrap(LEASE, VERSION, &bytes).and_then(|(_, it)| strict::from_slice(LEASE, it));
     Ok(Some(record.map_err(|it| format!("the lease is damaged: {}", it.cause))?))

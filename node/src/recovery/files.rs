@@ -10,7 +10,7 @@ use bailiwick_policy::state::State;
 use bailiwick_storage::{Opened, SnapshotFile, content_hash};
 
 use super::open::open_stopped;
-use super::renew::{catch_up, last_log_id};
+use super::renew::{apply_committed, last_log_id};
 use super::verify::describe_redactions;
 use super::{Input, path_error, refuse_diverged};
 use crate::error::BoxError;
@@ -27,7 +27,7 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
     // The backup is first written to a temporary file in the data directory. If a crash leaves that
     // file behind, the storage deletes it when it is next opened.
     let (identity, mut opened) = open_stopped(data)?;
-    catch_up(&mut opened, identity.node).await?;
+    apply_committed(&mut opened, identity.node).await?;
     let backup = opened.storage.backup().await?;
 
     let destination = if is_stdout {

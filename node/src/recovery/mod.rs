@@ -19,11 +19,11 @@ use std::path::Path;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::identity::fingerprint;
 use bailiwick_rpc::tls::read_certificates;
-use bailiwick_storage::Folders;
+use bailiwick_storage::DirectoryRegistry;
 
 pub use input::Input;
 pub use ownership::ensure_same_owner;
-pub use renew::{Renewal, catch_up, renew, replace_log};
+pub use renew::{Renewal, apply_committed, renew, replace_log};
 pub use restore::refuse_unfinished;
 
 use crate::error::BoxError;
@@ -45,7 +45,7 @@ pub(crate) fn operator_secret(pem: &Path) -> Result<Secret, BoxError> {
 
 /// Refuses a data directory whose state is known to have diverged from the cluster's.
 fn refuse_diverged(data: &Path) -> Result<(), BoxError> {
-    let Some(reason) = Folders::wrong_in(data)? else { return Ok(()) };
+    let Some(reason) = DirectoryRegistry::divergence_in(data)? else { return Ok(()) };
     Err(format!(
         "the state in `{}` has diverged from the cluster's: use another surviving node or a \
          backup. The node reported: {reason}",

@@ -70,7 +70,7 @@ pub async fn renew(opened: &mut Opened, renewal: Renewal) -> Result<(), BoxError
     // Commit and apply the whole log. Neither step waits for a sync, so a crash can leave the
     // entries uncommitted again, until `replace_log` has flushed the state.
     log(opened).save_committed(Some(restore_id)).await?;
-    catch_up(opened, node).await?;
+    apply_committed(opened, node).await?;
     ensure_applied(opened, incarnation)?;
     replace_log(opened).await?;
 
@@ -79,7 +79,7 @@ pub async fn renew(opened: &mut Opened, renewal: Renewal) -> Result<(), BoxError
 }
 
 /// Applies everything that the log knows to be committed, as Raft does when a node starts.
-pub async fn catch_up(opened: &mut Opened, node: u64) -> Result<(), BoxError> {
+pub async fn apply_committed(opened: &mut Opened, node: u64) -> Result<(), BoxError> {
     let Opened { log, machine, .. } = opened;
     StorageHelper::<TypeConfig, LogStore, _>::new(log, machine)
         .with_id(node)

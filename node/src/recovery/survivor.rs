@@ -7,11 +7,11 @@ use std::path::Path;
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::impact::counted;
 use bailiwick_storage::{
-    EntryPayload, Folders, Identity, IdentityExpectation, LogId, Opened, PeerNode, View,
+    DirectoryRegistry, EntryPayload, Identity, IdentityExpectation, LogId, Opened, PeerNode, View,
 };
 
 use super::open::open_stopped;
-use super::renew::{Renewal, catch_up, last_log_id, renew, replace_log, unapplied_entries};
+use super::renew::{Renewal, apply_committed, last_log_id, renew, replace_log, unapplied_entries};
 use super::{operator_secret, refuse_diverged};
 use crate::config::Config;
 use crate::error::BoxError;
@@ -31,7 +31,7 @@ pub async fn force_new_cluster(
     let node = identity.node;
 
     // Apply the committed entries, as any start of the node would.
-    catch_up(&mut opened, node).await?;
+    apply_committed(&mut opened, node).await?;
     let view = opened.views.load();
     let Some(cluster) = &view.state.cluster else {
         return Err(format!("node {node} has no cluster state to recover from").into());
@@ -124,7 +124,7 @@ fn own_addresses(config: &Config, view: &View, node: u64) -> PeerNode {
 /// Deletes the record of the cluster's data directories. It no longer matters whether the lost
 /// nodes refused this directory, or whether it is a copy.
 fn forget_peers(data: &Path) -> Result<(), BoxError> {
-    Ok(Folders::forget(data)?)
+    Ok(DirectoryRegistry::delete(data)?)
 }
 
 /// Describes what may be lost, and how to choose among several survivors.

@@ -24,7 +24,9 @@ use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::{Listener, Net};
 use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
-use bailiwick_storage::{Fault, Folders, IdentityExpectation, Opened, UsageRead, UsageStore};
+use bailiwick_storage::{
+    DirectoryRegistry, Fault, IdentityExpectation, Opened, UsageRead, UsageStore,
+};
 use tokio::runtime::Handle;
 use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
@@ -212,20 +214,20 @@ impl<'a> Layers<'a> {
         pool: BackgroundPool,
         fixed_time: Option<Tick>,
     ) -> Result<(Self, Task), BoxError> {
-        let DataDirectory { opened, usage, folders } = data;
+        let DataDirectory { opened, usage, registry } = data;
         let views = opened.views.clone();
         let audit = opened.audit.clone();
         let name = NodeName {
             node: config.node,
             cluster: config.cluster.clone(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            folder: folders.own().to_owned(),
+            folder: registry.own().to_owned(),
         };
 
         let (cluster, proposals) = Cluster::start(
             config.clone(),
             opened,
-            folders,
+            registry,
             host.net(),
             tls.clone(),
             pool.clone(),
@@ -394,7 +396,7 @@ impl Listeners {
 struct DataDirectory {
     opened: Opened,
     usage: (UsageStore, UsageRead),
-    folders: Folders,
+    registry: DirectoryRegistry,
 }
 
 impl DataDirectory {
@@ -408,8 +410,8 @@ impl DataDirectory {
 
             // The start is counted on disk before any peer hears of it. Peers use that count to
             // recognise an older copy of this directory.
-            let folders = Folders::start(&directory, moved)?;
-            Ok::<_, Fault>(Self { opened, usage, folders })
+            let registry = DirectoryRegistry::start(&directory, moved)?;
+            Ok::<_, Fault>(Self { opened, usage, registry })
         });
         let mut data = opening.await??;
 

@@ -61,7 +61,7 @@ pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(),
 
     match config.listed_member(config.node, logged_peer) {
         Some(owner) if owner != own => Err(Fault::new(
-            FaultKind::Stranger,
+            FaultKind::WrongOwner,
             config.data.display().to_string(),
             format_args!(
                 "this data directory belongs to node {}, the member at {}, not to `{name}`: start \
@@ -131,6 +131,6 @@ mod tests {
         let config = Config { node: 7, ..toml::from_str(text).unwrap() };
         assert_eq!(check_data_owner(&config, "a:7400"), Ok(()));
         assert_eq!(check_data_owner(&config, "moved:7400"), Ok(()));
-        assert_eq!(check_data_owner(&config, "b:7400").unwrap_err().kind, FaultKind::Stranger);
+        assert_eq!(check_data_owner(&config, "b:7400").unwrap_err().kind, FaultKind::WrongOwner);
     }
 }

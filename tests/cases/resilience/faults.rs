@@ -12,7 +12,7 @@ use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Bounds;
 use bailiwick_rpc::api::{ApiError, At, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::token::Token;
-use bailiwick_storage::Folders;
+use bailiwick_storage::DirectoryRegistry;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::process::NodeProcess;
 use bailiwick_tests::harness::*;
@@ -149,7 +149,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     assert!(copied.success());
     // On a copied disk the directory has the same inode. Here it has another, as if it had been
     // moved.
-    drop(Folders::start(&copy, true).expect("a data directory"));
+    drop(DirectoryRegistry::start(&copy, true).expect("a data directory"));
 
     progress.phase("a node that is started on the copy, at another address, is refused and ends");
     let mut places = ports::free(3).into_iter().map(|port| format!("127.0.0.1:{port}"));

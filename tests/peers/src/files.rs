@@ -22,7 +22,7 @@ pub fn catalogue() -> Result<Platform, String> {
 }
 
 /// Writes a scene with answers.
-pub fn write(folder: &Path, seed: u64, made: &Made, answers: &[bool]) -> Result<(), String> {
+pub fn write(directory: &Path, seed: u64, made: &Made, answers: &[bool]) -> Result<(), String> {
     let mut requests: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (question, permit) in made.questions.iter().zip(answers) {
         requests.entry(question.subject.clone()).or_default().push(question.line(*permit));
@@ -30,7 +30,7 @@ pub fn write(folder: &Path, seed: u64, made: &Made, answers: &[bool]) -> Result<
     let scene = Scene { requests, ..made.scene.clone() };
     let mut value = serde_json::to_value(&scene).map_err(|why| why.to_string())?;
     prune(&mut value);
-    let path = folder.join(format!("scene-{seed:03}.json"));
+    let path = directory.join(format!("scene-{seed:03}.json"));
     std::fs::write(&path, format!("{}\n", laid_out(&value, 0)))
         .map_err(|why| format!("{}: {why}", path.display()))
 }
@@ -73,10 +73,10 @@ fn laid_out(value: &Value, depth: usize) -> String {
     }
 }
 
-/// The scenes of a folder, by name.
-pub fn scenes(folder: &Path) -> Result<Vec<(PathBuf, Scene)>, String> {
+/// The scenes of a directory, by name.
+pub fn scenes(directory: &Path) -> Result<Vec<(PathBuf, Scene)>, String> {
     let at = |path: &Path, why: &dyn std::fmt::Display| format!("{}: {why}", path.display());
-    let entries = std::fs::read_dir(folder).map_err(|why| at(folder, &why))?;
+    let entries = std::fs::read_dir(directory).map_err(|why| at(directory, &why))?;
     let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.retain(|path| {
         path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("scene-"))
@@ -91,9 +91,9 @@ pub fn scenes(folder: &Path) -> Result<Vec<(PathBuf, Scene)>, String> {
 }
 
 /// Whether the answers on file are still Cedar's, and Bailiwick's. Returns how many aren't.
-pub fn check(folder: &Path, catalogue: &Platform) -> Result<usize, String> {
+pub fn check(directory: &Path, catalogue: &Platform) -> Result<usize, String> {
     let (mut asked, mut faults) = (0, 0);
-    let scenes = scenes(folder)?;
+    let scenes = scenes(directory)?;
     for (path, scene) in &scenes {
         let name = path.display();
         let translation = Translation::from_scene(scene, &scene.catalogue(catalogue), None)
@@ -118,7 +118,7 @@ pub fn check(folder: &Path, catalogue: &Platform) -> Result<usize, String> {
     }
     println!("{} scenes on file, {asked} questions, {faults} answers that changed", scenes.len());
     if asked == 0 {
-        Err(format!("{}: there is nothing to check", folder.display()))
+        Err(format!("{}: there is nothing to check", directory.display()))
     } else {
         Ok(faults)
     }

@@ -56,8 +56,8 @@ fn run(options: &Options) -> Result<usize, String> {
         println!("{}\n// Entities\n{}", translation.text, translation.world);
         return Ok(0);
     }
-    if let Some(folder) = &options.check {
-        return files::check(folder, &catalogue);
+    if let Some(directory) = &options.check {
+        return files::check(directory, &catalogue);
     }
     if let Some(rounds) = options.refunds {
         refunds::measure(&catalogue, rounds).map_err(|error| error.to_string())?;
@@ -88,8 +88,8 @@ fn run(options: &Options) -> Result<usize, String> {
                 println!("    see the policies: --show {seed}");
             }
         }
-        if let Some(folder) = &options.write {
-            files::write(folder, seed, &made, &answers)?;
+        if let Some(directory) = &options.write {
+            files::write(directory, seed, &made, &answers)?;
         }
     }
     println!("{counts}");

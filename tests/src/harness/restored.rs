@@ -78,7 +78,7 @@ impl Original {
             .expect("a snapshot");
         let mut to = open();
         let mut receiving =
-            Receiving::create(to.storage.snapshot_folder()).expect("a file to receive");
+            Receiving::create(to.storage.snapshot_directory()).expect("a file to receive");
         while receiving.len() < snapshot.snapshot.len() {
             let chunk = snapshot.snapshot.read_at(receiving.len(), CHUNK_BYTES).expect("a chunk");
             receiving.write_chunk(receiving.len(), &chunk).expect("the chunk is written");

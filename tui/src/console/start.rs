@@ -99,7 +99,7 @@ fn signals() -> std::io::Result<impl Stream<Item = SignalKind>> {
 
 /// Reads the theme and the keys from the user's configuration, which is the same for every cluster.
 fn configured(lookup: Lookup<'_>) -> Result<(ThemeName, Option<Background>, Keymap), CliError> {
-    // Without a home folder there is no configuration, and no file has the empty path.
+    // Without a home directory there is no configuration, and no file has the empty path.
     let path = Profiles::path(lookup).unwrap_or_default();
     let console =
         Profiles::read(&path, lookup).map_err(|error| CliError::Local(error.to_string()))?.console;

@@ -87,7 +87,7 @@ pub(crate) async fn login(
         command = command.with_expiry(credential::expiry_after(context, lasts).await?);
     }
     let token_file = place.config.with_file_name(format!("{}.token", place.profile));
-    folder(&place.config)?;
+    directory(&place.config)?;
     let request_id = secret::request_id(context).await?;
     check_no_token(&token_file)?;
     // First the profile: if this ends before the answer is here, the token may be the only way in.
@@ -162,10 +162,10 @@ pub(crate) fn check_no_token(token_file: &Path) -> Result<(), CliError> {
     Ok(())
 }
 
-pub(crate) fn folder(config: &Path) -> Result<(), CliError> {
-    let Some(folder) = config.parent() else { return Ok(()) };
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    made.map_err(|error| CliError::Local(format!("{}: {error}", folder.display())))
+pub(crate) fn directory(config: &Path) -> Result<(), CliError> {
+    let Some(directory) = config.parent() else { return Ok(()) };
+    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(directory);
+    made.map_err(|error| CliError::Local(format!("{}: {error}", directory.display())))
 }
 
 /// Keeps other logins from changing the file until the returned one is closed.
@@ -250,20 +250,20 @@ mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
 
-    fn place(folder: &Path) -> Place {
+    fn place(directory: &Path) -> Place {
         Place {
-            config: folder.join("config.toml"),
+            config: directory.join("config.toml"),
             profile: "north".to_owned(),
             nodes: vec!["n1:7410".to_owned(), "n2:7410".to_owned()],
-            ca: folder.join("ca \"x\".pem"),
+            ca: directory.join("ca \"x\".pem"),
             org: Some("acme".parse().expect("a code")),
         }
     }
 
     #[test]
     fn a_profile_is_added_to_a_file_that_only_its_owner_reads_and_the_rest_stays() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let place = place(folder.path());
+        let directory = tempfile::tempdir().expect("a folder");
+        let place = place(directory.path());
         let before = "# mine\n[profile.south]\nnodes = [\"s1:7410\"]\nca = \"ca.pem\"\n[console.keys]\ndump = \"ctrl-d\"";
         fs::write(&place.config, before).expect("written");
         fs::set_permissions(&place.config, fs::Permissions::from_mode(0o644)).expect("set");
@@ -278,7 +278,7 @@ mod tests {
             (north.nodes.len(), north.org.as_deref(), north.ca == place.ca),
             (2, Some("acme"), true)
         );
-        assert_eq!(north.token_file, Some(folder.path().join("north.token")));
+        assert_eq!(north.token_file, Some(directory.path().join("north.token")));
         assert!(
             profiles.get("south").is_ok()
                 && profiles.console.keys.len() == 1
@@ -288,8 +288,8 @@ mod tests {
 
     #[test]
     fn logins_at_the_same_time_each_keep_their_profile() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let of = |n: u32| Place { profile: format!("p{n}"), ..place(folder.path()) };
+        let directory = tempfile::tempdir().expect("a folder");
+        let of = |n: u32| Place { profile: format!("p{n}"), ..place(directory.path()) };
         std::thread::scope(|scope| {
             let added: Vec<_> = (0..16).map(|n| scope.spawn(move || add(&of(n)))).collect();
             assert!(added.into_iter().all(|login| login.join().expect("it ends").is_ok()));
@@ -300,8 +300,8 @@ mod tests {
 
     #[test]
     fn a_file_that_is_linked_stays_so() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let (place, file) = (place(folder.path()), folder.path().join("dotfile"));
+        let directory = tempfile::tempdir().expect("a folder");
+        let (place, file) = (place(directory.path()), directory.path().join("dotfile"));
         fs::write(&file, "").expect("written");
         std::os::unix::fs::symlink(&file, &place.config).expect("linked");
         add(&place).expect("added");
@@ -313,13 +313,13 @@ mod tests {
 
     #[test]
     fn a_profile_has_a_name_that_the_file_can_hold() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a folder");
         for wrong in ["", "a b", "a.b", "é"] {
             assert!(
-                free(&Place { profile: wrong.to_owned(), ..place(folder.path()) }).is_err(),
+                free(&Place { profile: wrong.to_owned(), ..place(directory.path()) }).is_err(),
                 "{wrong}"
             );
         }
-        assert!(free(&place(folder.path())).is_ok());
+        assert!(free(&place(directory.path())).is_ok());
     }
 }

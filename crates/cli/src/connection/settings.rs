@@ -179,11 +179,11 @@ mod tests {
     #[test]
     fn the_token_of_a_profile_stays_with_its_cluster() {
         let home = tempfile::tempdir().expect("a folder");
-        let folder = home.path().join("bailiwick");
-        std::fs::create_dir(&folder).expect("made");
-        std::fs::write(folder.join("prod.token"), Token::generate().reveal()).expect("written");
+        let directory = home.path().join("bailiwick");
+        std::fs::create_dir(&directory).expect("made");
+        std::fs::write(directory.join("prod.token"), Token::generate().reveal()).expect("written");
         let text = "[profile.prod]\nnodes = [\"p1:7410\"]\nca = \"prod.pem\"\ntoken_file = \"prod.token\"\norg = \"acme\"\n";
-        std::fs::write(folder.join("config.toml"), text).expect("written");
+        std::fs::write(directory.join("config.toml"), text).expect("written");
         let lookup =
             |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.path().display().to_string());
         let prod = Common { profile: Some("prod".to_owned()), ..Common::default() };
@@ -191,7 +191,8 @@ mod tests {
         assert!(
             matches!(settings.client.credential, Credential::Token(_)) && settings.org.is_some()
         );
-        let someone_else = Common { token_file: Some(folder.join("prod.token")), ..prod.clone() };
+        let someone_else =
+            Common { token_file: Some(directory.join("prod.token")), ..prod.clone() };
         assert_eq!(
             resolve(&someone_else, &lookup).expect("resolved").org,
             None,

@@ -72,17 +72,17 @@ impl NewFile {
     pub(crate) fn finish(mut self) -> Result<(), CliError> {
         let mut done = self.to.flush();
         if let (Ok(()), Some(part)) = (&done, &self.part) {
-            let folder = self
+            let directory = self
                 .path
                 .parent()
-                .filter(|folder| !folder.as_os_str().is_empty())
+                .filter(|directory| !directory.as_os_str().is_empty())
                 .unwrap_or(Path::new("."));
             done = self
                 .to
                 .get_ref()
                 .sync_all()
                 .and_then(|()| fs::rename(part, &self.path))
-                .and_then(|()| File::open(folder)?.sync_all());
+                .and_then(|()| File::open(directory)?.sync_all());
         }
         if done.is_ok() {
             // From now on the name may be that of another command's file.
@@ -172,8 +172,8 @@ mod tests {
 
     #[test]
     fn a_file_is_replaced_when_the_new_one_is_complete() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let (path, link) = (folder.path().join("audit.jsonl"), folder.path().join("link"));
+        let directory = tempfile::tempdir().expect("a folder");
+        let (path, link) = (directory.path().join("audit.jsonl"), directory.path().join("link"));
         fs::write(&path, "old").expect("written");
         fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).expect("set");
         std::os::unix::fs::symlink(&path, &link).expect("linked");
@@ -191,7 +191,7 @@ mod tests {
         );
         assert!(link.is_symlink());
         assert_eq!(
-            fs::read_dir(folder.path()).expect("a folder").count(),
+            fs::read_dir(directory.path()).expect("a folder").count(),
             2,
             "nothing is left over"
         );
@@ -200,8 +200,8 @@ mod tests {
 
     #[test]
     fn a_numbered_file_takes_no_other_ones_place_and_is_its_owners() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let stem = folder.path().join("screen").display().to_string();
+        let directory = tempfile::tempdir().expect("a folder");
+        let stem = directory.path().join("screen").display().to_string();
         fs::write(format!("{stem}-1.txt"), "another").expect("written");
         let names = ["one", "two"].map(|text| numbered(&stem, text).expect("written"));
         assert_eq!(names, [2, 3].map(|number| format!("{stem}-{number}.txt")));
@@ -213,8 +213,8 @@ mod tests {
 
     #[test]
     fn two_commands_never_write_one_file() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("audit.jsonl");
+        let directory = tempfile::tempdir().expect("a folder");
+        let path = directory.path().join("audit.jsonl");
         let mut first = NewFile::create(&path).expect("begun");
         first.write(b"first").expect("written");
         assert!(

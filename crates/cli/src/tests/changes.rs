@@ -532,12 +532,12 @@ fn a_credential_can_be_proved_by_a_certificate() {
 
 #[test]
 fn who_calls_with_a_certificate_that_ends_soon_is_told() {
-    let (folder, now, day) =
+    let (directory, now, day) =
         (tempfile::tempdir().expect("a folder"), SystemTime::now(), Duration::from_secs(24 * 3600));
     let authority = Authority::create("c").expect("an authority");
     let told = |from, to| {
         let issued = authority.issue_operator_for("ines", (from, to)).expect("a certificate");
-        let (certificate, key) = issued.write(folder.path(), "ines").expect("written");
+        let (certificate, key) = issued.write(directory.path(), "ines").expect("written");
         reminder(&Credential::Certificate(KeyFiles { certificate, key }), now).unwrap_or_default()
     };
     assert_eq!(told(now - day, now + 40 * day), "");

@@ -253,7 +253,7 @@ async fn errors_say_whether_to_retry() {
 async fn invalid_settings_are_named_and_tokens_are_never_printed() {
     let fakes = Fakes::start(1).await;
     let valid = || builder(&fakes);
-    let missing = fakes.folder.join("missing.pem");
+    let missing = fakes.directory.join("missing.pem");
     for (builder, named) in [
         (Authorizer::builder().token("bw_good"), "`ca_file`"),
         (Authorizer::builder().ca_file(&missing), "`token` or `certificate`"),

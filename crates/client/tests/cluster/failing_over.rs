@@ -286,11 +286,11 @@ async fn a_new_token_is_taken_by_new_connections() {
 #[tokio::test]
 async fn renewed_files_are_read_when_the_old_ones_are_refused_and_kept() {
     let mut fakes = Fakes::start(1).await;
-    let ca = fakes.folder.join("renewed.pem");
+    let ca = fakes.directory.join("renewed.pem");
     std::fs::write(&ca, Authority::create("other").unwrap().certificate_pem()).unwrap();
     let client = Client::connect(ClientConfig { ca: ca.clone(), ..fakes.config() }).unwrap();
     assert!(matches!(client.whoami().await, Err(ClientError::Refused { .. })));
-    std::fs::copy(fakes.folder.join("ca.pem"), &ca).unwrap();
+    std::fs::copy(fakes.directory.join("ca.pem"), &ca).unwrap();
     let connected = async {
         while client.whoami().await.is_err() {
             sleep(Duration::from_millis(10)).await;
@@ -309,7 +309,7 @@ async fn an_authority_that_is_taken_out_of_the_file_is_trusted_no_more() {
     let client = fakes.client();
     client.whoami().await.unwrap();
     std::fs::write(
-        fakes.folder.join("ca.pem"),
+        fakes.directory.join("ca.pem"),
         Authority::create("other").unwrap().certificate_pem(),
     )
     .unwrap();

@@ -138,7 +138,7 @@ impl FakeNode {
 
 /// A cluster of fakes with its authority.
 pub struct Fakes {
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     pub nodes: Vec<FakeNode>,
     pub truth: watch::Sender<Truth>,
     authority: Authority,
@@ -153,13 +153,13 @@ impl Fakes {
     pub async fn start(count: u64) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let folder =
+        let directory =
             std::env::temp_dir().join(format!("bailiwick-client-{}-{number}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::create_dir_all(&directory).unwrap();
         let authority = Authority::create("demo").unwrap();
-        authority.write(&folder).unwrap();
+        authority.write(&directory).unwrap();
         let mut fakes =
-            Self { folder, nodes: Vec::new(), truth: watch::Sender::default(), authority };
+            Self { directory, nodes: Vec::new(), truth: watch::Sender::default(), authority };
         for id in 1..=count {
             let node = fakes.node(id, "127.0.0.1:0").await;
             fakes.nodes.push(node);
@@ -173,10 +173,10 @@ impl Fakes {
             .authority
             .issue_node(id, &["127.0.0.1"])
             .unwrap()
-            .write(&self.folder, &stem)
+            .write(&self.directory, &stem)
             .unwrap();
         let files =
-            NodeFiles { ca: self.folder.join("ca.pem"), own: KeyFiles { certificate, key } };
+            NodeFiles { ca: self.directory.join("ca.pem"), own: KeyFiles { certificate, key } };
         let listener = Tcp.bind(addr).await.unwrap();
         let addr = listener.local_addr().unwrap();
         let (mood, stop) = (Arc::new(Mutex::new(Mood::Well)), CancellationToken::new());
@@ -210,7 +210,7 @@ impl Fakes {
     pub fn config(&self) -> ClientConfig {
         let nodes = self.nodes.iter().map(|node| node.addr.clone()).collect();
         let token = Credential::Token(Token::parse("bw_good").unwrap());
-        let mut config = ClientConfig::new(nodes, self.folder.join("ca.pem"), token);
+        let mut config = ClientConfig::new(nodes, self.directory.join("ca.pem"), token);
         config.read_timeout = PATIENCE;
         config.attempt_timeout = Duration::from_millis(300);
         config
@@ -232,7 +232,7 @@ impl Fakes {
 
 impl Drop for Fakes {
     fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.folder);
+        let _ = std::fs::remove_dir_all(&self.directory);
     }
 }
 

@@ -1,5 +1,5 @@
 //! The platform's catalogue with which a cluster begins (UM-10). It is written as tables in this
-//! folder.
+//! directory.
 //!
 //! We chose the contents of the built-in groups, predefined controls and scopes ourselves, since
 //! those of the original products are not published. No decision is made here. A row whose ids

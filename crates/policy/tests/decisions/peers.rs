@@ -15,18 +15,18 @@ use bailiwick_testkit::corpus::{Cluster, ORG, Question, Scene};
 /// The least number of questions in the files. Fewer mean that files were lost.
 const QUESTIONS_MIN: usize = 5_000;
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../tests/peers/corpus")
 }
 
 /// All stored scenes, with their names.
 fn scenes() -> Vec<(String, Scene)> {
-    let names = std::fs::read_dir(folder())
+    let names = std::fs::read_dir(directory())
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let names: BTreeSet<String> = names.filter(|name| name.starts_with("scene-")).collect();
     let read = |name: String| {
-        let text = std::fs::read_to_string(folder().join(&name)).unwrap();
+        let text = std::fs::read_to_string(directory().join(&name)).unwrap();
         let scene = serde_json::from_str(&text).unwrap_or_else(|why| unreachable!("{name}: {why}"));
         (name, scene)
     };
@@ -36,7 +36,7 @@ fn scenes() -> Vec<(String, Scene)> {
 #[test]
 fn cedar_gave_these_answers() {
     let catalogue: Platform =
-        serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap())
+        serde_json::from_str(&std::fs::read_to_string(directory().join("catalogue.json")).unwrap())
             .unwrap();
     let (mut asked, mut reasons, mut differing) = (0, BTreeSet::new(), Vec::new());
     for (name, scene) in scenes() {
@@ -93,7 +93,7 @@ fn cedar_gave_these_answers() {
 #[test]
 fn a_scene_is_what_its_document_says() {
     let catalogue: Platform =
-        serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap())
+        serde_json::from_str(&std::fs::read_to_string(directory().join("catalogue.json")).unwrap())
             .unwrap();
     for (name, scene) in scenes() {
         let cluster = Cluster::from_scene(&scene, &catalogue)

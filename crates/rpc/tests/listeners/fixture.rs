@@ -90,9 +90,9 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for SampleHandler<I> {
     }
 }
 
-/// A folder with an authority and what it has issued.
+/// A directory with an authority and what it has issued.
 pub struct Pki {
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     pub authority: Authority,
 }
 
@@ -100,20 +100,20 @@ impl Pki {
     pub fn new(cluster: &str) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let folder = std::env::temp_dir()
+        let directory = std::env::temp_dir()
             .join(format!("bailiwick-listeners-{}-{number}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::create_dir_all(&directory).unwrap();
         let authority = Authority::create(cluster).unwrap();
-        authority.write(&folder).unwrap();
-        Self { folder, authority }
+        authority.write(&directory).unwrap();
+        Self { directory, authority }
     }
 
     pub fn ca(&self) -> PathBuf {
-        self.folder.join("ca.pem")
+        self.directory.join("ca.pem")
     }
 
     pub fn keep(&self, issued: &Issued, stem: &str) -> KeyFiles {
-        let (certificate, key) = issued.write(&self.folder, stem).unwrap();
+        let (certificate, key) = issued.write(&self.directory, stem).unwrap();
         KeyFiles { certificate, key }
     }
 
@@ -143,7 +143,7 @@ impl Pki {
 
 impl Drop for Pki {
     fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.folder);
+        let _ = std::fs::remove_dir_all(&self.directory);
     }
 }
 

@@ -45,7 +45,7 @@ async fn an_authority_that_signs_for_two_clusters_does_not_join_them() {
     // Two authorities of different names are in one file. A certificate of the other cluster passes
     // TLS, but is refused afterwards.
     let (ours, theirs) = (Pki::new("demo"), Pki::new("else"));
-    let both = ours.folder.join("both.pem");
+    let both = ours.directory.join("both.pem");
     std::fs::write(
         &both,
         format!("{}{}", ours.authority.certificate_pem(), theirs.authority.certificate_pem()),

@@ -100,14 +100,16 @@ async fn wrong_files_change_nothing_and_are_told() {
 }
 
 #[tokio::test]
-async fn a_link_that_is_turned_to_another_folder_counts() {
+async fn a_link_that_is_turned_to_another_directory_counts() {
     let pki = Pki::new("demo");
     let now = SystemTime::now();
-    for (folder, days) in [("first", 10), ("second", 90)] {
-        fs::create_dir(pki.folder.join(folder)).unwrap();
-        issued(&pki, now - DAY, now + days * DAY).write(&pki.folder.join(folder), "tls").unwrap();
+    for (directory, days) in [("first", 10), ("second", 90)] {
+        fs::create_dir(pki.directory.join(directory)).unwrap();
+        issued(&pki, now - DAY, now + days * DAY)
+            .write(&pki.directory.join(directory), "tls")
+            .unwrap();
     }
-    let (link, turned) = (pki.folder.join("now"), pki.folder.join("next"));
+    let (link, turned) = (pki.directory.join("now"), pki.directory.join("next"));
     std::os::unix::fs::symlink("first", &link).unwrap();
     let own = bailiwick_rpc::tls::KeyFiles {
         certificate: link.join("tls.pem"),
@@ -153,10 +155,10 @@ async fn an_authority_that_lasts_longer_is_the_same_to_those_it_has_signed_for()
     let files = pki.node(1);
     let tls = load(&files);
     let listener = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
-    let old = pki.folder.join("old.pem");
+    let old = pki.directory.join("old.pem");
     fs::copy(pki.ca(), &old).unwrap();
 
-    pki.authority.renew().unwrap().write(&pki.folder).unwrap();
+    pki.authority.renew().unwrap().write(&pki.directory).unwrap();
     assert_ne!(fs::read(pki.ca()).unwrap(), fs::read(&old).unwrap());
     assert!(tls.renew().unwrap());
     for ca in [&old, &pki.ca()] {

@@ -107,7 +107,7 @@ async fn peers_and_clients_each_have_their_own_ca_and_reload_it() {
 
     // Each caller trusts the server, so that only the server's decision counts.
     let caller_from = |pki: &Pki| {
-        let ca = pki.folder.join("both.pem");
+        let ca = pki.directory.join("both.pem");
         let both = [pki, &cluster].map(|pki| pki.authority.certificate_pem()).concat();
         std::fs::write(&ca, both).unwrap();
         load(NodeFiles { ca, ..shared(pki, "caller", &[]) }, 2)
@@ -118,7 +118,7 @@ async fn peers_and_clients_each_have_their_own_ca_and_reload_it() {
         assert_fails(dial(&peer_server, caller.peers(), Some(1)).await, "failed the TLS handshake");
     }
 
-    std::fs::copy(next.folder.join("both.pem"), cluster.ca()).unwrap();
+    std::fs::copy(next.directory.join("both.pem"), cluster.ca()).unwrap();
     assert!(tls.renew().unwrap());
     dial(&peer_server, from_next.peers(), Some(1)).await.unwrap();
     assert!(dial(&peer_server, from_company.peers(), Some(1)).await.is_err());

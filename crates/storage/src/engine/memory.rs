@@ -170,7 +170,7 @@ impl Engine for MemoryEngine {
                 .map(|((_, key), value)| (key.clone(), value.clone()))
                 .collect()
         };
-        if order == Order::Down {
+        if order == Order::Descending {
             rows.reverse();
         }
 

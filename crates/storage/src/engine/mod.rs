@@ -122,9 +122,9 @@ impl Batch {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Order {
     /// Smallest key first.
-    Up,
+    Ascending,
     /// Largest key first.
-    Down,
+    Descending,
 }
 
 /// Whether a scan continues after a row.

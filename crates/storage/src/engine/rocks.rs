@@ -85,7 +85,7 @@ impl RocksEngine {
 
     /// Creates a new database.
     pub fn create(path: &Path, database: Database) -> Result<Self, Fault> {
-        disk::make_folder(path)?;
+        disk::create_directory(path)?;
         Self::open_with_recovery(path, database, true)
     }
 
@@ -209,8 +209,8 @@ impl Engine for RocksEngine {
         read.set_iterate_lower_bound(from);
         read.set_iterate_upper_bound(to);
         let mode = match order {
-            Order::Up => IteratorMode::Start,
-            Order::Down => IteratorMode::End,
+            Order::Ascending => IteratorMode::Start,
+            Order::Descending => IteratorMode::End,
         };
 
         for row in self.db.iterator_cf_opt(self.family(space)?, read, mode) {
@@ -293,7 +293,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_its_owner_may_read_its_folder() {
+    fn only_its_owner_may_read_its_directory() {
         let above = tempfile::tempdir().unwrap();
         let directory = above.path().join("raft");
         let mode = || std::fs::metadata(&directory).unwrap().permissions().mode() & 0o777;

@@ -99,12 +99,18 @@ pub(crate) fn check_rules(engine: &dyn Engine, applied: Option<LogId>) -> Result
 fn count_commands_after(engine: &dyn Engine, applied: Option<LogId>) -> Result<u64, Fault> {
     let from = applied.map_or(0, |id| id.index.saturating_add(1));
     let mut count = 0u64;
-    engine.scan(Space::Log, &keys::log::key(from), keys::END, Order::Up, &mut |key, value| {
-        if let EntryPayload::Normal(payload) = keys::log::decode(key, value)?.payload {
-            count += u64::from(crate::codec::is_command(&payload));
-        }
-        Ok(Visit::On)
-    })?;
+    engine.scan(
+        Space::Log,
+        &keys::log::key(from),
+        keys::END,
+        Order::Ascending,
+        &mut |key, value| {
+            if let EntryPayload::Normal(payload) = keys::log::decode(key, value)?.payload {
+                count += u64::from(crate::codec::is_command(&payload));
+            }
+            Ok(Visit::On)
+        },
+    )?;
     Ok(count)
 }
 
@@ -119,19 +125,31 @@ pub(crate) fn load(engine: &dyn Engine) -> Result<LogShared, Fault> {
     // A purge deletes its entries and moves its marker in one batch. No crash can leave an entry
     // below the marker, so the scan starts at 0 and treats one as corruption.
     let in_log = |fault: Fault| Fault { place: format!("{} log", engine.place()), ..fault };
-    engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, value| {
-        let index = keys::log::verify(key, value).map_err(in_log)?;
-        shared
-            .load_entry(index, value.len() as u64)
-            .map_err(|cause| in_log(Fault::corrupt("log", cause)))?;
-        Ok(Visit::On)
-    })?;
+    engine.scan(
+        Space::Log,
+        &keys::log::key(0),
+        keys::END,
+        Order::Ascending,
+        &mut |key, value| {
+            let index = keys::log::verify(key, value).map_err(in_log)?;
+            shared
+                .load_entry(index, value.len() as u64)
+                .map_err(|cause| in_log(Fault::corrupt("log", cause)))?;
+            Ok(Visit::On)
+        },
+    )?;
 
-    engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Down, &mut |key, value| {
-        let last = keys::log::decode(key, value).map_err(in_log)?.log_id;
-        shared.load_last(last).map_err(|cause| in_log(Fault::corrupt("log", cause)))?;
-        Ok(Visit::Stop)
-    })?;
+    engine.scan(
+        Space::Log,
+        &keys::log::key(0),
+        keys::END,
+        Order::Descending,
+        &mut |key, value| {
+            let last = keys::log::decode(key, value).map_err(in_log)?.log_id;
+            shared.load_last(last).map_err(|cause| in_log(Fault::corrupt("log", cause)))?;
+            Ok(Visit::Stop)
+        },
+    )?;
     Ok(shared)
 }
 
@@ -261,7 +279,7 @@ impl Core {
         let end = keys::log::key(to);
         let mut entries: Vec<Entry> = Vec::new();
         let mut next = from;
-        self.engine.scan(Space::Log, &start, &end, Order::Up, &mut |key, value| {
+        self.engine.scan(Space::Log, &start, &end, Order::Ascending, &mut |key, value| {
             let entry = keys::log::decode(key, value)?;
             let index = entry.log_id.index;
             let follows_purge = entries.is_empty() && index > next;

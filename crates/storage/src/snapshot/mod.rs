@@ -173,7 +173,7 @@ impl SnapshotStore {
     /// Opens the directory, and cleans up after a crash. It verifies the newest snapshot except for
     /// its hash chain, which takes long and which any receiver of the file verifies.
     pub(crate) fn open(directory: &Path) -> Result<Self, Fault> {
-        disk::make_folder(directory)?;
+        disk::create_directory(directory)?;
         let io_fault = |e: io::Error| Fault::io(directory.display().to_string(), &e);
 
         let mut finished = remove_unfinished(directory).map_err(io_fault)?;

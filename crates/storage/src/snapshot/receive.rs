@@ -20,9 +20,9 @@ pub struct Receiving {
 }
 
 impl Receiving {
-    /// Creates a temporary file in [`crate::Storage::snapshot_folder`].
+    /// Creates a temporary file in [`crate::Storage::snapshot_directory`].
     pub fn create(directory: &Path) -> Result<Self, Fault> {
-        disk::make_folder(directory)?;
+        disk::create_directory(directory)?;
         let (temporary, file) = TemporaryFile::create(directory, "receiving")?;
         Ok(Self { temporary, file, len: 0 })
     }

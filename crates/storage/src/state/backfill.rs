@@ -24,7 +24,7 @@ pub(super) fn next_slice(
     let mut reached = newest;
     let mut rows = 0;
     let mut bytes = 0;
-    engine.scan(Space::Audit, &from, &end, Order::Up, &mut |key, value| {
+    engine.scan(Space::Audit, &from, &end, Order::Ascending, &mut |key, value| {
         let row = keys::audit::decode(key, value)?.row;
         audit_relations::put_keys(&row, &mut batch);
 

@@ -68,7 +68,7 @@ mod on_disk {
         fn read_pointer(&self) -> Result<Option<u64>, Fault> {
             let path = self.directory.join(POINTER);
             let place = path.display().to_string();
-            let Some(bytes) = disk::read_if_there(&path)? else { return Ok(None) };
+            let Some(bytes) = disk::read_if_exists(&path)? else { return Ok(None) };
 
             let (_version, payload) = frame::unwrap(&place, VERSION, &bytes)?;
             let number = payload
@@ -118,11 +118,11 @@ mod on_disk {
 
         fn publish(&self, generation: u64) -> Result<(), Fault> {
             // The generation's files and its directory must be durable before the pointer names it.
-            disk::sync_folder(&self.path(generation))?;
-            disk::sync_folder(&self.directory)?;
+            disk::sync_directory(&self.path(generation))?;
+            disk::sync_directory(&self.directory)?;
 
             // The next start opens the generation that the pointer names, and deletes the other.
-            disk::write_whole(
+            disk::write_atomically(
                 &self.directory.join(POINTER),
                 &frame::wrap(VERSION, &generation.to_be_bytes()),
             )

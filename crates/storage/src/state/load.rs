@@ -27,11 +27,11 @@ pub(crate) fn load(engine: &dyn Engine) -> Result<Loaded, Fault> {
     let mark = watermark::decode(&value).map_err(in_engine)?;
 
     let mut state = with_mark(State::default(), &mark);
-    engine.scan(Space::Objects, &[0], keys::END, Order::Up, &mut |key, value| {
+    engine.scan(Space::Objects, &[0], keys::END, Order::Ascending, &mut |key, value| {
         state.put(&keys::object::decode(key, value).map_err(in_engine)?);
         Ok(Visit::On)
     })?;
-    engine.scan(Space::Requests, &[0], keys::END, Order::Up, &mut |key, value| {
+    engine.scan(Space::Requests, &[0], keys::END, Order::Ascending, &mut |key, value| {
         let (id, recorded) = keys::request::decode(key, value).map_err(in_engine)?;
         state.remember(id, Arc::new(recorded));
         Ok(Visit::On)
@@ -78,7 +78,7 @@ fn check_audit_end(engine: &dyn Engine, mark: &Watermark) -> Result<(), Fault> {
         Space::Audit,
         &keys::audit::key(mark.audit_floor.0),
         keys::END,
-        Order::Down,
+        Order::Descending,
         &mut |key, value| {
             head = keys::audit::decode(key, value)?.head;
             Ok(Visit::Stop)

@@ -251,7 +251,7 @@ impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
                 }
                 Err(fault)
                     if self.should_retry
-                        && fault.kind.may_pass()
+                        && fault.kind.is_transient()
                         && self.shared.health.fault().is_none() =>
                 {
                     self.shared.snapshots.record_failure(&fault);

@@ -24,7 +24,7 @@ pub(super) fn delete_slice(
     let mut next = floor;
     let mut rows = 0;
     let mut bytes = 0;
-    engine.scan(Space::Audit, &low, &high, Order::Up, &mut |key, value| {
+    engine.scan(Space::Audit, &low, &high, Order::Ascending, &mut |key, value| {
         delete_row(key, value, &mut batch);
 
         rows += 1;

@@ -130,8 +130,8 @@ mod on_disk {
         IdentityExpectation { cluster: "c1".into(), node: 1 }
     }
 
-    async fn made(folder: &Path) {
-        let mut store = Storage::open(folder, &expected()).unwrap();
+    async fn made(directory: &Path) {
+        let mut store = Storage::open(directory, &expected()).unwrap();
         commit_range(&mut store, 0..40).await;
         let mut builder =
             RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
@@ -140,9 +140,9 @@ mod on_disk {
         store.storage.close();
     }
 
-    fn files(folder: &Path, wanted: &str) -> Vec<PathBuf> {
+    fn files(directory: &Path, wanted: &str) -> Vec<PathBuf> {
         let mut found = Vec::new();
-        for entry in std::fs::read_dir(folder).unwrap() {
+        for entry in std::fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 found.extend(files(&path, wanted));
@@ -157,10 +157,10 @@ mod on_disk {
     /// answers the same.
     #[tokio::test(flavor = "multi_thread")]
     async fn bit_rot_in_any_file_is_refused_or_harmless() {
-        let folder = tempfile::tempdir().unwrap();
-        made(folder.path()).await;
+        let directory = tempfile::tempdir().unwrap();
+        made(directory.path()).await;
         let whole = {
-            let mut store = Storage::open(folder.path(), &expected()).unwrap();
+            let mut store = Storage::open(directory.path(), &expected()).unwrap();
             recover(&mut store).await;
             let whole = print(&view(&store));
             store.storage.close();
@@ -168,7 +168,7 @@ mod on_disk {
         };
         let mut refusals = 0;
         for kind in ["identity", "state/current", ".snap", ".sst", "MANIFEST", "/CURRENT", ".log"] {
-            for path in files(folder.path(), kind) {
+            for path in files(directory.path(), kind) {
                 let good = std::fs::read(&path).unwrap();
                 if good.is_empty() {
                     continue;
@@ -177,8 +177,8 @@ mod on_disk {
                     let mut rotten = good.clone();
                     rotten[at] ^= 0x20;
                     let copied = tempfile::tempdir().unwrap();
-                    copy(folder.path(), copied.path());
-                    let to = copied.path().join(path.strip_prefix(folder.path()).unwrap());
+                    copy(directory.path(), copied.path());
+                    let to = copied.path().join(path.strip_prefix(directory.path()).unwrap());
                     std::fs::write(&to, &rotten).unwrap();
                     match Storage::open(copied.path(), &expected()) {
                         Err(fault) => {
@@ -231,15 +231,15 @@ mod on_disk {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_missing_part_is_refused_by_name() {
         for part in ["identity", "raft", "state", "state/current"] {
-            let folder = tempfile::tempdir().unwrap();
-            made(folder.path()).await;
-            let path = folder.path().join(part);
+            let directory = tempfile::tempdir().unwrap();
+            made(directory.path()).await;
+            let path = directory.path().join(part);
             if path.is_dir() {
                 std::fs::remove_dir_all(&path).unwrap()
             } else {
                 std::fs::remove_file(&path).unwrap()
             }
-            let fault = Storage::open(folder.path(), &expected()).err().expect(part);
+            let fault = Storage::open(directory.path(), &expected()).err().expect(part);
             assert_eq!(fault.kind, FaultKind::Missing, "{fault}");
             assert!(fault.place.contains(part.split('/').next().unwrap()), "{fault}");
         }

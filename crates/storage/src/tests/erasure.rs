@@ -133,7 +133,7 @@ impl History {
                 bytes.extend([key, value].concat());
                 Ok(Visit::On)
             };
-            self.engine().scan(*space, &[0], keys::END, Order::Up, &mut append).unwrap();
+            self.engine().scan(*space, &[0], keys::END, Order::Ascending, &mut append).unwrap();
         }
         bytes
     }
@@ -196,7 +196,7 @@ async fn readers_see_the_same_before_and_after_the_rows_are_rewritten() {
     let mut history = History::erasing().await;
     let read = |history: &History| {
         let audit = &history.store.audit;
-        let page = AuditPage { from: Revision(1), order: Order::Up, max: 100 };
+        let page = AuditPage { from: Revision(1), order: Order::Ascending, max: 100 };
         let of_user = audit.page_about(&AuditSubject::Object(user("erased-10")), page).unwrap();
         let actor = AuditSubject::Actor(Actor::Credential(id("erased-10-1")));
         assert_eq!((of_user.len(), audit.page_about(&actor, page).unwrap().len()), (3, 1));

@@ -58,7 +58,7 @@ fn objects() -> Vec<(&'static str, Stored)> {
     ]
 }
 
-/// A folder as the first version leaves it when it is stopped cleanly: with these objects, and
+/// A directory as the first version leaves it when it is stopped cleanly: with these objects, and
 /// without a word of rules.
 async fn old_disk() -> MemoryDisk {
     let (disk, mut store) = memory();
@@ -154,7 +154,7 @@ async fn what_todays_rules_would_refuse_opens_and_works() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_clean_folder_takes_over_the_rules_of_this_version() {
+async fn a_clean_directory_takes_over_the_rules_of_this_version() {
     let disk = old_disk().await;
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
     assert!(store.log.has_other_rules().unwrap());

@@ -8,7 +8,7 @@ use crate::keys;
 fn on_disk(disk: &MemoryDisk) -> Vec<u64> {
     let mut found = Vec::new();
     let raft = disk.raft();
-    raft.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, _| {
+    raft.scan(Space::Log, &keys::log::key(0), keys::END, Order::Ascending, &mut |key, _| {
         found.push(u64::from_be_bytes(key.try_into().unwrap()));
         Ok(Visit::On)
     })

@@ -28,7 +28,7 @@ fn zoned(index: u64) -> Entry {
 
 fn listed(store: &Opened) -> Vec<u64> {
     let subject = AuditSubject::Relations(ObjectId::Zone(id("acme"), id("north")));
-    let page = AuditPage { from: Revision(0), order: Order::Up, max: 100 };
+    let page = AuditPage { from: Revision(0), order: Order::Ascending, max: 100 };
     store.audit.page_about(&subject, page).unwrap().iter().map(|row| row.revision.0).collect()
 }
 

@@ -101,7 +101,7 @@ async fn the_audit_reads_the_same_on_its_way_to_the_disk_and_there() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..12).await;
     let org = AuditSubject::Org(id("acme"));
-    let page = AuditPage { from: Revision(u64::MAX), order: Order::Down, max: 4 };
+    let page = AuditPage { from: Revision(u64::MAX), order: Order::Descending, max: 4 };
     let read = |store: &Opened| {
         (store.audit.rows(Revision(1), 100).unwrap(), store.audit.page_about(&org, page).unwrap())
     };
@@ -147,11 +147,11 @@ async fn rows_about_several_subjects_are_read_in_order_and_once() {
                 })
             };
             assert_eq!(
-                about(Order::Up),
+                about(Order::Ascending),
                 wanted().filter(|row| row.revision >= from).take(max).cloned().collect::<Vec<_>>()
             );
             assert_eq!(
-                about(Order::Down),
+                about(Order::Descending),
                 wanted()
                     .rev()
                     .filter(|row| row.revision <= from)
@@ -189,15 +189,15 @@ mod on_disk {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_clean_restart_keeps_everything_on_disk() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let before = {
-            let mut store = Storage::open(folder.path(), &node(1)).unwrap();
+            let mut store = Storage::open(directory.path(), &node(1)).unwrap();
             commit_range(&mut store, 0..20).await;
             let before = view(&store);
             store.storage.close();
             before
         };
-        let again = Storage::open(folder.path(), &node(1)).unwrap();
+        let again = Storage::open(directory.path(), &node(1)).unwrap();
         assert_eq!(print(&view(&again)), print(&before));
         assert_eq!(view(&again).state.requests, before.state.requests);
         assert_eq!(again.audit.verify().unwrap().rows, 20);
@@ -205,9 +205,9 @@ mod on_disk {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_kill_loses_nothing_that_was_acknowledged() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let killed = tempfile::tempdir().unwrap();
-        let mut store = Storage::open(folder.path(), &node(1)).unwrap();
+        let mut store = Storage::open(directory.path(), &node(1)).unwrap();
         commit_range(&mut store, 0..10).await;
         store.storage.flush_to(9).await.unwrap();
         commit_range(&mut store, 10..20).await;
@@ -215,7 +215,7 @@ mod on_disk {
             .await
             .unwrap();
         store.storage.persisted_to(19).await.unwrap();
-        copy(folder.path(), killed.path());
+        copy(directory.path(), killed.path());
         let before = print(&view(&store));
 
         let mut again = Storage::open(killed.path(), &node(1)).unwrap();
@@ -230,30 +230,33 @@ mod on_disk {
 
     #[test]
     fn a_strangers_disk_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        drop(Storage::open(folder.path(), &node(1)).unwrap());
-        let fault = Storage::open(folder.path(), &node(2)).err().unwrap();
-        assert_eq!(fault.kind, FaultKind::Stranger);
+        let directory = tempfile::tempdir().unwrap();
+        drop(Storage::open(directory.path(), &node(1)).unwrap());
+        let fault = Storage::open(directory.path(), &node(2)).err().unwrap();
+        assert_eq!(fault.kind, FaultKind::WrongOwner);
     }
 
     #[test]
-    fn one_folder_is_opened_once() {
-        let folder = tempfile::tempdir().unwrap();
-        let _open = Storage::open(folder.path(), &node(1)).unwrap();
-        assert!(Storage::open(folder.path(), &node(1)).is_err());
+    fn one_directory_is_opened_once() {
+        let directory = tempfile::tempdir().unwrap();
+        let _open = Storage::open(directory.path(), &node(1)).unwrap();
+        assert!(Storage::open(directory.path(), &node(1)).is_err());
     }
 
     #[test]
     fn what_a_crash_left_half_made_is_made_again() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("making"), b"").unwrap();
-        std::fs::create_dir(folder.path().join("raft")).unwrap();
-        std::fs::write(folder.path().join("raft/CURRENT"), b"half").unwrap();
-        drop(Storage::open(folder.path(), &node(1)).unwrap());
-        // Left over if the crash came at the very end. A folder that was whole isn't made again.
-        std::fs::write(folder.path().join("making"), b"").unwrap();
-        drop(Storage::open(folder.path(), &node(1)).unwrap());
-        std::fs::remove_file(folder.path().join("identity")).unwrap();
-        assert_eq!(Storage::open(folder.path(), &node(1)).err().unwrap().kind, FaultKind::Missing);
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("making"), b"").unwrap();
+        std::fs::create_dir(directory.path().join("raft")).unwrap();
+        std::fs::write(directory.path().join("raft/CURRENT"), b"half").unwrap();
+        drop(Storage::open(directory.path(), &node(1)).unwrap());
+        // Left over if the crash came at the very end. A directory that was whole isn't made again.
+        std::fs::write(directory.path().join("making"), b"").unwrap();
+        drop(Storage::open(directory.path(), &node(1)).unwrap());
+        std::fs::remove_file(directory.path().join("identity")).unwrap();
+        assert_eq!(
+            Storage::open(directory.path(), &node(1)).err().unwrap().kind,
+            FaultKind::Missing
+        );
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn send(
     to: &Storage,
     spoil: impl Fn(u64, Vec<u8>) -> Vec<u8>,
 ) -> Result<SnapshotFile, crate::Fault> {
-    let mut receiving = Receiving::create(to.snapshot_folder())?;
+    let mut receiving = Receiving::create(to.snapshot_directory())?;
     while receiving.len() < file.len() {
         let chunk = file.read_at(receiving.len(), 1_000)?;
         receiving.write_chunk(receiving.len(), &spoil(receiving.len(), chunk.to_vec()))?;
@@ -202,7 +202,7 @@ async fn a_flipped_byte_on_the_way_is_refused_and_nothing_is_installed() {
         assert!(refused.is_err(), "byte {at}");
     }
     assert_eq!(print(&view(&to)), before);
-    let left = std::fs::read_dir(to.storage.snapshot_folder()).unwrap().count();
+    let left = std::fs::read_dir(to.storage.snapshot_directory()).unwrap().count();
     assert_eq!(left, 0, "what was refused leaves nothing behind");
 }
 
@@ -262,7 +262,7 @@ async fn crashed_before_the_pointer() -> (MemoryDisk, PathBuf, Arc<View>) {
     let (disk, mut to) = memory();
     commit_range(&mut to, 0..2).await;
     to.storage.close();
-    let file = to.storage.snapshot_folder().join(snapshot.snapshot.path().file_name().unwrap());
+    let file = to.storage.snapshot_directory().join(snapshot.snapshot.path().file_name().unwrap());
     std::fs::copy(snapshot.snapshot.path(), &file).unwrap();
     (disk, file, view(&from))
 }
@@ -340,7 +340,7 @@ async fn a_received_snapshot_that_is_not_installed_leaves_nothing_behind() {
     commit_range(&mut from, 0..10).await;
     let snapshot = build(&mut from).await;
     let (_disk, to) = memory();
-    let left = || std::fs::read_dir(to.storage.snapshot_folder()).unwrap().count();
+    let left = || std::fs::read_dir(to.storage.snapshot_directory()).unwrap().count();
 
     let file = send(&snapshot.snapshot, &to.storage, |_, chunk| chunk).unwrap();
     let clone = file.clone();
@@ -350,13 +350,13 @@ async fn a_received_snapshot_that_is_not_installed_leaves_nothing_behind() {
     assert_eq!(left(), 0);
 }
 
-/// A folder that isn't there stands for a disk without room.
+/// A directory that isn't there stands for a disk without room.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
     let (_disk, mut store) = memory();
     commit_range(&mut store, 0..5).await;
-    let folder = store.storage.snapshot_folder().to_owned();
-    std::fs::remove_dir_all(&folder).unwrap();
+    let directory = store.storage.snapshot_directory().to_owned();
+    std::fs::remove_dir_all(&directory).unwrap();
     let builder =
         RaftStateMachine::<TypeConfig>::try_create_snapshot_builder(&mut store.machine, false)
             .await;
@@ -365,7 +365,7 @@ async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
         RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await
     });
     let told = async {
-        while store.storage.snapshot_trouble().is_none() {
+        while store.storage.snapshot_fault().is_none() {
             tokio::task::yield_now().await;
         }
     };
@@ -376,20 +376,20 @@ async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
     // hasn't.
     for _attempt in 0..2 {
         let noted = crate::Fault::new(FaultKind::Io, "state", "noted by the test");
-        store.storage.note_snapshot_trouble(&noted);
+        store.storage.record_snapshot_fault(&noted);
         let failed_again = async {
-            while store.storage.snapshot_trouble().as_ref() == Some(&noted) {
+            while store.storage.snapshot_fault().as_ref() == Some(&noted) {
                 tokio::task::yield_now().await;
             }
         };
         tokio::time::timeout(BOUND, failed_again).await.expect("it is tried again");
     }
 
-    std::fs::create_dir(&folder).unwrap();
+    std::fs::create_dir(&directory).unwrap();
     let built =
         tokio::time::timeout(BOUND, building).await.expect("written in time").unwrap().unwrap();
     assert_eq!(built.meta.last_log_id, Some(log_id(1, 1, 8)), "of the state as it is by now");
-    assert_eq!(store.storage.snapshot_trouble(), None);
+    assert_eq!(store.storage.snapshot_fault(), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -42,11 +42,11 @@ mod rocks {
 
     impl StoreBuilder<TypeConfig, LogStore, StateMachine, Guard> for Rocks {
         async fn build(&self) -> Result<(Guard, LogStore, StateMachine), StorageError<TypeConfig>> {
-            let folder = tempfile::tempdir().unwrap();
+            let directory = tempfile::tempdir().unwrap();
             let expected = IdentityExpectation { cluster: "c1".into(), node: 1 };
             let Opened { log, machine, storage, .. } =
-                Storage::open(folder.path(), &expected).unwrap();
-            Ok(((storage, folder), log, machine))
+                Storage::open(directory.path(), &expected).unwrap();
+            Ok(((storage, directory), log, machine))
         }
     }
 

@@ -9,7 +9,7 @@ use bailiwick_policy::ids::{CredentialId, OrgCode};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::place::Place;
 use bailiwick_rpc::token::Token;
-use bailiwick_storage::make_folder;
+use bailiwick_storage::create_directory;
 use tracing::{info_span, warn};
 
 use super::calls::{Calls, submit};
@@ -57,7 +57,7 @@ pub(super) async fn start(
 
 /// Returns `false` if the cluster rejects the followers, as one that an older build formed does.
 async fn enrol(calls: &Calls, directory: &Path) -> Result<bool, BoxError> {
-    make_folder(directory)?;
+    create_directory(directory)?;
     let new_key = |id: &str| -> Result<(CredentialId, Secret), BoxError> {
         let token = Token::generate();
         fs::write(directory.join(format!("{id}.token")), token.reveal())?;

@@ -54,7 +54,7 @@ impl Discovery for RunningNode {
             membership = metrics.membership_config.membership();
         }
 
-        let mut used = consensus.peers.folders().known_nodes(incarnation(&view));
+        let mut used = consensus.peers.registry().known_nodes(incarnation(&view));
         used.extend(retired(&view.state));
 
         NodeDescription {

@@ -161,7 +161,7 @@ impl Membership {
 
     /// Asks every known node whether this one is still a member. If the last known leader is gone,
     /// nothing else would reveal a removal.
-    pub async fn ask_whether_removed(&self) {
+    pub async fn poll_for_removal(&self) {
         let metrics = self.consensus.metrics();
         let others: Vec<(u64, String)> = metrics
             .membership_config

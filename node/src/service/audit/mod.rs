@@ -113,8 +113,8 @@ impl reads::AuditLog for StoredLog<'_> {
         };
         let subjects: Vec<_> = subjects.iter().cloned().map(key).collect();
         let order = match page.order {
-            reads::Order::Up => Order::Up,
-            reads::Order::Down => Order::Down,
+            reads::Order::Up => Order::Ascending,
+            reads::Order::Down => Order::Descending,
         };
         let page = AuditPage { from: page.from, order, max: page.max };
         let rows = self.0.about(&subjects, page).map_err(unavailable)?;

@@ -90,7 +90,7 @@ impl Node {
             promised: self.promised,
             storage: OnceLock::new(),
         });
-        let config = Config { data: self.disk.folder().to_owned(), ..self.config.clone() };
+        let config = Config { data: self.disk.directory().to_owned(), ..self.config.clone() };
         let (host, process) = (run.clone(), run.process);
         syscalls::spawn(process, move || {
             process.exited(serve(host, config, false).map_err(|error| error.to_string()));
@@ -120,7 +120,7 @@ impl Node {
 
     /// Copies the data directory of this stopped node.
     pub fn copy_disk(&self) -> DiskCopy {
-        let directory = self.disk.folder();
+        let directory = self.disk.directory();
         DiskCopy {
             disk: self.disk.after_power_loss().expect("a whole disk"),
             files: read_files(directory),
@@ -134,8 +134,8 @@ impl Node {
         self.disk = match copy {
             None => empty_disk(&self.config),
             Some(DiskCopy { disk, files, snapshots }) => {
-                replace_files(disk.folder(), &files);
-                replace_files(&disk.folder().join("snapshots"), &snapshots);
+                replace_files(disk.directory(), &files);
+                replace_files(&disk.directory().join("snapshots"), &snapshots);
                 disk
             }
         };

@@ -584,8 +584,8 @@ fn ag_12_a_built_in_cannot_be_deactivated_and_says_so() {
 #[test]
 fn ag_32_the_stores_of_a_group_are_written_to_a_file() {
     let mut driver = Driver::settled();
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("stores.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let path = directory.path().join("stores.csv");
     driver
         .press("4 /")
         .type_text("self")

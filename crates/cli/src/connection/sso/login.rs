@@ -117,7 +117,7 @@ pub(crate) async fn login(
         config: place.config.clone(),
         token_file: token_file.clone(),
     };
-    login::folder(&place.config)?;
+    login::directory(&place.config)?;
     let store = Store::new(&token_file);
     let _lock = store.lock().await?;
     if is_new {

@@ -170,11 +170,11 @@ fn a_dry_run_of_a_file_without_rows_is_a_preview_too() {
 
 #[test]
 fn an_import_that_cannot_be_resumed_is_made_and_says_so() {
-    let (fake, folder) = (Fake::acme(), tempfile::tempdir().expect("a folder"));
-    let path = folder.path().join("s.csv");
+    let (fake, directory) = (Fake::acme(), tempfile::tempdir().expect("a folder"));
+    let path = directory.path().join("s.csv");
     std::fs::write(&path, stores(3)).expect("written");
     let line = format!("import stores {}", path.display());
-    // A file takes the place of the folder, so that no job can be saved.
+    // A file takes the place of the directory, so that no job can be saved.
     std::fs::remove_dir_all(fake.jobs.path()).expect("removed");
     std::fs::write(fake.jobs.path(), "").expect("written");
     fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));

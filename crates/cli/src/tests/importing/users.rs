@@ -204,12 +204,12 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
     );
 
     let fake = fake.acting_as(invitation);
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a folder");
     let place = Place {
-        config: folder.path().join("bailiwick/config.toml"),
+        config: directory.path().join("bailiwick/config.toml"),
         profile: "bob".to_owned(),
         nodes: vec!["n1:7410".to_owned()],
-        ca: folder.path().join("ca.pem"),
+        ca: directory.path().join("ca.pem"),
         org: None,
     };
     let sign_in = || {
@@ -247,7 +247,7 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
     };
     let (exit, said) = sign_in();
     assert_eq!(exit, Some(Exit::Done), "{said}");
-    let token_file = folder.path().join("bailiwick/bob.token");
+    let token_file = directory.path().join("bailiwick/bob.token");
     let token = std::fs::read_to_string(&token_file).expect("a token");
     assert!(!said.contains(token.trim()) && !said.contains(&code), "{said}");
     for path in [&token_file, &place.config] {

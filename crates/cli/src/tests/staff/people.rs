@@ -138,8 +138,8 @@ fn ac_13_an_entity_a_control_and_a_group_open_something_to_a_user() {
 fn um_23_a_secret_that_is_not_in_force_leaves_no_file_and_none_is_sent_twice() {
     let fake = Fake::acme();
     all(&fake, &["user create bob --name Bob --place org"]);
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("code");
+    let directory = tempfile::tempdir().expect("a folder");
+    let file = directory.path().join("code");
     let invite = format!("--org acme user invite bob --code-out {}", file.display());
     fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Failed(CallError::NoNode(
         "no node answered in time".to_owned(),

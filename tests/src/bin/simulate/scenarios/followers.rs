@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bailiwick_client::Change;
-use bailiwick_node::recovery::{Renewal, catch_up, renew};
+use bailiwick_node::recovery::{Renewal, apply_committed, renew};
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::mutation::Mutation;
@@ -234,7 +234,7 @@ async fn restore(node: &Node) {
         operator: None,
         reason: "restore".to_owned(),
     };
-    catch_up(&mut opened, 1).await.expect("the log applies");
+    apply_committed(&mut opened, 1).await.expect("the log applies");
     renew(&mut opened, renewal).await.expect("a new incarnation");
 }
 

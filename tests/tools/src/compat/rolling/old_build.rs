@@ -96,7 +96,7 @@ fn hash_database(path: &Path, name: &str, hashes: &mut BTreeMap<String, u64>) {
     let engine = RocksEngine::open(path, database).expect("the database opens");
     for space in database.spaces() {
         let mut hasher = DefaultHasher::new();
-        let scanned = engine.scan(*space, &[], &[0xff; 64], Order::Up, &mut |key, value| {
+        let scanned = engine.scan(*space, &[], &[0xff; 64], Order::Ascending, &mut |key, value| {
             (key, value).hash(&mut hasher);
             Ok(Visit::On)
         });

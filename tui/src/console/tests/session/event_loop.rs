@@ -132,8 +132,8 @@ async fn a_key_that_overtakes_a_resize_acts_on_the_screen_that_is_shown() {
 
 #[tokio::test(start_paused = true)]
 async fn an_import_goes_through_the_loop() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("stores.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let file = directory.path().join("stores.csv");
     std::fs::write(&file, "code,name,zone\npier-1,Pier One,north\n").expect("written");
     let path: String =
         file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();

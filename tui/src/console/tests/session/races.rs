@@ -671,10 +671,10 @@ fn only_the_branches_on_the_screen_are_read_again() {
 #[test]
 fn staged_edits_wait_for_one_that_is_to_come_and_for_no_export() {
     let mut driver = Driver::settled();
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a folder");
     driver
         .press("2 A p !")
-        .type_text(&format!("export stores {}", folder.path().join("all.csv").display()));
+        .type_text(&format!("export stores {}", directory.path().join("all.csv").display()));
     quickly(&mut driver, "enter d");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
     driver.settle();

@@ -15,28 +15,28 @@ use crate::console::widgets::dialog::Overlay;
 
 /// Types an import, up to the key that has the file tried.
 fn name_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("stores.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let file = directory.path().join("stores.csv");
     std::fs::write(&file, rows).expect("written");
     driver.press(":jobs");
     assert_eq!(driver.model.view, View::Jobs);
     driver.press("! ctrl-u").type_text(&format!("import stores {}", file.display()));
-    folder
+    directory
 }
 
 fn try_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
-    let folder = name_file(driver, rows);
+    let directory = name_file(driver, rows);
     driver.press("enter");
-    folder
+    directory
 }
 
 /// Has a file tried, and holds the answer back.
 fn begin_trial(driver: &mut Driver, rows: &str) -> (tempfile::TempDir, VecDeque<Effect>) {
-    let folder = name_file(driver, rows);
+    let directory = name_file(driver, rows);
     driver.send(Msg::Input(event_of("enter")));
     let trial = driver.hold(answers::TRIAL);
     assert_eq!(trial.len(), 1);
-    (folder, trial)
+    (directory, trial)
 }
 
 fn has_store(driver: &Driver, code: &str) -> bool {
@@ -62,8 +62,8 @@ fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
 
 #[test]
 fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_run() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("stores.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let file = directory.path().join("stores.csv");
     std::fs::write(&file, "code,name\npier-1,Pier One\n").expect("written");
     for (flag, org) in [("--org rival", "rival"), ("--dry-run", ORG)] {
         let mut driver = Driver::settled();
@@ -142,8 +142,8 @@ fn a_long_trial_goes_on_beside_other_work() {
 #[test]
 fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
     let mut driver = Driver::settled();
-    let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
-    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n")
+    let directory = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
+    std::fs::write(directory.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n")
         .expect("written");
     driver.press("enter y");
     assert!(!has_store(&driver, "pier-1") && !has_store(&driver, "pier-9"));
@@ -153,8 +153,8 @@ fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
 #[test]
 fn an_export_replaces_no_file() {
     let mut driver = Driver::settled();
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("stores.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let file = directory.path().join("stores.csv");
     std::fs::write(&file, "mine").expect("written");
     let path = file.to_str().expect("a path");
     driver.press(":jobs X enter").type_text(path).press("enter");
@@ -166,14 +166,14 @@ fn an_export_replaces_no_file() {
     );
     assert_eq!(std::fs::read_to_string(&file).expect("a file"), "mine");
     driver.type_text("-2").press("enter");
-    assert!(folder.path().join("stores.csv-2").is_file(), "{}", driver.screen());
+    assert!(directory.path().join("stores.csv-2").is_file(), "{}", driver.screen());
 }
 
 #[test]
 fn an_import_that_takes_access_starts_on_cancel() {
     let mut driver = Driver::settled();
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("one.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let file = directory.path().join("one.csv");
     std::fs::write(&file, "store,access_group\neast-1,Pop-up\n").expect("written");
     driver
         .press("!")

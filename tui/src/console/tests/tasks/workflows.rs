@@ -775,8 +775,8 @@ fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line(
 
 #[test]
 fn a_command_line_replaces_no_file() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let [old, list] = ["old", "stores.csv"].map(|name| folder.path().join(name));
+    let directory = tempfile::tempdir().expect("a folder");
+    let [old, list] = ["old", "stores.csv"].map(|name| directory.path().join(name));
     [&old, &list].iter().for_each(|file| std::fs::write(file, "code,name\n").expect("written"));
     for line in [
         format!("audit export {}", old.display()),
@@ -815,8 +815,8 @@ fn command_lines_that_the_console_cannot_run_are_refused() {
 
 #[test]
 fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let log = folder.path().join("calls.csv");
+    let directory = tempfile::tempdir().expect("a folder");
+    let log = directory.path().join("calls.csv");
     std::fs::write(&log, "method,path\nGET,/v2/customers/1\nGET,/v9/nothing\n").expect("written");
     let mut driver = Driver::settled();
     driver

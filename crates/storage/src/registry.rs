@@ -24,7 +24,7 @@ const NONCES_KEPT: usize = 256;
 
 /// Identifies a data directory as of one start of its node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-struct Folder {
+struct DirectoryVersion {
     /// A random ID, generated at the first start.
     id: String,
     /// How often a node has started on it.
@@ -35,7 +35,7 @@ struct Folder {
     numbers: Vec<u32>,
 }
 
-impl Folder {
+impl DirectoryVersion {
     /// Parses `ID.STARTS.NONCES`, where the nonces are in hex and separated by `-`. Older builds
     /// send no nonces.
     fn parse(text: &str) -> Option<Self> {
@@ -74,7 +74,7 @@ impl Folder {
     }
 }
 
-impl fmt::Display for Folder {
+impl fmt::Display for DirectoryVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let numbers: Vec<String> =
             self.numbers.iter().map(|number| format!("{number:x}")).collect();
@@ -84,11 +84,11 @@ impl fmt::Display for Folder {
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Record {
-    own: Folder,
+    own: DirectoryVersion,
     /// The directory's inode number, which differs in a copy.
     inode: u64,
     /// The directory on which each peer was last seen.
-    others: BTreeMap<u64, Folder>,
+    others: BTreeMap<u64, DirectoryVersion>,
     /// Whether a peer has refused this node for having lost acknowledged writes.
     #[serde(default)]
     refused: bool,
@@ -105,7 +105,7 @@ impl Record {
     fn new(inode: u64) -> Self {
         let id = format!("{:032x}", rand::random::<u128>());
         Self {
-            own: Folder { id, starts: 0, numbers: Vec::new() },
+            own: DirectoryVersion { id, starts: 0, numbers: Vec::new() },
             inode,
             others: BTreeMap::new(),
             refused: false,
@@ -121,27 +121,27 @@ impl Record {
                 the node has acknowledged: remove the node, and add it under an unused node ID. \
                 If the whole directory was moved while the node was stopped, start once with \
                 --moved";
-            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), cause));
+            return Err(Fault::new(FaultKind::WrongOwner, directory.display().to_string(), cause));
         }
 
         if self.refused {
             let cause = "another node has refused this data directory: it is an older copy that \
                 lacks writes that this node has acknowledged. Start the node on its original data \
                 directory, or remove it and add it under an unused node ID";
-            return Err(Fault::new(FaultKind::Stranger, directory.display().to_string(), cause));
+            return Err(Fault::new(FaultKind::WrongOwner, directory.display().to_string(), cause));
         }
         Ok(())
     }
 
     /// The directory on which a peer was last seen. A record from another incarnation is ignored,
     /// because the ID names a different node after a restore.
-    fn known(&self, node: u64, incarnation: u64) -> Option<&Folder> {
+    fn known(&self, node: u64, incarnation: u64) -> Option<&DirectoryVersion> {
         let is_obsolete = self.incarnations.get(&node).is_some_and(|seen| *seen != incarnation);
         self.others.get(&node).filter(|_| !is_obsolete)
     }
 
     /// Records a peer's directory. `incarnation` is 0 if the peer has no state.
-    fn set_known(&mut self, node: u64, mut directory: Folder, incarnation: u64) {
+    fn set_known(&mut self, node: u64, mut directory: DirectoryVersion, incarnation: u64) {
         // Later comparisons need only the latest nonce.
         directory.numbers = directory.numbers.pop().into_iter().collect();
         self.others.insert(node, directory);
@@ -156,14 +156,14 @@ impl Record {
 
 fn read(file: &Path) -> Result<Option<Record>, Fault> {
     let place = file.display().to_string();
-    disk::read_if_there(file)?
+    disk::read_if_exists(file)?
         .map(|bytes| strict::from_slice(&place, frame::unwrap(&place, VERSION, &bytes)?.1))
         .transpose()
 }
 
 /// The data directories of this node and of the peers that it has seen.
 #[derive(Debug)]
-pub struct Folders {
+pub struct DirectoryRegistry {
     file: PathBuf,
     own: String,
     record: Mutex<Record>,
@@ -173,7 +173,7 @@ pub struct Folders {
     writing: Mutex<()>,
 }
 
-impl Folders {
+impl DirectoryRegistry {
     /// Records a start on a data directory. A copied or previously refused directory is an error,
     /// unless the operator states that it was `moved` intact.
     pub fn start(directory: &Path, moved: bool) -> Result<Self, Fault> {
@@ -192,7 +192,7 @@ impl Folders {
         // The start is durable before any peer learns of it. Otherwise, after a crash, the peers
         // would know a nonce that this directory lacks, and refuse it as a copy.
         record.own.count_start();
-        disk::write_whole(&file, &encode(&record))?;
+        disk::write_atomically(&file, &encode(&record))?;
 
         Ok(Self {
             file,
@@ -204,13 +204,13 @@ impl Folders {
     }
 
     /// Why the state of a stopped node has diverged, if a majority of the nodes found that it has.
-    pub fn wrong_in(directory: &Path) -> Result<Option<String>, Fault> {
+    pub fn divergence_in(directory: &Path) -> Result<Option<String>, Fault> {
         Ok(read(&directory.join(FILE))?.and_then(|record| record.wrong))
     }
 
     /// Deletes the record of a stopped node whose directory is to start a new cluster, to which
     /// none of the recorded peers belongs.
-    pub fn forget(directory: &Path) -> Result<(), Fault> {
+    pub fn delete(directory: &Path) -> Result<(), Fault> {
         disk::remove_and_sync(directory, FILE)
     }
 
@@ -220,12 +220,12 @@ impl Folders {
     }
 
     /// Why this node's state has diverged, if a majority of the nodes found that it has.
-    pub fn wrong(&self) -> Option<String> {
+    pub fn divergence(&self) -> Option<String> {
         self.record.lock().wrong.clone()
     }
 
     /// Durably records why the state has diverged, or clears that record.
-    pub fn set_wrong(&self, why: Option<&str>) -> Result<(), Fault> {
+    pub fn set_divergence(&self, why: Option<&str>) -> Result<(), Fault> {
         let previous = std::mem::replace(&mut self.record.lock().wrong, why.map(str::to_owned));
         if previous.as_deref() != why {
             self.is_dirty.store(true, Ordering::Release);
@@ -235,7 +235,7 @@ impl Folders {
 
     /// Durably records that a peer has refused this directory. [`Self::start`] then refuses it too,
     /// so that the node does not keep trying until some peer admits it.
-    pub fn refused(&self) -> Result<(), Fault> {
+    pub fn record_refusal(&self) -> Result<(), Fault> {
         self.record.lock().refused = true;
         self.is_dirty.store(true, Ordering::Release);
         self.flush()
@@ -246,7 +246,7 @@ impl Folders {
         self.is_dirty.load(Ordering::Acquire) || self.writing.is_locked()
     }
 
-    /// Writes what [`Self::meet`] has recorded, and blocks until it is synced. After a crash before
+    /// Writes what [`Self::verify_peer`] has recorded, and blocks until it is synced. After a crash before
     /// that, the next start knows each peer only as of the previous flush.
     pub fn flush(&self) -> Result<(), Fault> {
         let _writing = self.writing.lock();
@@ -255,7 +255,7 @@ impl Folders {
         }
 
         let bytes = encode(&self.record.lock());
-        disk::write_whole(&self.file, &bytes)
+        disk::write_atomically(&self.file, &bytes)
             .inspect_err(|_| self.is_dirty.store(true, Ordering::Release))
     }
 
@@ -268,8 +268,8 @@ impl Folders {
 
     /// Whether a peer reports a later start on the directory on which it was last seen. A clone of
     /// its disk reports the same. `incarnation` is this node's.
-    pub fn has_started_again(&self, node: u64, reported: &str, incarnation: u64) -> bool {
-        let Some(theirs) = Folder::parse(reported) else { return false };
+    pub fn has_restarted(&self, node: u64, reported: &str, incarnation: u64) -> bool {
+        let Some(theirs) = DirectoryVersion::parse(reported) else { return false };
         let record = self.record.lock();
         record.known(node, incarnation).is_some_and(|known| {
             known.id == theirs.id && known.starts < theirs.starts && theirs.continues(known)
@@ -280,13 +280,13 @@ impl Folders {
     /// writes, returns a message with the remedy. The incarnation of a node without a state is 0.
     ///
     /// Never touches the disk: call [`Self::flush`] afterwards.
-    pub fn meet(
+    pub fn verify_peer(
         &self,
         node: u64,
         reported: &str,
         (own_incarnation, peer_incarnation): (u64, u64),
     ) -> Result<(), String> {
-        let Some(theirs) = Folder::parse(reported) else { return Ok(()) };
+        let Some(theirs) = DirectoryVersion::parse(reported) else { return Ok(()) };
 
         let mut record = self.record.lock();
         let mismatch = match record.known(node, own_incarnation) {
@@ -316,29 +316,29 @@ fn encode(record: &Record) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    fn started(directory: &Path) -> Folders {
-        Folders::start(directory, false).unwrap()
+    fn started(directory: &Path) -> DirectoryRegistry {
+        DirectoryRegistry::start(directory, false).unwrap()
     }
 
     #[test]
-    fn a_node_that_comes_back_on_another_folder_or_an_older_copy_is_refused() {
+    fn a_node_that_comes_back_on_another_directory_or_an_older_copy_is_refused() {
         let [ours, theirs, empty] = [0; 3].map(|_| tempfile::tempdir().unwrap());
         let first = started(theirs.path()).own().to_owned();
         let second = started(theirs.path()).own().to_owned();
         let us = started(ours.path());
-        assert_eq!(us.meet(2, &first, (1, 1)), Ok(()));
-        assert_eq!(us.meet(2, &second, (1, 1)), Ok(()));
+        assert_eq!(us.verify_peer(2, &first, (1, 1)), Ok(()));
+        assert_eq!(us.verify_peer(2, &second, (1, 1)), Ok(()));
         us.flush().unwrap();
         for us in [us, started(ours.path())] {
-            assert!(us.meet(2, &first, (1, 1)).unwrap_err().contains("an older copy"));
+            assert!(us.verify_peer(2, &first, (1, 1)).unwrap_err().contains("an older copy"));
             assert!(
-                us.meet(2, started(empty.path()).own(), (1, 1))
+                us.verify_peer(2, started(empty.path()).own(), (1, 1))
                     .unwrap_err()
                     .contains("a different data directory")
             );
-            assert_eq!(us.meet(2, &second, (1, 1)), Ok(()), "the one that it had");
-            assert_eq!(us.meet(3, &first, (1, 1)), Ok(()), "another node");
-            assert_eq!(us.meet(2, "", (1, 1)), Ok(()), "one that doesn't say");
+            assert_eq!(us.verify_peer(2, &second, (1, 1)), Ok(()), "the one that it had");
+            assert_eq!(us.verify_peer(3, &first, (1, 1)), Ok(()), "another node");
+            assert_eq!(us.verify_peer(2, "", (1, 1)), Ok(()), "one that doesn't say");
         }
     }
 
@@ -346,17 +346,17 @@ mod tests {
     fn a_copy_is_refused_however_often_either_has_started() {
         let [ours, theirs] = [0; 2].map(|_| tempfile::tempdir().unwrap());
         let us = started(ours.path());
-        assert_eq!(us.meet(2, started(theirs.path()).own(), (1, 1)), Ok(()));
+        assert_eq!(us.verify_peer(2, started(theirs.path()).own(), (1, 1)), Ok(()));
         let copy = fs::read(theirs.path().join(FILE)).unwrap();
         for starts in 1..4 {
             for _ in 0..starts {
-                assert_eq!(us.meet(2, started(theirs.path()).own(), (1, 1)), Ok(()));
+                assert_eq!(us.verify_peer(2, started(theirs.path()).own(), (1, 1)), Ok(()));
             }
             let original = fs::read(theirs.path().join(FILE)).unwrap();
             fs::write(theirs.path().join(FILE), &copy).unwrap();
             for _ in 0..2 * starts {
                 assert!(
-                    us.meet(2, started(theirs.path()).own(), (1, 1))
+                    us.verify_peer(2, started(theirs.path()).own(), (1, 1))
                         .unwrap_err()
                         .contains("an older copy")
                 );
@@ -367,7 +367,7 @@ mod tests {
             started(theirs.path());
         }
         assert_eq!(
-            us.meet(2, started(theirs.path()).own(), (1, 1)),
+            us.verify_peer(2, started(theirs.path()).own(), (1, 1)),
             Ok(()),
             "it has started often while nobody met it"
         );
@@ -376,23 +376,23 @@ mod tests {
     #[test]
     fn who_was_refused_does_not_start_again_unless_it_is_said_to_be_whole() {
         let directory = tempfile::tempdir().unwrap();
-        started(directory.path()).refused().unwrap();
-        let fault = Folders::start(directory.path(), false).unwrap_err();
+        started(directory.path()).record_refusal().unwrap();
+        let fault = DirectoryRegistry::start(directory.path(), false).unwrap_err();
         assert!(
-            fault.kind == FaultKind::Stranger && fault.to_string().contains("has refused"),
+            fault.kind == FaultKind::WrongOwner && fault.to_string().contains("has refused"),
             "{fault}"
         );
-        Folders::start(directory.path(), true).unwrap();
+        DirectoryRegistry::start(directory.path(), true).unwrap();
         started(directory.path());
     }
 
     #[test]
-    fn a_cluster_that_begins_anew_on_a_folder_starts_there_whoever_refused_it() {
+    fn a_cluster_that_begins_anew_on_a_directory_starts_there_whoever_refused_it() {
         let directory = tempfile::tempdir().unwrap();
-        started(directory.path()).refused().unwrap();
-        Folders::forget(directory.path()).unwrap();
+        started(directory.path()).record_refusal().unwrap();
+        DirectoryRegistry::delete(directory.path()).unwrap();
         started(directory.path());
-        Folders::forget(&directory.path().join("new")).unwrap();
+        DirectoryRegistry::delete(&directory.path().join("new")).unwrap();
     }
 
     #[test]
@@ -400,17 +400,17 @@ mod tests {
         let [ours, theirs] = [0; 2].map(|_| tempfile::tempdir().unwrap());
         let us = started(ours.path());
         let [first, second] = [0; 2].map(|_| started(theirs.path()).own().to_owned());
-        assert!(!us.has_started_again(2, &first, 1), "never met");
-        us.meet(2, &first, (1, 1)).unwrap();
+        assert!(!us.has_restarted(2, &first, 1), "never met");
+        us.verify_peer(2, &first, (1, 1)).unwrap();
         assert!(
-            us.has_started_again(2, &second, 1)
-                && !us.has_started_again(2, &first, 1)
-                && !us.has_started_again(2, "", 1)
+            us.has_restarted(2, &second, 1)
+                && !us.has_restarted(2, &first, 1)
+                && !us.has_restarted(2, "", 1)
         );
-        assert!(!us.has_started_again(2, us.own(), 1), "another directory");
-        us.meet(2, &second, (1, 1)).unwrap();
+        assert!(!us.has_restarted(2, us.own(), 1), "another directory");
+        us.verify_peer(2, &second, (1, 1)).unwrap();
         assert!(
-            !us.has_started_again(2, &second, 1) && !us.has_started_again(2, &first, 1),
+            !us.has_restarted(2, &second, 1) && !us.has_restarted(2, &first, 1),
             "an older copy"
         );
     }
@@ -420,12 +420,12 @@ mod tests {
         let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let own = started(from.path()).own().to_owned();
         fs::copy(from.path().join(FILE), to.path().join(FILE)).unwrap();
-        let fault = Folders::start(to.path(), false).unwrap_err();
+        let fault = DirectoryRegistry::start(to.path(), false).unwrap_err();
         assert!(
-            fault.kind == FaultKind::Stranger && fault.to_string().contains("--moved"),
+            fault.kind == FaultKind::WrongOwner && fault.to_string().contains("--moved"),
             "{fault}"
         );
-        assert_ne!(Folders::start(to.path(), true).unwrap().own(), own);
+        assert_ne!(DirectoryRegistry::start(to.path(), true).unwrap().own(), own);
         started(to.path());
     }
 
@@ -434,14 +434,22 @@ mod tests {
         let [ours, old, new] = [0; 3].map(|_| tempfile::tempdir().unwrap());
         let (us, old, new) = (started(ours.path()), started(old.path()), started(new.path()));
         // This node has no state yet, and one that is left over from before speaks to it first.
-        assert_eq!(us.meet(3, old.own(), (0, 7)), Ok(()));
-        assert_eq!(us.meet(3, new.own(), (0, 0)), Ok(()));
-        assert_eq!(us.meet(4, old.own(), (0, 7)), Ok(()));
-        assert_eq!(us.meet(4, new.own(), (9, 0)), Ok(()));
-        assert!(us.meet(3, old.own(), (9, 0)).unwrap_err().contains("a different data directory"));
+        assert_eq!(us.verify_peer(3, old.own(), (0, 7)), Ok(()));
+        assert_eq!(us.verify_peer(3, new.own(), (0, 0)), Ok(()));
+        assert_eq!(us.verify_peer(4, old.own(), (0, 7)), Ok(()));
+        assert_eq!(us.verify_peer(4, new.own(), (9, 0)), Ok(()));
+        assert!(
+            us.verify_peer(3, old.own(), (9, 0))
+                .unwrap_err()
+                .contains("a different data directory")
+        );
         // When a cluster begins, no node has a state.
-        assert_eq!(us.meet(2, old.own(), (0, 0)), Ok(()));
-        assert!(us.meet(2, new.own(), (9, 9)).unwrap_err().contains("a different data directory"));
+        assert_eq!(us.verify_peer(2, old.own(), (0, 0)), Ok(()));
+        assert!(
+            us.verify_peer(2, new.own(), (9, 9))
+                .unwrap_err()
+                .contains("a different data directory")
+        );
     }
 
     #[test]
@@ -450,8 +458,8 @@ mod tests {
         let (us, peer) = (started(ours.path()), started(theirs.path()));
         let on_disk = || fs::read(ours.path().join(FILE)).unwrap();
         let (before, hung_write) = (on_disk(), us.writing.lock());
-        assert_eq!(us.meet(2, peer.own(), (1, 1)), Ok(()));
-        assert_eq!((us.wrong(), on_disk()), (None, before.clone()));
+        assert_eq!(us.verify_peer(2, peer.own(), (1, 1)), Ok(()));
+        assert_eq!((us.divergence(), on_disk()), (None, before.clone()));
         drop(hung_write);
         assert!(us.needs_flush());
         us.flush().unwrap();
@@ -461,11 +469,11 @@ mod tests {
     #[test]
     fn a_wrong_state_is_known_to_be_so_at_the_next_start() {
         let directory = tempfile::tempdir().unwrap();
-        started(directory.path()).set_wrong(Some("its history differs")).unwrap();
+        started(directory.path()).set_divergence(Some("its history differs")).unwrap();
         let again = started(directory.path());
-        assert_eq!(again.wrong().as_deref(), Some("its history differs"));
-        assert_eq!(Folders::wrong_in(directory.path()).unwrap(), again.wrong());
-        again.set_wrong(None).unwrap();
-        assert_eq!(started(directory.path()).wrong(), None);
+        assert_eq!(again.divergence().as_deref(), Some("its history differs"));
+        assert_eq!(DirectoryRegistry::divergence_in(directory.path()).unwrap(), again.divergence());
+        again.set_divergence(None).unwrap();
+        assert_eq!(started(directory.path()).divergence(), None);
     }
 }
