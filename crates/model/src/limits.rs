@@ -377,11 +377,11 @@ pub const ACTION_RESOURCE_BYTES_MAX: usize = 1_024 * 1_024;
 // limits.md: policy
 pub const ACTION_ALTERNATIVES_MAX: usize = 12;
 
-/// Maximum number of tests in one row of an action table.
+/// Maximum number of conditions in one row of an action table.
 // limits.md: policy
 pub const ROW_TESTS_MAX: usize = 8;
 
-/// Maximum number of values or networks in one test.
+/// Maximum number of values or networks in one condition.
 // limits.md: policy
 pub const TEST_OPERANDS_MAX: usize = 32;
 
@@ -397,7 +397,7 @@ pub const RULES_MAX: usize = 2_000;
 // limits.md: policy
 pub const ACTION_RULES_MAX: usize = 200;
 
-/// Maximum number of tests in one rule.
+/// Maximum number of conditions in one rule.
 // limits.md: policy
 pub const RULE_TESTS_MAX: usize = 8;
 

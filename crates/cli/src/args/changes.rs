@@ -91,7 +91,7 @@ pub enum Target {
         #[arg(long = "where", value_name = "SELECTOR", conflicts_with = "id")]
         selector: Option<Selector>,
     },
-    /// Suspend or resume a zone; suspension closes all stores in it and its descendants
+    /// Suspend or resume a zone; this applies to all stores in it and its descendants
     #[command(
         after_help = "Examples:\n  bailiwick --dev zone suspend north --dry-run\n  bailiwick --dev zone resume north"
     )]
@@ -99,7 +99,7 @@ pub enum Target {
         /// Zone code
         id: String,
     },
-    /// Suspend or resume a concept; suspension closes all stores in it and its descendants
+    /// Suspend or resume a concept; this applies to all stores in it and its descendants
     #[command(
         after_help = "Examples:\n  bailiwick --dev concept suspend outlet --reason 'recall'\n  bailiwick --dev concept resume outlet"
     )]

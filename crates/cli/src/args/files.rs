@@ -272,8 +272,8 @@ Example:
         #[command(flatten)]
         to: Destination,
     },
-    /// Export the organisation's policy as a YAML file for `policy apply` (owners and platform
-    /// operators only)
+    /// Export the organisation's policy as a YAML file for `policy apply` (owners, auditors and
+    /// platform operators only)
     #[command(after_help = "Example:\n  bailiwick --dev export org acme.yaml")]
     Org {
         /// Output file [default: standard output]

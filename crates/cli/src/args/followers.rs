@@ -13,7 +13,7 @@ use crate::parse::{parse_lifetime, parse_place, parse_switch};
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum FollowerVerb {
     /// Create a follower and an enforcement point for each store that has no follower, and write
-    /// a directory to copy to each shop
+    /// a directory to copy to each store
     #[command(
         alias = "enroll",
         after_help = "Example:\n  bailiwick --dev follower enrol shop --where zone:ireland --out shops --upstream https://bailiwick.example:7420 --host '{store}.shops.example'"
@@ -110,10 +110,10 @@ pub struct Enrol {
     /// --help` has the syntax
     #[arg(long = "where", value_name = "SELECTOR")]
     pub selector: Option<Selector>,
-    /// Directory for the shops' directories and their CA; use the same one for every run
+    /// Directory for the stores' directories and their CA; use the same one for every run
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// HTTPS URL at which the shops reach a node or the load balancer (repeatable)
+    /// HTTPS URL at which the stores reach a node or the load balancer (repeatable)
     #[arg(long, value_name = "URL", value_delimiter = ',', required = true)]
     pub upstream: Vec<String>,
     /// CA certificates of the upstream, if it has another CA than the nodes (PEM)
@@ -122,7 +122,7 @@ pub struct Enrol {
     /// CA certificates in the nodes' `tls.peer_ca`, if they set it (PEM)
     #[arg(long, value_name = "FILE")]
     pub peer_ca: Option<PathBuf>,
-    /// Host name or IP address at which a shop's callers reach its follower; `{store}` stands for
+    /// Host name or IP address at which a store's callers reach its follower; `{store}` stands for
     /// the store's code (repeatable)
     #[arg(long = "host", value_name = "HOST", value_delimiter = ',', required = true)]
     pub hosts: Vec<String>,

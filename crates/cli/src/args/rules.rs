@@ -38,7 +38,7 @@ Examples:
   bailiwick --dev rule edit desk-refund --add-if 'creator != subject' --remove-if 'store is open'
   bailiwick --dev rule edit desk-refund --place org --no-except-place --no-until --dry-run")]
     Edit(EditRule),
-    /// Give one place its own highest amount, and keep the rule's other tests
+    /// Give one place its own highest amount, and keep the rule's other conditions
     ///
     /// The place gets its own rule. If the amount is lower, it is also excepted from the wider one,
     /// and --until schedules the removal of both. That schedule fails if the wider rule is
@@ -96,11 +96,11 @@ pub struct NewRule {
     pub limits: RuleLimits,
 }
 
-/// The tests, places and period that limit a rule.
+/// The conditions, places and period that limit a rule.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct RuleLimits {
-    /// Test that must hold, such as 'resource.amount in 0..50' (repeatable)
-    #[arg(long = "if", value_name = "TEST")]
+    /// Condition that must hold, such as 'resource.amount in 0..50' (repeatable)
+    #[arg(long = "if", value_name = "CONDITION")]
     pub tests: Vec<RuleTest>,
     /// Place at which the rule applies, including its descendants: org (the default for `create`),
     /// zone:CODE, concept:CODE or store:CODE (repeatable)
@@ -134,13 +134,13 @@ pub struct EditRule {
     /// Change only the highest amount; for one place, use `rule limit`
     #[arg(long, value_name = "AMOUNT", value_parser = parse_amount, conflicts_with_all = ["tests", "no_if", "places"])]
     pub up_to: Option<Decimal>,
-    /// Add a test, and keep the others (repeatable)
-    #[arg(long, value_name = "TEST", conflicts_with_all = ["tests", "no_if"])]
+    /// Add a condition, and keep the others (repeatable)
+    #[arg(long, value_name = "CONDITION", conflicts_with_all = ["tests", "no_if"])]
     pub add_if: Vec<RuleTest>,
-    /// Remove a test, and keep the others (repeatable)
-    #[arg(long, value_name = "TEST", conflicts_with_all = ["tests", "no_if"])]
+    /// Remove a condition, and keep the others (repeatable)
+    #[arg(long, value_name = "CONDITION", conflicts_with_all = ["tests", "no_if"])]
     pub remove_if: Vec<RuleTest>,
-    /// Remove all tests
+    /// Remove all conditions
     #[arg(long, conflicts_with = "tests")]
     pub no_if: bool,
     /// Remove all exceptions

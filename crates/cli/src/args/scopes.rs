@@ -116,7 +116,7 @@ pub enum ActionsVerb {
         /// Number of the row, from 1
         #[arg(long, value_name = "N")]
         row: usize,
-        /// Tests that must all hold, joined with `and`; an empty value removes them (repeatable)
+        /// Conditions that must all hold, joined with `and`; an empty value removes them (repeatable)
         #[arg(long, value_name = "TESTS", required = true)]
         require: Vec<String>,
     },
