@@ -235,7 +235,8 @@ impl<'a> Target<'a> {
         let facts = self.facts(subject);
         let choose = |rules: &[&'a AccessRule]| action.choose(request, rules, &facts, &decide);
         let mut chosen = choose(&action.local_rules);
-        if !chosen.as_ref().is_some_and(Candidate::is_held) && action.has_other_reasons(subject) {
+        let is_final = chosen.is_some_and(|it| it.is_held() || action.is_nearest_denial(&it));
+        if !is_final && action.has_other_reasons(subject) {
             chosen = choose(&action.all_rules());
         }
 
@@ -279,6 +280,14 @@ impl<'a> Action<'a> {
 
         let unmet = self.best_candidate(request, rules, facts, false, decide);
         unmet.filter(Candidate::is_held).or(met).or(unmet)
+    }
+
+    /// Whether a candidate is denied only because the subject does not work at the request's store.
+    /// No rule of another place comes nearer to a permit than that.
+    fn is_nearest_denial(&self, candidate: &Candidate<'_>) -> bool {
+        self.facts.store.is_some()
+            && candidate.is_met
+            && candidate.decision.reason == Reason::OutOfScope
     }
 
     /// Whether the rules of other places can affect why a subject who holds nothing here is denied.

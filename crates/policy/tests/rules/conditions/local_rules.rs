@@ -3,7 +3,7 @@
 use bailiwick_fixtures::chain::*;
 use bailiwick_fixtures::people::places;
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::command::{Command, Verb};
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb};
 use bailiwick_policy::decide::request::{Context, Decision, Request, Subject};
 use bailiwick_policy::decide::target::{Asked, Target};
 use bailiwick_policy::decide::{PolicyView, decide, evaluate};
@@ -15,10 +15,30 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
 const GROUPS: &[&str] = &["cashiers", "managers"];
-const PLACES: &[&str] = &["zone:north", "zone:south", "store:deal", "store:york", "store:nice"];
+const PLACES: &[&str] = &[
+    "zone:north",
+    "zone:south",
+    "zone:kent",
+    "concept:airport",
+    "store:deal",
+    "store:york",
+    "store:nice",
+];
 const OTHER_PLACES: [&str; 5] = ["org", " Store:york", "till:york/t1", "store:gone", "nonsense"];
 const USERS: [&str; 6] = ["kim", "lee", "joe", "nor", "bob", "gone"];
 const ACTIONS: [&str; 2] = ["refund/issue", "refund/read"];
+
+/// The chain, in which `deal` lies in a zone within `north`, and in a concept.
+fn nested_chain() -> World {
+    let mut world = chain();
+    world.ok(zones(&[("kent", "north")]));
+    world.ok(concepts(&[("airport", "")]));
+    world.ok(move_store("deal", "kent"));
+
+    let deal = StoreRow { concept: Field::To(id("airport")), ..StoreRow::new(id("deal")) };
+    world.ok(put_stores(PutMode::Edit, vec![deal]));
+    world
+}
 
 fn rule() -> impl Strategy<Value = Command> {
     let names = (0..30, select(GROUPS), select(&ACTIONS[..]));
@@ -41,7 +61,8 @@ fn change() -> impl Strategy<Value = Command> {
         2 => (0..30).prop_map(|number| remove_rule(&format!("r{number}"))),
         1 => member.prop_map(|(user, group, place)| loan(user, group, place, days(0, 9))),
         1 => Just(staff("cashiers", Verb::Remove, &["kim"])),
-        1 => Just(move_store("york", "south")),
+        1 => select(&["south", "kent"][..]).prop_map(|zone| move_store("york", zone)),
+        1 => select(&["deal", "york"][..]).prop_map(|store| suspend(store_id(store))),
     ]
 }
 
@@ -62,7 +83,7 @@ proptest! {
 
     #[test]
     fn the_rules_of_other_places_change_no_answer(changes in vec(change(), 0..40), amount in 0..110) {
-        let mut world = chain();
+        let mut world = nested_chain();
         for change in changes {
             world.try_as(operator(), change);
         }
