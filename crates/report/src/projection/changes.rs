@@ -9,7 +9,7 @@ use bailiwick_model::follower::Follower;
 use bailiwick_model::ids::{ObjectId, UserId};
 use bailiwick_model::object::{CredentialKind, UserType};
 use bailiwick_model::place::Place;
-use bailiwick_model::state::{OrgState, differing};
+use bailiwick_model::state::{OrgState, differing, external_id_of};
 use bailiwick_model::stored::{AttachmentKind, Stored};
 
 use super::{Projector, redact};
@@ -84,12 +84,26 @@ impl<'a> Changes<'a> {
                     ObjectId::User(_, user),
                     AttachmentKind::PlacedMemberships | AttachmentKind::TemporaryPlaces,
                 ) => self.add_user(user),
+                // A suspension is also recorded in the user's link to a directory.
+                (ObjectId::User(_, user), AttachmentKind::Link)
+                    if self.keeps_linked_id(&attachment.target) =>
+                {
+                    self.add_user(user)
+                }
                 _ if redact::is_sent(&Stored::Attachment(attachment.clone())) => {
                     self.places.insert(Place::Org);
                 }
                 _not_sent => {}
             }
         }
+    }
+
+    /// Whether a link's external ID is unchanged. A new one can make a name ambiguous in any copy.
+    fn keeps_linked_id(&self, target: &ObjectId) -> bool {
+        let [before, after] = self
+            .orgs
+            .map(|org| org.attachments.get(target, AttachmentKind::Link).and_then(external_id_of));
+        before == after
     }
 
     /// Adds every place whose copy has the user, before or after.

@@ -1,6 +1,7 @@
 //! A change that does not concern a follower leaves its selection as it is.
 
 use bailiwick_fixtures::attachments::{compound, external};
+use bailiwick_fixtures::directories::{create_directory, link};
 use bailiwick_fixtures::sequences;
 use bailiwick_policy::command::UserRow;
 use bailiwick_policy::follower::Follower;
@@ -43,6 +44,19 @@ fn a_change_at_one_store_concerns_only_the_followers_that_cover_it() {
     assert_eq!(concerned(weekly_hours("store:nice", &["Sun 10:00-16:00"])), at_nice);
 }
 
+#[test]
+fn suspending_a_directorys_user_concerns_only_the_followers_that_cover_them() {
+    let mut before = WORLD.clone();
+    before.ok(create_directory("hr", "org", 90));
+    before.ok(link("hr", user_id("lee")));
+    let mut after = before.clone();
+    after.ok(suspend(user_id("lee")));
+
+    let changes = Changes::between(&projector(&before), &projector(&after));
+    let concerns = |place| changes.concern(&Follower::new(id(place)));
+    assert!(concerns("store:nice") && !concerns("store:york"));
+}
+
 fn local_change() -> impl Strategy<Value = Command> {
     let names =
         (select(USERS), select(&["deal", "york", "nice"][..]), select(&["north", "south"][..]));
@@ -61,6 +75,8 @@ fn local_change() -> impl Strategy<Value = Command> {
             loan(user, "cashiers", &place, days(0, 9)),
             end_loan(user, "cashiers", &place),
             move_store(store, zone),
+            create_directory("hr", "org", 90),
+            link("hr", user_id(user)),
             tills(&[(store, "t1")]),
             suspend(till_id(store, "t1")),
             allocate(&[store], Some("Admin")),
