@@ -18,6 +18,10 @@ use std::process::ExitCode;
 use compare::{Counts, compare};
 use options::{HELP, Options};
 
+/// The allocator of the node, for both engines.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let options = match Options::read(std::env::args().skip(1)) {
         Ok(Some(options)) => options,

@@ -31,20 +31,36 @@ const LIMITS: [usize; 3] = [1, 20, 200];
 const REQUESTS: usize = 4_000;
 /// One user in this many is not a cashier.
 const STOCKER_EVERY: usize = 101;
-/// Monday morning in London.
-const TIME: &str = "2031-03-24T10:00:00Z";
+/// A Monday in winter, when London's time is UTC.
+const DAY: &str = "2031-03-24";
+/// The refunds whose variations are compared before the measurement.
+const COMPARED: usize = 500;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Case {
     Permit,
     OverLimit,
     NotCashier,
+    OtherStore,
 }
 
-/// A refund by a user at their own store, of a colleague's sale.
+/// A refund that a user asks to issue.
+#[derive(Clone, Copy, Debug)]
 struct Refund {
     user: usize,
+    store: usize,
+    seller: usize,
     amount: usize,
+    /// The hour of the day, on a Monday in London.
+    hour: usize,
+}
+
+/// A refund as Bailiwick is asked about it.
+struct Texts {
+    user: String,
+    place: String,
+    resource: String,
+    now: Tick,
 }
 
 /// One engine with its prepared requests. It returns the number of permits.
@@ -52,20 +68,23 @@ type Contender<'a> = Box<dyn Fn() -> usize + 'a>;
 
 /// Prints the median time of a decision for each number of limits and each case.
 pub fn measure(catalogue: &Platform, rounds: usize) -> Fallible<()> {
-    let now = parse_time(TIME)?;
     let mut worlds = Vec::new();
     for limits in LIMITS {
-        worlds.push((limits, chain::build(catalogue, limits)?, Cedar::new(limits)?));
+        let view = chain::build(catalogue, limits)?;
+        let cedar = Cedar::new(limits)?;
+
+        compare(&view, &cedar, limits)?;
+        worlds.push((view, cedar));
     }
 
     println!("case        limits  Bailiwick  Cedar, one policy  Cedar, one per limit  ratio");
-    for case in [Case::Permit, Case::OverLimit, Case::NotCashier] {
+    for case in [Case::Permit, Case::OverLimit, Case::NotCashier, Case::OtherStore] {
         let refunds = draw(case);
-        let texts = Vec::from_iter(refunds.iter().map(Refund::texts));
+        let texts = refunds.iter().map(Refund::texts).collect::<Fallible<Vec<_>>>()?;
 
         let mut contenders = Vec::new();
-        for (_, view, cedar) in &worlds {
-            contenders.push(bailiwick(view, &texts, now)?);
+        for (view, cedar) in &worlds {
+            contenders.push(bailiwick(view, &texts)?);
             contenders.push(cedar.contender(Form::Single, &refunds)?);
             contenders.push(cedar.contender(Form::PerLimit, &refunds)?);
         }
@@ -86,6 +105,34 @@ pub fn measure(catalogue: &Platform, rounds: usize) -> Fallible<()> {
     Ok(())
 }
 
+/// Fails unless all three engines give the expected answer on each side of every condition.
+fn compare(view: &PolicyView, cedar: &Cedar, limits: usize) -> Fallible<()> {
+    for refund in draw(Case::Permit).into_iter().take(COMPARED) {
+        let limit = limit_at(refund.store, limits);
+        let variations = [
+            (Refund { amount: limit, ..refund }, 1),
+            (Refund { amount: limit + 1, ..refund }, 0),
+            (Refund { seller: refund.user, ..refund }, 0),
+            (Refund { store: (refund.store + 1) % STORES, ..refund }, 0),
+            (Refund { hour: 19, ..refund }, 1),
+            (Refund { hour: 20, ..refund }, 0),
+        ];
+
+        for (refund, expected) in variations {
+            let texts = [refund.texts()?];
+            let permits = [
+                bailiwick(view, &texts)?(),
+                cedar.contender(Form::Single, &[refund])?(),
+                cedar.contender(Form::PerLimit, &[refund])?(),
+            ];
+            if permits != [expected; 3] {
+                return Err(format!("{refund:?} has {permits:?} permits, not {expected}").into());
+            }
+        }
+    }
+    Ok(())
+}
+
 /// The highest amount at a store.
 fn limit_at(store: usize, limits: usize) -> usize {
     50 + store % limits
@@ -96,51 +143,48 @@ fn is_cashier(user: usize) -> bool {
 }
 
 fn draw(case: Case) -> Vec<Refund> {
-    let mut chance = Chance::new(1);
-    let amount = if case == Case::OverLimit { 900 } else { 20 };
+    let refund = |user| Refund {
+        user,
+        store: (user + usize::from(case == Case::OtherStore)) % STORES,
+        seller: (user + STORES) % USERS,
+        amount: if case == Case::OverLimit { 900 } else { 20 },
+        hour: 10,
+    };
 
+    let mut chance = Chance::new(1);
     let users = std::iter::repeat_with(|| chance.below(USERS));
     let fitting = users.filter(|user| is_cashier(*user) != (case == Case::NotCashier));
-    fitting.take(REQUESTS).map(|user| Refund { user, amount }).collect()
+    fitting.take(REQUESTS).map(refund).collect()
 }
 
 impl Refund {
-    fn store(&self) -> usize {
-        self.user % STORES
-    }
+    fn texts(&self) -> Fallible<Texts> {
+        let Self { user, store, seller, amount, hour } = self;
 
-    fn seller(&self) -> usize {
-        (self.user + STORES) % USERS
-    }
-
-    /// The subject, the place and the resource.
-    fn texts(&self) -> [String; 3] {
-        let properties =
-            format!("resource.amount={}&resource.created_by=u{}", self.amount, self.seller());
-
-        [
-            format!("u{}", self.user),
-            format!("store:s{}", self.store()),
-            format!("action:refund/issue?{properties}"),
-        ]
+        Ok(Texts {
+            user: format!("u{user}"),
+            place: format!("store:s{store}"),
+            resource: format!(
+                "action:refund/issue?resource.amount={amount}&resource.created_by=u{seller}"
+            ),
+            now: parse_time(&format!("{DAY}T{hour:02}:00:00Z"))?,
+        })
     }
 }
 
-/// Decides as a node does.
-fn bailiwick<'a>(
-    view: &'a PolicyView,
-    texts: &'a [[String; 3]],
-    now: Tick,
-) -> Fallible<Contender<'a>> {
+/// Finds the verdict and the reason as a node does, without the text that details a denial.
+fn bailiwick<'a>(view: &'a PolicyView, texts: &'a [Texts]) -> Fallible<Contender<'a>> {
     let mut requests = Vec::new();
-    for [user, place, resource] in texts {
-        let context = Context { place: Some(place), ..Context::default() };
-        requests.push((Subject::User(user), context, Asked::parse("", resource)?));
+    for texts in texts {
+        requests.push((texts, Asked::parse("", &texts.resource)?));
     }
 
-    let is_permitted = move |(user, context, asked): &&(Subject<'_>, Context<'_>, Asked<'_>)| {
-        let target = asked.target(&view.state, ORG, *context, || Some(now));
-        let selected = target.select(ORG, *user, |request| decide(&view.index, request));
+    let is_permitted = move |(texts, asked): &&(&Texts, Asked<'_>)| {
+        let context = Context { place: Some(&texts.place), ..Context::default() };
+        let target = asked.target(&view.state, ORG, context, || Some(texts.now));
+
+        let user = Subject::User(&texts.user);
+        let selected = target.select(ORG, user, |request| decide(&view.index, request));
         let decision = decide(&view.index, &selected.request);
 
         black_box(selected.reason(decision));

@@ -86,13 +86,15 @@ fn user(number: usize) -> Value {
 }
 
 fn request(refund: &Refund) -> Fallible<Request> {
-    let creator = json!({"__entity": uid("User", &format!("u{}", refund.seller()))});
-    let facts = json!({"amount": refund.amount, "creator": creator, "weekday": 0, "minute": 600});
+    let creator = json!({"__entity": uid("User", &format!("u{}", refund.seller))});
+    let minute = refund.hour * 60;
+    let facts =
+        json!({"amount": refund.amount, "creator": creator, "weekday": 0, "minute": minute});
 
     Ok(Request::new(
         EntityUid::from_json(uid("User", &format!("u{}", refund.user)))?,
         EntityUid::from_json(uid("Action", "refund"))?,
-        EntityUid::from_json(uid("Store", &format!("s{}", refund.store())))?,
+        EntityUid::from_json(uid("Store", &format!("s{}", refund.store)))?,
         Context::from_json_value(facts, None)?,
         None,
     )?)
