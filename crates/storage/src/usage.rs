@@ -64,8 +64,8 @@ pub struct UsageStore {
 }
 
 impl UsageStore {
-    /// Opens the database of a data directory, and creates it if it is missing or corrupt. If that
-    /// fails, it starts empty, and each write tries to open it again.
+    /// Opens the database of a data directory, and recreates it after any fault except a full or
+    /// failing disk. If that fails, it starts empty, and each write tries to open it again.
     #[cfg(feature = "rocksdb")]
     pub fn open(data: &Path, now: Tick) -> (Self, UsageRead) {
         use crate::engine::{Database, RocksEngine};

@@ -164,6 +164,7 @@ impl Drop for PanicGuard<'_> {
     }
 }
 
+/// Runs steps until the queue closes. An unfinished backlog is left for the next start.
 fn run<S: Step>(mut step: S, mut rx: mpsc::Receiver<S::Request>, health: &Health) {
     let _guard = PanicGuard(health, S::NAME);
     loop {

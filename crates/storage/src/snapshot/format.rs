@@ -279,7 +279,8 @@ pub(crate) fn read(place: &str, source: impl Read, on_row: OnRow<'_>) -> Result<
 /// Receives the block kind, key and value of each record.
 type OnRecord<'a> = &'a mut dyn FnMut(u8, &[u8], &[u8]) -> Result<(), Fault>;
 
-/// Reads a whole file, and passes each record to `on_record`.
+/// Reads a whole file, and verifies its digest and its audit chain. Each record reaches `on_record`
+/// before that verification is complete.
 fn scan(
     place: &str,
     source: impl Read,

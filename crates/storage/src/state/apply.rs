@@ -215,7 +215,8 @@ impl Applier {
         }
     }
 
-    /// Updates the index and the audit chain after a new revision. Returns the cost in bytes.
+    /// Chains and queues a new revision's audit row, and updates the decision index. Returns the
+    /// bytes that count against the write quota.
     fn add_revision(&mut self, row: AuditRow, write_set: &mut WriteSet) -> usize {
         let chained = keys::audit::chain(&self.state.history, row);
         self.state.history = chained.head;

@@ -1,6 +1,7 @@
 //! Writes the applied state to disk asynchronously. Everything applied since the last step becomes
-//! one batch: objects, audit rows and their indexes, request IDs and the watermark. The state is
-//! synced once a second, and after a power loss the rest is replayed from the Raft log.
+//! one batch: objects, audit rows and their indexes, request IDs and the watermark. A write is
+//! synced if the last sync is a second old. After a power loss, the rest is replayed from the Raft
+//! log.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
