@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::authority::rights::AdminModule;
 use bailiwick_policy::authority::visibility::visible;
+use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
@@ -45,15 +46,29 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
     viewer(CredentialKind::User { org: id(ORG), user: id("viewer") })
 }
 
-/// Removes what the viewer cannot see. Places and permission sets decide what the viewer may do, so
-/// they are renamed instead, and stores move to another access group.
+/// Whether an object is, or belongs to, a user group that gives permission sets to a visible user.
+fn gives_visible_sets(state: &State, viewer: &Viewer, object: &Stored) -> bool {
+    let ObjectId::UserGroup(_, group) = object.id().subject() else { return false };
+    let org = &state.orgs[ORG];
+
+    let holds_sets = |user: &&Arc<User>| org.sets_of(user).any(|held| held.group == Some(&group));
+    let mut holders = org.users.values().filter(holds_sets);
+    holders.any(|user| visible(viewer, state, &Stored::User(user.clone()).id()))
+}
+
+/// Removes what the viewer cannot see. Places, permission sets and the groups that give them decide
+/// what visible users may do, so they are renamed instead, and stores move to another access group.
 fn alter_hidden(state: &State, viewer: &Viewer) -> State {
     let mut altered = state.clone();
     for mut object in state.orgs[ORG].objects() {
         if matches!(object, Stored::Org(_)) || visible(viewer, state, &object.id()) {
             continue;
         }
+
+        let gives_sets = gives_visible_sets(state, viewer, &object);
         match &mut object {
+            Stored::UserGroup(group) if gives_sets => Arc::make_mut(group).name = id("Secret"),
+            _attachment if gives_sets => continue,
             Stored::Zone(zone) => Arc::make_mut(zone).name = id("Secret"),
             Stored::Concept(concept) => Arc::make_mut(concept).name = id("Secret"),
             Stored::Set(set) => Arc::make_mut(set).name = id("Secret"),
