@@ -23,6 +23,8 @@ const ABOUT_THE_REQUEST: &[&str] = &[
     "other assignments also apply at the added places",
     "removed too",
     "do not exist, so they are not removed",
+    "another membership of the same group still covers",
+    "temporary places remain until",
     "is not shortened",
     "keeps its period",
     "replacing the roles removes",
