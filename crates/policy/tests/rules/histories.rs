@@ -393,7 +393,9 @@ pub fn fault_with(
             let is_elsewhere = is_later_elsewhere
                 || is_suspended_elsewhere(subject, &place)
                 || (is_lent_to(before, subject, &place) && administers_home(&rights, subject));
-            if old[at] && !rights.administers(&place) && !is_elsewhere {
+            // A removed store has no administrator, so such a call is judged at the others.
+            let was_there = place.is_known(&before.orgs["acme"]);
+            if old[at] && was_there && !rights.administers(&place) && !is_elsewhere {
                 return Some(format!("{} loses it by `{actor}`, who has no right there", what()));
             }
         }
