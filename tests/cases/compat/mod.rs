@@ -32,6 +32,12 @@ mod api_c19fc48d;
 #[path = "../../compat/c19fc48d/codes.rs"]
 mod codes_c19fc48d;
 
+#[rustfmt::skip]
+#[path = "../../compat/6c001bde/api.rs"]
+mod api_6c001bde;
+#[path = "../../compat/6c001bde/codes.rs"]
+mod codes_6c001bde;
+
 use std::collections::BTreeSet;
 
 use bailiwick_policy::attachment::AttachmentKind;
@@ -56,7 +62,8 @@ macro_rules! checks {
     (basic) => {
         #[test]
         fn subcommands_flags_and_environment_variables_still_exist() {
-            let cli = bailiwick_cli::args::Cli::command();
+            // This definition has each moved command under both of its paths.
+            let cli = bailiwick_cli::presented();
             let node = bailiwick_node::cli::Cli::command();
             release().assert_compatible(&options::observe(&release(), cli, node));
         }
@@ -130,6 +137,7 @@ releases! {
     release_e555e51f: basic, later;
     release_f7ab172e: basic, later, follower;
     release_c19fc48d: basic, later, follower;
+    release_6c001bde: basic, later, follower;
 }
 
 #[test]
@@ -173,6 +181,8 @@ const READS_SINCE_C19FC48D: &str = "\
     follower history_start hours lint_in_use list_in_use matrix_in_use may_assign overview_in_use \
     placed_members rules schedule_objects test_checks undelivered";
 
+const READS_SINCE_6C001BDE: &str = "hidden_holders last_backup offline_access";
+
 /// Returns the methods and reads that have a successful call in a release's recorded requests.
 fn recorded_methods(commit: &str) -> BTreeSet<String> {
     let steps = Release::new(commit).transcript(requests::REQUESTS).steps;
@@ -195,6 +205,8 @@ fn the_recorded_requests_call_every_method() {
     assert_eq!(recorded_methods("f7ab172e"), all);
     all.extend(READS_SINCE_C19FC48D.split(' ').map(str::to_owned));
     assert_eq!(recorded_methods("c19fc48d"), all);
+    all.extend(READS_SINCE_6C001BDE.split(' ').map(str::to_owned));
+    assert_eq!(recorded_methods("6c001bde"), all);
 }
 
 #[tokio::test]

@@ -36,7 +36,7 @@ pub use transcript::{Step, Transcript};
 /// The first release. Its nodes apply log entries by other rules than all later ones.
 pub const FIRST_RELEASE: &str = "a176cde";
 /// The newest release. Its fixtures use every feature of its cluster version.
-pub const NEWEST_RELEASE: &str = "c19fc48d";
+pub const NEWEST_RELEASE: &str = "6c001bde";
 
 /// The fixtures of one release.
 #[derive(Clone, Debug)]

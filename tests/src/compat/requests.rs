@@ -10,7 +10,7 @@ use bailiwick_rpc::api::{
     DeniesRequest, MemberRef, OverviewPart, OverviewRequest, RightsRequest, SchedulesRequest,
     WhoCanRequest,
 };
-use bailiwick_rpc::call::{HistoryStartRequest, InUse, SummariesRequest};
+use bailiwick_rpc::call::{HistoryStartRequest, InUse, OfflineAccessRequest, SummariesRequest};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde::Deserialize;
@@ -34,6 +34,8 @@ const LIBRARY_REPORTS: &str = "library reports";
 const LIBRARY_CALLS: &str = "library calls";
 /// The step for the other reads that no recorded command sends, from release c19fc48d on.
 const LIBRARY_REMAINING: &str = "library remaining";
+/// The step for the read `offline_access`, which only the console sends, from release 6c001bde on.
+const LIBRARY_OFFLINE_ACCESS: &str = "library offline access";
 
 /// The first byte of a compressed reply.
 const COMPRESSED: u8 = 0xc1;
@@ -58,6 +60,7 @@ pub async fn record(release: &Release, programs: &Programs) -> Transcript {
             LIBRARY_REPORTS => call_library_reports(&sandbox, &proxy.address).await,
             LIBRARY_CALLS => call_library_reads(&sandbox, &proxy.address).await,
             LIBRARY_REMAINING => call_library_remaining(&sandbox, &proxy.address).await,
+            LIBRARY_OFFLINE_ACCESS => call_library_offline_access(&sandbox, &proxy.address).await,
             input => _ = shell.run(input).await,
         }
         let mut calls: Vec<Value> = proxy.take().iter().flat_map(calls).collect();
@@ -157,6 +160,13 @@ async fn call_library_remaining(sandbox: &Sandbox, address: &str) {
         ..AssumedChecksRequest::default()
     };
     client.check_assuming(request).await.expect("decisions");
+}
+
+async fn call_library_offline_access(sandbox: &Sandbox, address: &str) {
+    let client = sandbox.client_of(vec![address.to_owned()]);
+    let org = Some("harbour".parse().expect("a code"));
+    let user = "pat".parse().expect("an ID");
+    client.call(OfflineAccessRequest::new(org, user)).await.expect("followers");
 }
 
 /// Pairs the requests of a connection with their replies.
