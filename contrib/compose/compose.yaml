@@ -16,7 +16,7 @@ x-environment: &environment
   BAILIWICK_TLS_KEY: /run/secrets/node.key
 
 x-node: &node
-  image: ${BAILIWICK_IMAGE:-localhost/bailiwick:0.1.3}
+  image: ${BAILIWICK_IMAGE:-localhost/bailiwick:0.1.4}
   command: [serve]
   user: "65532:65532"
   read_only: true

@@ -35,7 +35,7 @@ pub struct ClientConfig {
     pub ca: PathBuf,
     /// How the client authenticates.
     pub credential: Credential,
-    /// The client's name in the nodes' logs: `bailiwick 0.1.3`.
+    /// The client's name in the nodes' logs: `bailiwick 0.1.4`.
     pub name: String,
     /// How long a read may take over all nodes. One node gets at most half of it. Explanations, and
     /// more than 100 checks at once, get at least 4 s.

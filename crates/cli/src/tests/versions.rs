@@ -32,7 +32,7 @@ fn the_status_follows_a_rolling_upgrade() {
 
     fake.old_builds.set(vec![3]);
     let mixed = "cluster version: 1\n\
-        build 0.1.3, commit 5e1f07c3, supports versions 1 to 4: nodes 1, 2\n\
+        build 0.1.4, commit 5e1f07c3, supports versions 1 to 4: nodes 1, 2\n\
         older build, commit unknown, supports version 1: node 3\nmixed builds";
     assert!(status().contains(mixed), "{}", status());
 
@@ -57,8 +57,8 @@ fn the_json_status_has_the_build_of_each_node() {
     let build = |at| {
         ["build", "commit", "versions"].map(|key| field(&status, &format!("/nodes/{at}/{key}")))
     };
-    assert_eq!(build(0), [json!("0.1.3"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
-    assert_eq!(build(1), [json!("0.1.3"), Value::Null, json!({"min": 1, "max": 1})]);
+    assert_eq!(build(0), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
+    assert_eq!(build(1), [json!("0.1.4"), Value::Null, json!({"min": 1, "max": 1})]);
     assert_eq!(build(2), [Value::Null, Value::Null, Value::Null]);
 
     fake.old_builds.set(vec![1, 2, 3]);
@@ -78,7 +78,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
         let text = done(&fake, line).stdout;
         for part in [
             "1 → 4",
-            "node 3: build 0.1.3, commit 5e1f07c3",
+            "node 3: build 0.1.4, commit 5e1f07c3",
             "membership changes",
             "bailiwick cluster backup",
             "nothing was changed",

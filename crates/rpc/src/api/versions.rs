@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn the_long_version_starts_with_the_package_version() {
         let lines = |commit| Build::current(commit).long_version();
-        assert_eq!(lines("0123abcd"), "0.1.3\ncommit: 0123abcd\ncluster versions: 1 to 4");
+        assert_eq!(lines("0123abcd"), "0.1.4\ncommit: 0123abcd\ncluster versions: 1 to 4");
         assert!(lines("").contains("\ncommit: unknown\n"));
     }
 
