@@ -65,6 +65,9 @@ pub struct Poll {
     pub age_ms: Option<u64>,
     /// Why it could not use or save the last copy.
     pub problem: Option<String>,
+    /// With a problem, the lease that it saved last. Earlier followers never send this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_saved: Option<(Position, Terms)>,
     /// The newest cluster version whose objects it can decode.
     pub version: Option<ClusterVersion>,
     pub machine: Machine,
@@ -146,6 +149,14 @@ impl Poll {
     /// table could widen access.
     pub fn supported_version(&self) -> ClusterVersion {
         self.version.unwrap_or_default().max(ClusterVersion::V3)
+    }
+
+    /// The lease on the follower's disk, if it is known. Only that one outlasts a restart.
+    pub fn saved(&self) -> Option<(Position, Terms)> {
+        match self.problem {
+            Some(_) => self.last_saved,
+            None => Some((self.position, self.terms?)),
+        }
     }
 }
 

@@ -11,7 +11,9 @@ use bailiwick_policy::report::projection::assemble;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_storage::codec::{frame, strict};
-use bailiwick_storage::{create_directory, read_if_exists, sync_directory, write_atomically};
+use bailiwick_storage::{
+    Fault, create_directory, read_if_exists, sync_directory, write_atomically,
+};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -43,7 +45,7 @@ struct Record {
 impl Disk {
     /// Creates and locks the directory. The kernel releases the lock if the process dies.
     pub fn open(directory: &Path) -> Result<Self, BoxError> {
-        create_directory(directory)?;
+        create_directory(directory).map_err(without_remedy)?;
 
         let failed =
             |cause: &dyn std::fmt::Display| format!("cannot use `data` {directory:?}: {cause}");
@@ -84,7 +86,7 @@ impl Disk {
         for part in &copy.parts {
             let file = self.file(&hex::encode(part.hash.as_slice()));
             if !fs::read(&file).is_ok_and(|stored| stored == part.bytes) {
-                write_atomically(&file, &part.bytes)?;
+                write_atomically(&file, &part.bytes).map_err(without_remedy)?;
             }
             kept.push(file);
         }
@@ -92,7 +94,8 @@ impl Disk {
         // This is the commit point: once the record is replaced, the next start uses the new copy.
         let record =
             Record { lease: copy.signed.clone(), anchor: anchor.clone(), marks: marks.clone() };
-        write_atomically(&self.file(LEASE), &frame::wrap(VERSION, &strict::to_named(&record)))?;
+        let bytes = frame::wrap(VERSION, &strict::to_named(&record));
+        write_atomically(&self.file(LEASE), &bytes).map_err(without_remedy)?;
 
         // A crash here leaves unused parts, which the next save deletes.
         self.delete_except(&kept)
@@ -106,7 +109,7 @@ impl Disk {
         files.retain(|file| !kept.contains(file));
         if !files.is_empty() {
             files.iter().try_for_each(fs::remove_file)?;
-            sync_directory(&self.directory)?;
+            sync_directory(&self.directory).map_err(without_remedy)?;
         }
         Ok(())
     }
@@ -152,10 +155,17 @@ pub fn read_unverified(directory: &Path) -> Result<State, BoxError> {
 }
 
 fn read_record(directory: &Path) -> Result<Option<Record>, BoxError> {
-    let Some(bytes) = read_if_exists(&file_in(directory, LEASE))? else { return Ok(None) };
+    let bytes = read_if_exists(&file_in(directory, LEASE)).map_err(without_remedy)?;
+    let Some(bytes) = bytes else { return Ok(None) };
+
     let record =
         frame::unwrap(LEASE, VERSION, &bytes).and_then(|(_, it)| strict::from_slice(LEASE, it));
     Ok(Some(record.map_err(|it| format!("the lease is damaged: {}", it.cause))?))
+}
+
+/// A fault's remedy is for a node, which can be restarted at any time.
+fn without_remedy(fault: Fault) -> String {
+    format!("{}: {}", fault.place, fault.cause)
 }
 
 fn file_in(directory: &Path, name: &str) -> PathBuf {

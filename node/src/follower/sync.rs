@@ -20,7 +20,7 @@ use super::source::{Held, Source, Unusable};
 use super::upstream::{Rejected, Upstream};
 use super::verify::{Refusal, Trust, Verified};
 use crate::error::BoxError;
-use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, Terms, retain_known};
+use crate::lease::{Marks, Poll, Position, REPORT_ROWS_MAX, Report, Terms, retain_known};
 
 /// The bounds of the exponential backoff after a failed poll.
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(100);
@@ -31,6 +31,9 @@ const DEMAND_PAUSE: Duration = Duration::from_millis(200);
 const DELETION_DELAY: Duration = Duration::from_secs(8 * 3_600);
 /// How often uses are reported. A node has to rebuild the copy to validate them.
 const USAGE_INTERVAL: Duration = Duration::from_secs(300);
+/// A restart without the link would load an outdated copy, or none.
+const SAVE_FAILED: &str =
+    "cannot save the copy: repair the disk, and restart the follower only while its link is up";
 
 pub struct Synchroniser {
     pdp: Pdp,
@@ -45,6 +48,8 @@ pub struct Synchroniser {
     collected_view: Arc<PolicyView>,
     /// The problem that the next poll reports.
     problem: Option<String>,
+    /// The lease that was saved last. The one in use is newer while the disk fails.
+    last_saved: Option<(Position, Terms)>,
     /// Since when the stored copy has been unusable, or older than any offline period.
     obsolete_since: Option<Instant>,
 }
@@ -63,6 +68,7 @@ impl Synchroniser {
             Marks::new()
         });
 
+        let last_saved = source.held().ok().map(|held| (held.copy.lease.position, held.copy.terms));
         let collected_view = source.view();
         let marks_due = Instant::now();
         Self {
@@ -75,6 +81,7 @@ impl Synchroniser {
             marks_due,
             collected_view,
             problem: None,
+            last_saved,
             obsolete_since: None,
         }
     }
@@ -231,6 +238,7 @@ impl Synchroniser {
             chain: held.map(|copy| copy.signed.chain_hash().into()),
             age_ms: self.source.current().ok().map(|(_, age)| millis_rounded_up(age)),
             problem: self.problem.clone(),
+            last_saved: self.last_saved.filter(|_| self.problem.is_some()),
             version: Some(VersionRange::SUPPORTED.max),
             machine: self.source.describe(),
             has_deleted_copy: false,
@@ -284,9 +292,13 @@ impl Synchroniser {
 
     /// Returns whether the copy is on the disk.
     fn save(&mut self, held: &Held) -> bool {
-        let Err(error) = self.disk.save(held, &self.marks) else { return true };
-        if self.problem.replace(format!("cannot save the copy: {error}")).is_none() {
-            error!(%error, "cannot save the copy: it may not survive a restart");
+        let Err(error) = self.disk.save(held, &self.marks) else {
+            self.last_saved = Some((held.copy.lease.position, held.copy.terms));
+            return true;
+        };
+
+        if self.problem.replace(format!("{SAVE_FAILED} ({error})")).is_none() {
+            error!(%error, "{SAVE_FAILED}");
         }
         false
     }

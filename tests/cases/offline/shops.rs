@@ -4,12 +4,14 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use bailiwick_node::follower::Upstream;
-use bailiwick_node::lease::Report;
+use bailiwick_node::lease::{Lease, Poll, Report};
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::usage::Used;
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::token::Token;
+use bailiwick_storage::codec::strict;
 use bailiwick_tests::harness::script::{Background, Shell};
 use bailiwick_tests::harness::*;
 use serde_json::{Value, json};
@@ -75,6 +77,13 @@ impl Shop {
         (self.shell.spawn(&format!("env {} {FOLLOW}", variables.join(" "))), clock)
     }
 
+    /// A client of the node with the follower's key.
+    fn upstream(&self) -> Upstream {
+        let addresses = vec![self.cluster.node(1).web_addr.clone()];
+        let key = Token::parse(&self.shell.output("cat shop.token")).expect("a key");
+        Upstream::new(Arc::new(Tcp), addresses, self.cluster.ca(), key).expect("a CA")
+    }
+
     /// The command that sends a request to one of the follower's AuthZEN routes.
     fn post(&self, route: &str, body: &Value) -> String {
         format!(
@@ -118,10 +127,7 @@ fn refund(user: &str, amount: f64) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_was_never_polled_takes_a_report() {
     let shop = Shop::enrol().await;
-    let addresses = vec![shop.cluster.node(1).web_addr.clone()];
-    let key = Token::parse(&shop.shell.output("cat shop.token")).expect("a key");
-    let mut upstream =
-        Upstream::new(Arc::new(Tcp), addresses, shop.cluster.ca(), key).expect("a CA");
+    let mut upstream = shop.upstream();
 
     let marks = [(Used::Credential(code("gate")).key(), (wall_clock(), wall_clock()))].into();
     upstream.report(&Report { marks, ..Report::default() }).await.expect("an accepted report");
@@ -416,6 +422,56 @@ async fn a_change_waits_for_the_shops_that_it_concerns() {
     let _follower = shop.start("");
     assert_eq!(exit_of("suspend user lee --wait-for-followers 60s"), "0");
     assert!(shop.shell.output(&shop.post("evaluation", &refund("lee", 5.0))).contains(SUSPENDED));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_confirms_only_what_it_has_saved() {
+    let shop = Shop::enrol().await;
+    let _follower = shop.start("");
+    shop.until_listed("current").await;
+
+    // A directory in place of the temporary file makes every save fail, even for root.
+    shop.shell.output("mkdir copy/bailiwick-copy-lease.tmp");
+    let dismissal = shop.shell.output("operator --org acme user suspend kim 2>&1");
+    assert!(dismissal.contains("cannot reach 1 follower now: `shop`"), "{dismissal}");
+    shop.until_reason(&refund("kim", 20.0), SUSPENDED).await;
+    shop.until_listed("restart the follower only while its link is up").await;
+    shop.shell.expect(7, "operator --org acme user suspend kim --wait-for-followers 1s");
+
+    let shown = shop.shell.output("operator --org acme follower show shop --json");
+    assert!(!shown.contains("restart the node"), "{shown}");
+    let shown: Value = serde_json::from_str(&shown).expect("JSON");
+    assert_eq!(shown["copy"]["missed_total"], 1);
+    assert_eq!(shown["copy"]["users"][0]["standing"], "suspended");
+
+    shop.shell.output("rmdir copy/bailiwick-copy-lease.tmp");
+    shop.shell.output("operator --org acme user suspend lee --wait-for-followers 60s");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_problem_without_the_saved_lease_confirms_nothing_new() {
+    let shop = Shop::enrol().await;
+    let mut upstream = shop.upstream();
+    let empty = Poll { version: Some(VersionRange::SUPPORTED.max), ..Poll::default() };
+    let holding =
+        |lease: &Lease| Poll { position: lease.position, terms: lease.terms, ..empty.clone() };
+    let mut send = async |poll: Poll| -> Lease {
+        let update = upstream.poll(&poll).await.expect("an update");
+        strict::from_slice("lease", &update.lease.message).expect("a lease")
+    };
+
+    let old = send(empty.clone()).await;
+    shop.shell.output("operator --org acme user suspend kim");
+    let new = send(Poll { waits: true, ..holding(&old) }).await;
+
+    // Earlier followers report a failed save like this.
+    let problem = Some("cannot save the copy: read-only file system".to_owned());
+    send(Poll { problem, ..holding(&new) }).await;
+    let wait = "operator --org acme user suspend kim --wait-for-followers 100ms";
+    shop.shell.expect(7, wait);
+
+    send(holding(&new)).await;
+    shop.shell.expect(0, wait);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,7 +11,7 @@ use std::time::Duration;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::ConnectionSlot;
 use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
-use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
+use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::report::fleet::Contact;
@@ -111,7 +111,8 @@ impl Service {
 
         let contacts = &self.0.followers.contacts;
         self.record_contact(id.clone(), key, poll);
-        contacts.set_unanswered(&id, poll.terms.map(|terms| (terms, offers.clone())));
+        let saved = poll.saved().filter(|(position, _)| *position == poll.position);
+        contacts.set_unanswered(&id, saved.map(|(_, terms)| (terms, offers.clone())));
 
         if offers.borrow().as_ref().is_some_and(|it| it.position < poll.position) {
             tokio::time::sleep(CATCH_UP_WAIT).await;
@@ -176,20 +177,34 @@ impl Service {
 
     fn record_contact(&self, id: CredentialId, key: CredentialId, poll: &Poll) {
         let now = self.0.pdp.reader().now();
-        let own = Position::of(&self.0.views.policy().state);
+        let held_period = poll.terms.map(|terms| terms.offline_seconds);
+        let saved_period = poll.saved().map(|(_, terms)| terms.offline_seconds);
 
         let mut contact = Contact::default();
         contact.at = now;
         contact.key = Some(key);
         contact.confirmed_at = poll.age_ms.map(|age| Tick(now.0.saturating_sub(age)));
-        contact.revision = (poll.terms.is_some() && poll.position.incarnation == own.incarnation)
-            .then_some(poll.position.revision);
-        contact.offline_seconds = poll.terms.map(|it| it.offline_seconds);
+        contact.revision = self.confirmed_revision(&id, poll);
+        contact.offline_seconds = held_period.max(saved_period);
         contact.problem = poll.problem.as_deref().map(printable);
         contact.machine = poll.machine.clone();
         contact.machine.build = poll.machine.build.as_deref().map(printable);
 
         self.0.followers.contacts.record(id, contact);
+    }
+
+    /// The revision that a follower would still have after a restart.
+    fn confirmed_revision(&self, id: &CredentialId, poll: &Poll) -> Option<Revision> {
+        let own = Position::of(&self.0.views.policy().state);
+
+        match (poll.terms, poll.saved()) {
+            (None, _) => None,
+            (Some(_), Some((saved, _))) => {
+                (saved.incarnation == own.incarnation).then_some(saved.revision)
+            }
+            // The follower's problem may be its disk, so this poll confirms nothing new.
+            (Some(_), None) => self.0.followers.contacts.get(id)?.revision,
+        }
     }
 
     /// The notice for a caller that has failed to authenticate, if it was a follower. A follower
