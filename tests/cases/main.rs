@@ -7,6 +7,7 @@ mod apis;
 mod attachments;
 mod audit_feed;
 mod audit_retention;
+mod certificate_files;
 mod certificates;
 mod command_line;
 mod compat;

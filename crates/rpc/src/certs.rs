@@ -85,17 +85,9 @@ impl fmt::Debug for Issued {
 
 impl Issued {
     /// Writes `<stem>.pem` and `<stem>.key` to a directory, and returns both paths. Only its owner
-    /// can read the key.
+    /// can read the key. An interruption leaves the old or the new certificate, with its key.
     pub fn write(&self, directory: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
-        let certificate = directory.join(format!("{stem}.pem"));
-        let key = directory.join(format!("{stem}.key"));
-
-        // The pair is not replaced atomically. A crash between the writes leaves the new key beside
-        // the old certificate, if any. A running node then keeps the pair that it has loaded, but
-        // no node can start with these files until they are issued again.
-        write_file(&key, &self.key_pem, 0o600)?;
-        write_file(&certificate, &self.certificate_pem, 0o644)?;
-        Ok((certificate, key))
+        write_pair(directory, stem, &self.certificate_pem, &self.key_pem)
     }
 }
 
@@ -179,11 +171,8 @@ impl Authority {
     /// Writes `ca.pem` and `ca.key` to a directory, and returns the certificate's path. Only its
     /// owner can read the key.
     pub fn write(&self, directory: &Path) -> Result<PathBuf, CertError> {
-        // A crash between the writes leaves a new CA's key without a certificate, so loading fails
-        // before anything has been issued. A renewal keeps the key, so the old pair stays valid.
-        write_file(&directory.join("ca.key"), &self.issuer.key().serialize_pem(), 0o600)?;
-        let certificate = directory.join("ca.pem");
-        write_file(&certificate, &self.certificate_pem, 0o644)?;
+        let key_pem = self.issuer.key().serialize_pem();
+        let (certificate, _) = write_pair(directory, "ca", &self.certificate_pem, &key_pem)?;
         Ok(certificate)
     }
 
@@ -289,6 +278,15 @@ impl Authority {
     }
 }
 
+/// The temporary name of a certificate or key that is being written. An interrupted first issue
+/// can leave a key whose certificate has only this name.
+#[doc(hidden)]
+pub fn staged_path(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(".new");
+    name.into()
+}
+
 /// The cluster in a CA certificate's common name, if Bailiwick created the CA.
 fn cluster_of<'a>(ca: &'a X509Certificate<'_>) -> Option<&'a str> {
     let common_name = ca.subject().iter_common_name().next()?.as_str().ok()?;
@@ -363,15 +361,41 @@ fn ia5(text: &str) -> Result<Ia5String, CertError> {
     })
 }
 
-fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
-    replace_atomically(path, text, mode)
-        .map_err(|source| CertError::File { path: path.to_owned(), source })
+/// Writes a certificate and its key. Two files cannot be replaced atomically, so the key file holds
+/// the old and the new key while the certificate changes, and readers pick the one that matches.
+fn write_pair(
+    directory: &Path,
+    stem: &str,
+    certificate_pem: &str,
+    key_pem: &str,
+) -> Result<(PathBuf, PathBuf), CertError> {
+    let certificate = directory.join(format!("{stem}.pem"));
+    let key = directory.join(format!("{stem}.key"));
+    let certificate_error = |source| CertError::File { path: certificate.clone(), source };
+    let write_keys = |text: &str| {
+        let written = stage(&key, text, 0o600).and_then(|()| publish(&key));
+        written.map_err(|source| CertError::File { path: key.clone(), source })
+    };
+
+    // A key that cannot be read starts no node, so a renewal need not keep it.
+    let is_renewal = certificate.try_exists().map_err(certificate_error)?;
+    let old_keys = bailiwick_text::read_keys(&key).ok().filter(|_| is_renewal).unwrap_or_default();
+
+    // The certificate is staged first and published last, so it never appears without its key.
+    stage(&certificate, certificate_pem, 0o644).map_err(certificate_error)?;
+    write_keys(&format!("{old_keys}{key_pem}"))?;
+    publish(&certificate).map_err(certificate_error)?;
+
+    if is_renewal {
+        write_keys(key_pem)?;
+    }
+    Ok((certificate, key))
 }
 
-/// Replaces a file, so that a reader sees either all of its old contents or all of the new ones.
-fn replace_atomically(path: &Path, text: &str, mode: u32) -> io::Result<()> {
-    // An earlier crash may have left the temporary file. Nothing reads it.
-    let temporary = path.with_extension("new");
+/// Writes and syncs the next contents of a file under a temporary name.
+fn stage(path: &Path, text: &str, mode: u32) -> io::Result<()> {
+    // An earlier crash may have left the temporary file.
+    let temporary = staged_path(path);
     if let Err(error) = fs::remove_file(&temporary)
         && error.kind() != io::ErrorKind::NotFound
     {
@@ -384,10 +408,14 @@ fn replace_atomically(path: &Path, text: &str, mode: u32) -> io::Result<()> {
         fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
     file.set_permissions(fs::Permissions::from_mode(mode))?;
     file.write_all(text.as_bytes())?;
-    file.sync_all()?;
+    file.sync_all()
+}
+
+/// Replaces a file atomically with its staged contents.
+fn publish(path: &Path) -> io::Result<()> {
+    fs::rename(staged_path(path), path)?;
 
     // Until the directory is synced, a power loss can undo the rename.
-    fs::rename(&temporary, path)?;
     let directory = path.parent().filter(|it| !it.as_os_str().is_empty());
     fs::File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
 }

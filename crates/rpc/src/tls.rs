@@ -16,6 +16,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, RootCertStore, ServerConfig, SupportedProtocolVersion};
 
 use crate::auth_log::remember_rejected;
@@ -478,9 +479,17 @@ fn read_pair(
     let chain = read_certificates(&files.certificate)?;
     let file_error = |cause: String| TlsError::File { path: files.key.clone(), cause };
     let text = bailiwick_text::read_keys(&files.key).map_err(|e| file_error(e.to_string()))?;
-    let key =
+    let first =
         PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|e| file_error(e.to_string()))?;
+
+    // During a renewal, the file has the old and the new key.
+    let mut keys = PrivateKeyDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
+    let key = keys.find(|key| is_key_of(&chain, key)).unwrap_or(first);
     Ok((chain, key))
+}
+
+fn is_key_of(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>) -> bool {
+    CertifiedKey::from_der(chain.to_vec(), key.clone_key(), &provider()).is_ok()
 }
 
 #[cfg(test)]

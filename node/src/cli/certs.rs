@@ -8,7 +8,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bailiwick_rpc::certs::{Authority, CertError};
+use bailiwick_rpc::certs::{Authority, CertError, staged_path};
 use bailiwick_rpc::identity::{hosts_of, node_dns_name, shared_dns_name};
 use bailiwick_rpc::tls::read_certificates;
 
@@ -173,7 +173,7 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
     }
     let operator = match &options.operator {
         Some(name) => Some(name.as_str()),
-        None if is_new => Some("operator"),
+        None if is_new || (options.cluster.is_some() && has_only_ca(dir)?) => Some("operator"),
         None => None,
     };
     if let Some(name) = operator {
@@ -238,31 +238,65 @@ fn resolve_renewals(dir: &Path, nodes: &[NodeSpec]) -> Result<Vec<NodeSpec>, Box
 
 /// The given hosts, or else those of the current certificate, which must exist in either case.
 fn renewed_hosts(dir: &Path, stem: &str, given: &[String]) -> Result<Vec<String>, BoxError> {
-    let current = read_certificates(&dir.join(format!("{stem}.pem")))
-        .map_err(|error| format!("{error}: omit --renew to issue a node's first certificate"))?;
+    let path = dir.join(format!("{stem}.pem"));
+    if !exists(&path)? {
+        return Err(format!(
+            "`{}` does not exist: omit --renew to issue a node's first certificate, in a command \
+             of its own",
+            path.display()
+        )
+        .into());
+    }
     if !given.is_empty() {
         return Ok(given.to_vec());
     }
+
+    let current = read_certificates(&path)
+        .map_err(|error| format!("{error}: give the hosts to replace this certificate"))?;
     Ok(current.first().map(|der| hosts_of(der)).unwrap_or_default())
 }
 
 fn ensure_unused(dir: &Path, stem: &str) -> Result<(), BoxError> {
-    for path in [dir.join(format!("{stem}.pem")), dir.join(format!("{stem}.key"))] {
-        if path.exists() {
-            return Err(format!(
-                "`{}` already exists: to replace a node's certificate, use --renew",
-                path.display()
-            )
-            .into());
-        }
+    let certificate = dir.join(format!("{stem}.pem"));
+    if exists(&certificate)? {
+        return Err(format!(
+            "`{}` already exists: leave it out of the command, or use --renew to replace a node's \
+             certificate",
+            certificate.display()
+        )
+        .into());
+    }
+
+    // The key of an interrupted issue is not in use, but any other may be.
+    let key = dir.join(format!("{stem}.key"));
+    if exists(&key)? && !exists(&staged_path(&certificate))? {
+        return Err(format!(
+            "`{}` exists without `{stem}.pem`: restore the certificate, or move the key away",
+            key.display()
+        )
+        .into());
     }
     Ok(())
 }
 
-/// Loads the directory's CA, or creates one if neither of its files exists. Also returns whether
-/// the CA is new.
+/// Whether a directory holds no certificate but the CA's, as after an interrupted first run.
+fn has_only_ca(dir: &Path) -> Result<bool, BoxError> {
+    for entry in fs::read_dir(dir)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|it| it == "pem") && !path.ends_with("ca.pem") {
+            return Ok(false);
+        }
+    }
+    Ok(ensure_unused(dir, "operator").is_ok())
+}
+
+fn exists(path: &Path) -> Result<bool, CertError> {
+    path.try_exists().map_err(|source| CertError::File { path: path.to_owned(), source })
+}
+
+/// Loads the directory's CA, or creates one if it has none. Also returns whether the CA is new.
 fn load_or_create_ca(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bool), BoxError> {
-    if dir.join("ca.pem").exists() || dir.join("ca.key").exists() {
+    if exists(&dir.join("ca.pem"))? {
         let ca = Authority::load(dir)?;
         return match cluster {
             Some(other) if other != ca.cluster() => Err(format!(
@@ -274,6 +308,8 @@ fn load_or_create_ca(dir: &Path, cluster: Option<&str>) -> Result<(Authority, bo
             Some(_) | None => Ok((ca, false)),
         };
     }
+
+    ensure_unused(dir, "ca")?;
     let cluster = cluster.ok_or_else(|| {
         format!("no CA found in `{}`: specify --cluster to create one", dir.display())
     })?;
@@ -366,6 +402,51 @@ mod tests {
         for invalid in ["", "0", "x=1.2.3.4", "1=10.0.0.1:7400", "1=a b"] {
             assert!(parse_node(invalid).is_err(), "{invalid}");
         }
+    }
+
+    #[test]
+    fn a_key_whose_certificate_was_moved_is_never_overwritten() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
+        let first = options(dir, Some("shop"), &["1"], None);
+        issue(&first).expect("issued");
+
+        for stem in ["n1", "ca"] {
+            let key = dir.join(format!("{stem}.key"));
+            let before = fs::read(&key).expect("a key");
+            fs::remove_file(key.with_extension("pem")).expect("removed");
+
+            let error = issue(&first).expect_err("rejected").to_string();
+            assert!(error.contains(&format!("without `{stem}.pem`: restore")), "{error}");
+            assert_eq!(fs::read(&key).expect("a key"), before);
+            fs::remove_file(key).expect("removed");
+        }
+    }
+
+    #[test]
+    fn a_damaged_certificate_can_be_renewed() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
+        issue(&options(dir, Some("shop"), &["1"], None)).expect("issued");
+        fs::write(dir.join("n1.pem"), "").expect("emptied");
+
+        let renew = |node| issue(&Options { renew: true, ..options(dir, None, &[node], None) });
+        assert!(renew("1").expect_err("no hosts").to_string().contains("give the hosts"));
+        renew("1=10.0.0.1").expect("renewed");
+    }
+
+    #[test]
+    fn an_inaccessible_file_is_not_taken_for_a_missing_one() {
+        let temp = tempfile::tempdir().expect("a directory");
+        let dir = temp.path();
+        // Even root cannot follow a link to itself.
+        std::os::unix::fs::symlink("ca.pem", dir.join("ca.pem")).expect("a link");
+
+        for cluster in [None, Some("shop")] {
+            let error = issue(&options(dir, cluster, &["1"], None)).expect_err("rejected");
+            assert!(error.is::<CertError>(), "{error}");
+        }
+        assert_eq!(fs::read_dir(dir).expect("a directory").count(), 1);
     }
 
     #[test]

@@ -24,7 +24,7 @@ impl SlowSync {
             count_file: directory.join(format!("n{node}.sync-count")),
         };
         if !this.library.exists() {
-            compile(&this.library);
+            compile(&this.library, include_str!("slow_sync.c"));
         }
         fs::write(&this.count_file, "").expect("the counter is created");
         this.set(Duration::ZERO);
@@ -54,9 +54,10 @@ impl SlowSync {
     }
 }
 
-fn compile(library: &Path) {
+/// Compiles C code into a library for `LD_PRELOAD`.
+pub fn compile(library: &Path, code: &str) {
     let source = library.with_extension("c");
-    fs::write(&source, include_str!("slow_sync.c")).expect("the source is written");
+    fs::write(&source, code).expect("the source is written");
     let mut cc = Command::new("cc");
     cc.args(["-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"]).arg(library).arg(&source);
     let output = cc.output().expect("slow disks need a C compiler named `cc`");
