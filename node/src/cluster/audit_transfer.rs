@@ -103,11 +103,8 @@ impl AuditTransfer {
         let mut floors = self.ask_floors().await;
 
         // A busy member reads its floor late, but tells the time at once.
-        if floors.silent.contains(&node)
-            && self.consensus.ask_member(node, clock::TOPIC, Bytes::new(), FLOOR_WAIT).await.is_ok()
-        {
-            floors.silent.retain(|other| *other != node);
-        }
+        let ask_time = self.consensus.ask_member(node, clock::TOPIC, Bytes::new(), FLOOR_WAIT);
+        floors.probe(node, ask_time).await;
         floors.ensure_dispensable(node)
     }
 
@@ -246,6 +243,13 @@ impl Floors {
         Err(ApiError::new(ApiError::UNAVAILABLE, message))
     }
 
+    /// Counts a silent member as running if it answers another request.
+    async fn probe(&mut self, node: u64, request: impl Future<Output = Result<Bytes, BoxError>>) {
+        if self.silent.contains(&node) && request.await.is_ok() {
+            self.silent.retain(|other| *other != node);
+        }
+    }
+
     fn ensure_dispensable(mut self, node: u64) -> Result<(), ApiError> {
         self.known.retain(|member, _| !self.silent.contains(member));
 
@@ -296,5 +300,17 @@ mod tests {
         assert!(floors([1, 40, 40], &[]).ensure_dispensable(2).is_ok());
         assert!(floors([1, 1, 40], &[]).ensure_dispensable(1).is_ok());
         assert!(floors([1, 1, 40], &[2]).ensure_dispensable(1).is_err(), "node 2 may be lost");
+    }
+
+    #[tokio::test]
+    async fn a_busy_member_with_the_oldest_entries_is_kept_and_a_stopped_one_is_not() {
+        let last_reported = floors([1, 40, 40], &[]).known;
+        let replies = [(1, None), (2, Some(Revision(40))), (3, Some(Revision(40)))];
+
+        for (reply, is_dispensable) in [(Ok(Bytes::new()), false), (Err("timeout".into()), true)] {
+            let mut floors = Floors::new(&replies, &last_reported, Revision(1));
+            floors.probe(1, std::future::ready(reply)).await;
+            assert_eq!(floors.ensure_dispensable(1).is_ok(), is_dispensable);
+        }
     }
 }

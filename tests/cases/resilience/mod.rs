@@ -12,3 +12,4 @@ pub(crate) mod restart_all;
 pub(crate) mod shutdown;
 pub(crate) mod slow_disks;
 pub(crate) mod stale;
+pub(crate) mod stopped_nodes;

@@ -4,9 +4,12 @@
 use std::path::{Path, PathBuf};
 
 use crate::api::SubmitOutcome;
+use crate::args::Subcommand;
+use crate::grammar::invocation::{Invocation, Parsed};
+use crate::run::answer::{Answer, Request, answer, run_confirmed};
 use crate::testing::Fake;
 use crate::tests::{Exit, bailiwick, file};
-use bailiwick_rpc::api::RejectionBody;
+use bailiwick_rpc::api::{At, RejectionBody};
 
 fn repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
@@ -528,4 +531,29 @@ fn a_name_follows_its_parts() {
     );
     import("email,lastName\ntess@acme.example,Harrow-Lind\n");
     assert!(name().contains("Tess Harrow-Lind"), "{}", name());
+}
+
+#[test]
+fn the_console_refuses_an_import_that_has_outgrown_the_preview_of_its_dry_run() {
+    let fake = Fake::acme();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let words = ["import", "stores", &file(&fake, "stores.csv", &stores(1))].map(str::to_owned);
+    let Ok(Parsed::Command(command)) = Invocation::parse(words.into()) else { panic!("invalid") };
+    let mut request = Request { command, org: "acme".parse().ok(), at: At::Local, columns: 80 };
+
+    let dry_run = runtime.block_on(answer(&fake, &request));
+    let Ok(Answer::Tried(_, _, tried)) = dry_run else { panic!("{dry_run:?}") };
+    let Subcommand::Import(import) = &mut *request.command.subcommand else { panic!("no import") };
+    import.expect = Some(tried.digest.expect("a preview"));
+
+    // With these names, the commands exceed the 6 MiB of a preview.
+    file(&fake, "stores.csv", &stores(18_000).replace("Store", &"\u{1f3ea}".repeat(90)));
+    let dry_run = runtime.block_on(answer(&fake, &request));
+    assert!(matches!(dry_run, Ok(Answer::Tried(_, Exit::Done, tried)) if tried.digest.is_none()));
+
+    let before = fake.revision();
+    let error = runtime.block_on(run_confirmed(&fake, &request, drop, &drop)).unwrap_err();
+
+    assert!(error.to_string().contains("differs from the dry run"), "{error}");
+    assert_eq!(fake.revision(), before);
 }
