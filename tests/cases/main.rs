@@ -25,6 +25,7 @@ mod monitoring;
 mod named_members;
 mod notifications;
 mod offline;
+mod open_files;
 mod operating;
 mod owners;
 mod ownership;

@@ -19,6 +19,7 @@ use tracing::{debug, error, warn};
 
 use crate::auth_log::{self, AuthLog};
 use crate::net::{BoxIo, Listener};
+use crate::open_files;
 
 /// The pause after `accept` fails, usually because the process has no file descriptors left.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
@@ -62,7 +63,7 @@ pub struct Accepted {
 }
 
 /// Serves each connection on its own task until `stop` is cancelled, then waits for those tasks.
-/// The future of an evicted connection is dropped.
+/// The future of an evicted connection is dropped. A low limit on open files reduces `pending_max`.
 pub async fn accept_connections<F>(
     mut listener: Box<dyn Listener>,
     pending_max: usize,
@@ -72,6 +73,7 @@ pub async fn accept_connections<F>(
 ) where
     F: Future<Output = ()> + Send + 'static,
 {
+    let pending_max = open_files::scaled(pending_max);
     let slots = Arc::<Mutex<Slots>>::default();
     let mut tasks = JoinSet::new();
     let mut log_windows = tokio::time::interval(auth_log::WINDOW);

@@ -27,6 +27,8 @@ pub mod auth_log;
 pub mod compatibility;
 pub mod connect;
 pub mod net;
+#[doc(hidden)]
+pub mod open_files;
 pub mod pool;
 pub mod preface;
 pub mod server;

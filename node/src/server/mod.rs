@@ -295,7 +295,8 @@ impl<'a> Layers<'a> {
         runtime: &Handle,
         stop: &CancellationToken,
     ) {
-        let limits = Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() };
+        let connections_max = bailiwick_rpc::open_files::scaled(CONNECTIONS_MAX);
+        let limits = Limits { connections_max, ..Limits::default() };
         let name = NodeName { folder: String::new(), ..self.name.clone() };
         let rpc_api = Arc::new(api::rpc::RpcApi(self.service.clone()));
         let serving = serve_connections(

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::{
-    CONNECTIONS_MAX, QUEUE_WAIT_MAX, Quotas, REMOTE_CALLS_MAX, REPORT_INTERVAL, WRITES_MAX, Work,
+    QUEUE_WAIT_MAX, Quotas, REMOTE_CALLS_MAX, REPORT_INTERVAL, WRITES_MAX, Work, connection_quota,
 };
 
 /// How much unused write rate can be saved up for a burst.
@@ -57,7 +57,7 @@ impl Account {
         let memory_kib = quotas.memory_mib.saturating_mul(1_024);
         let interval = Duration::from_secs(1) * Part::Org as u32 / part as u32;
         Self {
-            connections: semaphore(CONNECTIONS_MAX as u32 / 2),
+            connections: semaphore(connection_quota() as u32),
             memory_kib: semaphore(memory_kib),
             messages_kib: semaphore(memory_kib),
             requests: Bucket::new(part.of(quotas.requests_per_s)),

@@ -59,13 +59,13 @@ impl Admission {
         match &mut *state {
             SlotState::Admitted { credential, .. } if credential == tenant.credential => {}
             SlotState::Admitted { credential, quota, .. } => {
-                *quota = self.acquire_connection(tenant)?;
+                *quota = self.charge_connection(tenant, &self.platform_http_connections)?;
                 *credential = tenant.credential.clone();
                 self.scheduler.assign(&slot.turns, tenant.org);
             }
             SlotState::Pending(pending) => {
                 let full = || self.reject(tenant, Limit::Connections, QUEUE_WAIT_MAX);
-                let quota = self.acquire_connection(tenant)?;
+                let quota = self.charge_connection(tenant, &self.platform_http_connections)?;
                 let listener = slot.listener.clone().try_acquire_owned().map_err(|_| full())?;
                 if pending.as_ref().is_some_and(|pending| !pending.promote()) {
                     return Err(full());

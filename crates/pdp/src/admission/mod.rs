@@ -26,6 +26,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{CredentialId, OrgCode, UserId};
+use bailiwick_rpc::open_files;
 use bailiwick_rpc::transport::MessageMemory;
 use dashmap::DashMap;
 use parking_lot::Mutex;
@@ -252,7 +253,10 @@ pub struct Admission {
     pool: BackgroundPool,
     accounts: DashMap<AccountKey, Arc<Account>>,
     scheduler: Scheduler,
-    operator_connections: Arc<Semaphore>,
+    /// The platform's credentials have a quota per protocol, so that a monitor's HTTP connections
+    /// cannot lock out the CLI.
+    platform_rpc_connections: Arc<Semaphore>,
+    platform_http_connections: Arc<Semaphore>,
     last_rejection: Mutex<Option<Instant>>,
     rejections: Family<[(&'static str, &'static str); 1], Counter>,
 }
@@ -270,7 +274,8 @@ impl Admission {
             pool,
             accounts: DashMap::new(),
             scheduler: Scheduler::new(),
-            operator_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX / 2)),
+            platform_rpc_connections: Arc::new(Semaphore::new(connection_quota())),
+            platform_http_connections: Arc::new(Semaphore::new(connection_quota())),
             last_rejection: Mutex::default(),
             rejections,
         }
@@ -288,12 +293,21 @@ impl Admission {
         &self.pool
     }
 
-    /// Admits one more connection.
+    /// Admits one more RPC connection.
     pub fn acquire_connection(&self, tenant: Tenant<'_>) -> Result<Permit, Overloaded> {
+        self.charge_connection(tenant, &self.platform_rpc_connections)
+    }
+
+    /// Charges a connection to the tenant's organisation, or else to the `platform` quota.
+    fn charge_connection(
+        &self,
+        tenant: Tenant<'_>,
+        platform: &Arc<Semaphore>,
+    ) -> Result<Permit, Overloaded> {
         if tenant.org.is_some() {
             return self.try_acquire(tenant, Limit::Connections, 1, |account| &account.connections);
         }
-        match self.operator_connections.clone().try_acquire_owned() {
+        match platform.clone().try_acquire_owned() {
             Ok(permit) => Ok(Permit { held: vec![permit], pool: None }),
             Err(_) => Err(self.reject(tenant, Limit::Connections, QUEUE_WAIT_MAX)),
         }
@@ -499,6 +513,11 @@ impl Pdp {
             }),
         }
     }
+}
+
+/// The connections that one organisation may open: half of a listener's.
+fn connection_quota() -> usize {
+    open_files::scaled(CONNECTIONS_MAX / 2)
 }
 
 /// How many times a request of this size counts against a rate.

@@ -17,6 +17,7 @@ use axum::response::Response;
 use bailiwick_rpc::accept::{Accepted, accept_connections};
 use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::net::{Io, Listener};
+use bailiwick_rpc::open_files;
 use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use hyper::Request;
 use hyper::body::Incoming;
@@ -81,7 +82,7 @@ impl Server {
     /// Creates a server whose listeners run until `stop` is cancelled and all of their connections
     /// have closed.
     pub fn new(pdp: Pdp, idle_timeout: Option<Duration>, stop: CancellationToken) -> Arc<Self> {
-        let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        let slots = Arc::new(Semaphore::new(open_files::scaled(CONNECTIONS_MAX)));
         Arc::new(Self { pdp, slots, idle_timeout: idle_timeout.unwrap_or(IDLE_TIMEOUT), stop })
     }
 

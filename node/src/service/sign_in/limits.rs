@@ -11,6 +11,7 @@ use bailiwick_rpc::api::ApiError;
 use bailiwick_rpc::limits::{
     SIGN_IN_CONNECTIONS_MAX, SIGN_IN_REQUESTS_MAX, SIGN_IN_SOURCE_REQUESTS_MAX,
 };
+use bailiwick_rpc::open_files;
 use bailiwick_rpc::transport::{LARGE_BYTES, MessageMemory};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -47,7 +48,7 @@ impl Limits {
         let memory = Arc::new(Semaphore::new(LARGE_BYTES / 1_024 - 1));
         let evicted = CancellationToken::new();
         let mut connections = self.connections.lock();
-        if connections.len() >= SIGN_IN_CONNECTIONS_MAX {
+        if connections.len() >= open_files::scaled(SIGN_IN_CONNECTIONS_MAX) {
             connections.remove(0).evicted.cancel();
         }
         connections.push(Slot { memory: memory.clone(), evicted: evicted.clone() });
