@@ -41,15 +41,17 @@ pub fn run_for_follower(config: &FollowerConfig) -> Result<(), BoxError> {
     follower::check_files(config)?;
 
     // The follower creates its data directory before it opens the log.
-    let is_created =
-        |log: &DecisionLog| log.file.parent() == Some(&config.data) && !config.data.exists();
+    let data = &config.data;
+    let has_data = data.try_exists().map_err(|error| format!("`data` {data:?}: {error}"))?;
+    let is_created = |log: &DecisionLog| log.file.parent() == Some(data) && !has_data;
     check_log(config.decision_log.as_ref().filter(|log| !is_created(log)))
 }
 
 fn check_log(log: Option<&DecisionLog>) -> Result<(), BoxError> {
     if let Some(log) = log.filter(|log| log.file != Path::new("-")) {
         let file = std::path::absolute(&log.file)?;
-        let existing = if file.exists() { &file } else { file.parent().unwrap_or(&file) };
+        let is_missing = matches!(file.try_exists(), Ok(false));
+        let existing = if is_missing { file.parent().unwrap_or(&file) } else { &file };
         access(existing, Access::WRITE_OK)
             .map_err(|error| format!("cannot write `decision_log.file` {:?}: {error}", log.file))?;
     }

@@ -193,3 +193,28 @@ async fn a_shop_keeps_deciding_while_its_key_is_rotated() {
     shell.output("operator --org acme follower revoke shop-s1");
     until_printed(&shell, "find s1/data -name 'bailiwick-copy-*'", "").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_inaccessible_file_is_not_taken_for_a_missing_one() {
+    let (cluster, shell) = retailer(one_node()).await;
+    let enrol = |options: &str| enrol(&cluster.node(1).web_addr, options);
+    shell.output(&enrol("--place store:s1"));
+    shell.output(
+        "echo \"decision_log.file = 'data/log'\" | cat - shops/shop-s1/follower.toml >with-log
+        mv with-log shops/shop-s1/logging.toml",
+    );
+
+    let preview = enrol("--place store:s2").replace("follower enrol", "preview follower enrol");
+    let check = "bailiwick-node check-config --config shops/shop-s1/logging.toml";
+    for (path, script) in
+        [("shops/ca", &*preview), ("shops/shop-s2", &preview), ("shops/shop-s1/data", check)]
+    {
+        shell.output(script);
+
+        // Even root cannot follow a link to itself.
+        shell.output(&format!("[ ! -e {path} ] || mv {path} moved; ln -s $PWD/{path} {path}"));
+        let printed = shell.expect(1, script).stderr;
+        assert!(printed.contains("Too many levels of symbolic links"), "{path}: {printed}");
+        shell.output(&format!("rm {path}; [ ! -e moved ] || mv moved {path}"));
+    }
+}

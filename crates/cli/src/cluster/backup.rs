@@ -17,7 +17,7 @@ use crate::api::{Api, CallError};
 use crate::args::BackupArgs;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
-use crate::output::new_file::NewFile;
+use crate::output::new_file::{NewFile, exists};
 use crate::output::out::Out;
 use crate::output::render::{Render, Report, Text};
 use directory::Series;
@@ -36,7 +36,7 @@ pub(crate) async fn backup(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let (api, target) = (context.api, args.file.as_path());
-    let is_directory = !args.is_stdout() && target.is_dir();
+    let is_directory = !args.is_stdout() && exists(target)? && target.is_dir();
     if !is_directory && (args.keep.is_some() || target.to_string_lossy().ends_with('/')) {
         return Err(CliError::Usage(format!(
             "`{}` is not a directory: create it, or specify a file without --keep",
@@ -115,7 +115,7 @@ async fn to_file(
     recipients: &Recipients,
     out: &mut Out<'_>,
 ) -> Result<Backup, CliError> {
-    if path.exists() {
+    if exists(path)? {
         return Err(CliError::Local(format!(
             "`{}` already exists, and backups are never overwritten: choose another name",
             path.display()

@@ -21,6 +21,7 @@ use crate::connection::settings::DEFAULT_PROFILE;
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::input::build;
+use crate::output::new_file;
 use crate::output::render::{Render, Text};
 use crate::write::{WriteResult, secret};
 
@@ -151,7 +152,7 @@ pub(crate) fn free(place: &Place) -> Result<(), CliError> {
 
 /// Fails if a token file exists, which must not be overwritten.
 pub(crate) fn check_no_token(token_file: &Path) -> Result<(), CliError> {
-    if token_file.exists() {
+    if new_file::exists(token_file)? {
         let told = format!(
             "{} already exists and may contain a valid token: use it with --token-file, or \
              choose another profile name with --as",
@@ -296,6 +297,16 @@ mod tests {
         });
         let profiles = Profiles::read(&of(0).config, &|_| None).expect("readable").profile;
         assert!(profiles.len() == 16 && add(&of(0)).is_err(), "{profiles:?}");
+    }
+
+    #[test]
+    fn an_inaccessible_token_file_is_not_taken_for_a_missing_one() {
+        let home = tempfile::tempdir().expect("a directory");
+        let token_file = home.path().join("north.token");
+        check_no_token(&token_file).expect("no token");
+
+        std::os::unix::fs::symlink("north.token", &token_file).expect("a link to itself");
+        check_no_token(&token_file).expect_err("unknown");
     }
 
     #[test]

@@ -16,6 +16,7 @@ use crate::connection::sso::Store;
 use crate::exit::CliError;
 use crate::input::build;
 use crate::input::token::read_token;
+use crate::output::new_file;
 
 /// The profile that is used if none is named.
 pub(crate) const DEFAULT_PROFILE: &str = "default";
@@ -132,8 +133,10 @@ fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
     let profile =
         profiles.get(name).map_err(|e| CliError::Local(format!("{}: {e}", path.display())))?;
     let sign_in = profile.token_file.as_deref().and_then(Store::find);
-    let is_signed_out =
-        sign_in.is_some() && profile.token_file.as_ref().is_some_and(|file| !file.exists());
+    let is_signed_out = match &profile.token_file {
+        Some(file) if sign_in.is_some() => !new_file::exists(file)?,
+        Some(_) | None => false,
+    };
     let client = if is_signed_out {
         ClientConfig::new(profile.nodes.clone(), profile.ca.clone(), Credential::None)
     } else {
@@ -201,6 +204,23 @@ mod tests {
         let other = Common { nodes: vec!["t1:7410".to_owned()], ca: Some("t.pem".into()), ..prod };
         let settings = resolve(&other, &lookup).expect("resolved");
         assert!(matches!(settings.client.credential, Credential::None) && settings.org.is_none());
+    }
+
+    #[test]
+    fn an_inaccessible_token_is_not_taken_for_a_logout() {
+        let home = tempfile::tempdir().expect("a directory");
+        let directory = home.path().join("bailiwick");
+        let text = "[profile.default]\nnodes = ['p1:7410']\nca = 'ca.pem'\ntoken_file = 'a.token'";
+        std::fs::create_dir(&directory).expect("created");
+        std::fs::write(directory.join("config.toml"), text).expect("written");
+        std::fs::write(directory.join("a.sso.json"), "{}").expect("written");
+        let lookup =
+            |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.path().display().to_string());
+        assert!(resolve(&Common::default(), &lookup).is_ok());
+
+        std::os::unix::fs::symlink("a.token", directory.join("a.token")).expect("a link to itself");
+        let error = resolve(&Common::default(), &lookup).err().expect("an error");
+        assert!(error.to_string().contains("a.token"), "{error}");
     }
 
     #[test]

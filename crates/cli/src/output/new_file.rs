@@ -125,6 +125,11 @@ pub(crate) fn named(path: Option<&Path>) -> Option<&Path> {
     path.filter(|path| path.as_os_str() != "-")
 }
 
+/// Whether a file exists. Unlike [`Path::exists`], this fails if that cannot be determined.
+pub(crate) fn exists(path: &Path) -> Result<bool, CliError> {
+    path.try_exists().map_err(|error| failed(path, &error))
+}
+
 /// Opens an unfinished file for this command alone, and empties it.
 fn begin(part: &Path, mode: u32) -> io::Result<File> {
     let file = OpenOptions::new().write(true).create(true).truncate(false).mode(mode).open(part)?;

@@ -132,3 +132,13 @@ fn one_that_breaks_off_is_taken_anew_and_one_that_never_comes_leaves_nothing() {
     assert_eq!(shelled(&fake, &line("c")).exit, Exit::Failed);
     assert_eq!(names(directory.path()), ["a"]);
 }
+
+#[test]
+fn an_inaccessible_directory_is_not_taken_for_a_missing_one() {
+    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let target = directory.path().join("backups");
+    std::os::unix::fs::symlink("backups", &target).expect("a link to itself");
+
+    let seen = shelled(&fake, &format!("cluster backup '{}' --keep 3", target.display()));
+    assert!(seen.exit == Exit::Failed && seen.stderr.contains("os error"), "{seen:?}");
+}

@@ -31,7 +31,7 @@ pub(super) async fn start(
     base_port: u16,
 ) -> Result<(), BoxError> {
     let directory = home.join("followers");
-    if !directory.exists() && !enrol(calls, &directory).await? {
+    if !directory.try_exists()? && !enrol(calls, &directory).await? {
         return Ok(fs::remove_dir_all(&directory)?);
     }
     let ports =

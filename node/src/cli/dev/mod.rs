@@ -92,13 +92,13 @@ async fn run_until_signal(options: Options, state: PathBuf) -> Result<(), BoxErr
         options.policy.as_deref().map(|file| policy::read(file, options.time)).transpose()?;
     let (home, nodes) = if policy.is_some() { (POLICY_HOME, 1) } else { ("dev", NODES) };
     let home = state.join(home);
-    if (options.fresh || policy.is_some()) && home.exists() {
+    if (options.fresh || policy.is_some()) && home.try_exists()? {
         fs::remove_dir_all(&home)?;
     }
     fs::create_dir_all(&home)?;
     let authority = match Authority::load(&home) {
         Ok(authority) => authority,
-        Err(_) if !home.join("ca.pem").exists() => {
+        Err(_) if matches!(home.join("ca.pem").try_exists(), Ok(false)) => {
             let authority = Authority::create(CLUSTER)?;
             authority.write(&home)?;
             authority
@@ -210,7 +210,7 @@ async fn watch_nodes(
 
 fn operator_files(authority: &Authority, home: &Path) -> Result<KeyFiles, BoxError> {
     let files = KeyFiles { certificate: home.join("operator.pem"), key: home.join("operator.key") };
-    if !(files.certificate.exists() && files.key.exists()) {
+    if !(files.certificate.try_exists()? && files.key.try_exists()?) {
         authority.issue_operator("dev")?.write(home, "operator")?;
     }
     Ok(files)
@@ -228,7 +228,7 @@ fn prepare_configs(
     let files: Vec<PathBuf> = (1..=nodes).map(|id| node_file(home, id)).collect();
     let saved = files
         .iter()
-        .filter(|file| file.exists())
+        .filter(|file| !matches!(file.try_exists(), Ok(false)))
         .map(|file| Config::load(file, &crate::config::Overrides::default()));
     let mut configs = saved.collect::<Result<Vec<_>, _>>()?;
     if configs.len() < files.len() {

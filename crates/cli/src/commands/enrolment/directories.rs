@@ -47,7 +47,7 @@ impl Directories {
     /// Loads or generates the CA, and writes nothing.
     pub fn open(root: &Path, mut shared: Files) -> Result<Self, CliError> {
         let path = root.join(CA_DIRECTORY);
-        let is_ca_new = !path.exists();
+        let is_ca_new = !new_file::exists(&path)?;
         let ca = if is_ca_new { Authority::create_for_followers() } else { Authority::load(&path) };
         let ca = ca.map_err(|error| CliError::Local(format!("the shops' CA: {error}")))?;
 
@@ -58,7 +58,7 @@ impl Directories {
     /// Returns the keys of a shop: those that an earlier run has written, or else new ones.
     pub fn add(&mut self, id: &CredentialId, hosts: &[String]) -> Result<Keys, CliError> {
         let path = self.root.join(id.as_str());
-        if path.exists() {
+        if new_file::exists(&path)? {
             return self.resume(&path, hosts);
         }
 
@@ -82,9 +82,10 @@ impl Directories {
 
     /// Refuses a directory that differs from the requested one, such as another cluster's.
     fn resume(&self, path: &Path, hosts: &[String]) -> Result<Keys, CliError> {
-        let has_shared_files = self.shared.iter().all(|(name, text)| {
-            fs::read_to_string(path.join(name)).is_ok_and(|found| found == *text)
-        });
+        let mut has_shared_files = true;
+        for (name, text) in &self.shared {
+            has_shared_files &= has_text(&path.join(name), text)?;
+        }
         if !has_shared_files || !has_hosts(&path.join(CERTIFICATE_FILE), hosts) {
             return Err(failure(
                 path,
@@ -126,7 +127,7 @@ impl Directories {
     /// Creates an empty directory. Keys that an interrupted run left there were never registered.
     fn begin(&self) -> std::io::Result<PathBuf> {
         let path = self.root.join(UNFINISHED_DIRECTORY);
-        if path.exists() {
+        if path.try_exists()? {
             fs::remove_dir_all(&path)?;
         }
 
@@ -143,6 +144,13 @@ pub(super) fn failure(path: &Path, cause: impl Display) -> CliError {
 fn finish(unfinished: &Path, path: &Path) -> std::io::Result<()> {
     File::open(unfinished)?.sync_all()?;
     fs::rename(unfinished, path)
+}
+
+fn has_text(file: &Path, text: &str) -> Result<bool, CliError> {
+    if !new_file::exists(file)? {
+        return Ok(false);
+    }
+    Ok(fs::read(file).map_err(|error| failure(file, error))? == text.as_bytes())
 }
 
 /// Compares parsed names, because an IPv6 address has several spellings.
