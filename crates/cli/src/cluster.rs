@@ -2,6 +2,7 @@
 
 pub(crate) mod backup;
 pub(crate) mod cluster_report;
+mod hashes;
 pub(crate) mod members;
 pub(crate) mod replace;
 pub(crate) mod upgrade;
@@ -22,6 +23,7 @@ use crate::api::CallError;
 use crate::context::{Context, versions};
 use crate::exit::{CliError, Exit};
 use crate::output::render::{Render, Text};
+use hashes::HashComparison;
 
 /// Number of entries behind the others from which a node counts as lagging.
 pub const LAG_MANY: u64 = 1_000;
@@ -92,6 +94,9 @@ struct StatusRecord {
     quorum: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     last_backup: Option<Timestamp>,
+    /// Present with `--hashes`, if the nodes could be compared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hashes_agree: Option<bool>,
 }
 
 #[derive(Serialize)]
@@ -106,6 +111,9 @@ struct NodeRecord {
 
 impl From<StatusView> for StatusRecord {
     fn from(view: StatusView) -> Self {
+        let comparison = view.show_hashes.then(|| HashComparison::of(&view.status));
+        let hashes_agree = comparison.and_then(|comparison| comparison.agrees());
+
         let ClusterStatus { answered_by, nodes, quorum } = view.status;
         let report = view.versions.as_ref();
         let record = |status: NodeStatus| {
@@ -121,7 +129,7 @@ impl From<StatusView> for StatusRecord {
         let nodes = nodes.into_iter().map(record).collect();
         let last_backup = view.last_backup.flatten().map(Timestamp::from);
         let cluster_version = versions::cluster_version(report);
-        Self { answered_by, cluster_version, nodes, quorum, last_backup }
+        Self { answered_by, cluster_version, nodes, quorum, last_backup, hashes_agree }
     }
 }
 
@@ -186,6 +194,7 @@ fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
         let content = node.content_hash.as_deref().unwrap_or("not computed");
         lines.push(format!("node {}: history {}  content {content}", node.id, node.history_hash));
     }
+    lines.extend(hashes.then(|| HashComparison::of(status).to_string()));
     if !status.quorum.is_empty() {
         let silent = status.nodes.iter().filter(|node| node.error.is_some()).count();
         let now = if silent > 0 {
