@@ -24,20 +24,13 @@ pub(crate) fn data_directory(
     let raft = directory.join(RAFT);
     let state = directory.join(STATE);
 
-    // Only the marker distinguishes an interrupted creation from a node that has lost its identity
-    // file, whose data must not be deleted.
-    let was_interrupted = disk::read_if_exists(&marker)?.is_some();
-    for database in [&raft, &state] {
-        if was_interrupted {
-            remove_leftover(database)?;
-        } else {
-            ensure_empty(directory, database)?;
-        }
+    Identity::ensure_not_lost(directory)?;
+    for leftover in [&raft, &state] {
+        disk::remove_directory(leftover)?;
     }
 
     // After a crash from here on, the next start finds the marker but no identity. It deletes both
     // databases and creates them again.
-    disk::create_directory(directory)?;
     disk::write_atomically(&marker, b"")?;
 
     log::init(&RocksEngine::create(&raft, Database::Raft)?)?;
@@ -61,20 +54,23 @@ pub(crate) fn remove_marker(directory: &Path) -> Result<(), Fault> {
     disk::remove_and_sync(directory, CREATION_MARKER)
 }
 
-fn remove_leftover(database: &Path) -> Result<(), Fault> {
-    if !database.exists() {
-        return Ok(());
-    }
-    std::fs::remove_dir_all(database).map_err(|e| Fault::io(database.display().to_string(), &e))
-}
+impl Identity {
+    /// Fails if a directory without an identity file holds a node's data.
+    pub fn ensure_not_lost(directory: &Path) -> Result<(), Fault> {
+        // Only the marker distinguishes an interrupted creation from a node that has lost its
+        // identity file, whose data must not be deleted.
+        if disk::exists(&directory.join(CREATION_MARKER))? {
+            return Ok(());
+        }
 
-fn ensure_empty(directory: &Path, database: &Path) -> Result<(), Fault> {
-    if disk::is_empty(database)? {
-        return Ok(());
+        for database in [RAFT, STATE].map(|name| directory.join(name)) {
+            if !disk::list(&database)?.is_empty() {
+                let place = directory.join(FILE).display().to_string();
+                let database = database.display();
+                let cause = format!("the identity file is missing, but `{database}` contains data");
+                return Err(Fault::new(FaultKind::Missing, place, cause));
+            }
+        }
+        Ok(())
     }
-    Err(Fault::new(
-        FaultKind::Missing,
-        directory.join(FILE).display().to_string(),
-        format_args!("the identity file is missing, but `{}` contains data", database.display()),
-    ))
 }

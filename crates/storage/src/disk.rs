@@ -4,7 +4,7 @@
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::fault::Fault;
 
@@ -77,14 +77,36 @@ pub fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     }
 }
 
-/// Whether a directory is missing or empty.
-#[cfg(feature = "rocksdb")]
-pub(crate) fn is_empty(directory: &Path) -> Result<bool, Fault> {
+/// Whether a path exists. Unlike [`Path::exists`], this fails if it cannot tell.
+pub fn exists(path: &Path) -> Result<bool, Fault> {
+    path.try_exists().map_err(|e| Fault::io(path.display().to_string(), &e))
+}
+
+/// The entries of a directory. One that does not exist has none.
+pub(crate) fn list(directory: &Path) -> Result<Vec<PathBuf>, Fault> {
+    let fault = |e| Fault::io(directory.display().to_string(), &e);
     match fs::read_dir(directory) {
-        Ok(mut names) => Ok(names.next().is_none()),
-        Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(true),
-        Err(e) => Err(Fault::io(directory.display().to_string(), &e)),
+        Ok(entries) => entries.map(|entry| Ok(entry.map_err(fault)?.path())).collect(),
+        Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(e) => Err(fault(e)),
     }
+}
+
+/// The lowest number from 1 on whose path does not exist, and that path.
+pub(crate) fn unused_path(path_of: impl Fn(u64) -> PathBuf) -> Result<(u64, PathBuf), Fault> {
+    let mut number = 1;
+    while exists(&path_of(number))? {
+        number += 1;
+    }
+    Ok((number, path_of(number)))
+}
+
+/// Deletes a directory and its contents. One that does not exist is not an error.
+pub(crate) fn remove_directory(directory: &Path) -> Result<(), Fault> {
+    if !exists(directory)? {
+        return Ok(());
+    }
+    fs::remove_dir_all(directory).map_err(|e| Fault::io(directory.display().to_string(), &e))
 }
 
 #[cfg(test)]

@@ -41,6 +41,12 @@ pub enum Planted {
     PurgeBeforeFlush,
     /// Entries are applied before they are on this node's disk.
     ApplyBeforeSync,
+    /// A database is not compared with its checksum.
+    SkipChecksum,
+    /// RocksDB reads the writes that a power loss has torn.
+    KeepTornTails,
+    /// The Raft log opens although it has lost synced writes.
+    IgnoreLostWrites,
 }
 
 impl Planted {
@@ -61,6 +67,9 @@ impl Planted {
             Self::UnconfirmedUpgrade => "unconfirmed-upgrade",
             Self::PurgeBeforeFlush => "purge-before-flush",
             Self::ApplyBeforeSync => "apply-before-sync",
+            Self::SkipChecksum => "skip-checksum",
+            Self::KeepTornTails => "keep-torn-tails",
+            Self::IgnoreLostWrites => "ignore-lost-writes",
         }
     }
 

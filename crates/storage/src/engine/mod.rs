@@ -3,9 +3,7 @@
 
 mod memory;
 #[cfg(feature = "rocksdb")]
-mod rocks;
-#[cfg(feature = "rocksdb")]
-mod write_ahead;
+pub(crate) mod rocks;
 
 pub use memory::{MemoryEngine, SyncHook};
 #[cfg(feature = "rocksdb")]
@@ -89,6 +87,15 @@ pub enum Op {
     DeleteRange(Space, Vec<u8>, Vec<u8>),
 }
 
+impl Op {
+    /// The key space that the operation changes.
+    pub fn space(&self) -> Space {
+        match self {
+            Self::Put(space, ..) | Self::Delete(space, _) | Self::DeleteRange(space, ..) => *space,
+        }
+    }
+}
+
 /// Operations that are applied atomically and in order.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Batch {
@@ -139,6 +146,17 @@ pub enum Visit {
 /// Receives the rows of a scan: key, then value.
 pub type Visitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<Visit, Fault>;
 
+/// What verifying a database found when it was opened.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Condition {
+    /// The database matches its checksum, and has every batch that is known to have been synced.
+    Intact,
+    /// The database matches its checksum, but has lost its last synced batches.
+    Truncated(Fault),
+    /// A release that keeps no checksum wrote last. The next batch certifies the rows as they are.
+    Unverified,
+}
+
 /// An ordered key-value store.
 ///
 /// - A batch is atomic, even across a crash.
@@ -149,6 +167,10 @@ pub type Visitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<Visit, Fault>;
 pub trait Engine: Send + Sync + 'static {
     /// The database's location, for error messages.
     fn place(&self) -> String;
+    /// What verifying the database found when it was opened.
+    fn condition(&self) -> Condition {
+        Condition::Intact
+    }
     /// Reads a value.
     fn get(&self, space: Space, key: &[u8]) -> Result<Option<Vec<u8>>, Fault>;
     /// Visits the rows in `from..to`.
