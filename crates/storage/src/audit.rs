@@ -18,13 +18,15 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::chain::{ChainVerdict, Verifier};
 use crate::engine::{Engine, Order, Space, Visit};
 use crate::fault::{Fault, FaultKind};
+use crate::health::Health;
 use crate::keys;
 use crate::keys::audit::{Chained, Head};
 use crate::keys::audit_index::AuditSubject;
-use crate::keys::{audit_relations, watermark};
+use crate::keys::audit_relations;
 use crate::redaction::{self, Job, Redactions};
 use crate::state::generations::CurrentEngine;
-use crate::views::Views;
+use crate::state::load::read_watermark;
+use crate::views::{View, Views};
 
 /// A range of the audit log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,12 +87,14 @@ impl PendingRows {
 }
 
 /// Reads this node's audit log. It is cheap to clone. Its methods block on the disk, so they must
-/// not run on an async runtime's threads.
+/// not run on an async runtime's threads. A read that finds damage fails the storage, so that the
+/// state is rebuilt.
 #[derive(Clone)]
 pub struct AuditReader {
     current_engine: Arc<CurrentEngine>,
     pending: Arc<PendingRows>,
     views: Views,
+    health: Health,
 }
 
 /// Receives each row in its stored encoding.
@@ -101,8 +105,9 @@ impl AuditReader {
         current_engine: Arc<CurrentEngine>,
         pending: Arc<PendingRows>,
         views: Views,
+        health: Health,
     ) -> Self {
-        Self { current_engine, pending, views }
+        Self { current_engine, pending, views, health }
     }
 
     /// Rows from a revision on, oldest first.
@@ -147,7 +152,8 @@ impl AuditReader {
         if subjects.is_empty() {
             revisions.extend(consecutive_revisions(&range, page));
         } else {
-            revisions.extend(indexed_revisions(&*engine, &subjects, &range, page)?);
+            let indexed = indexed_revisions(&*engine, &subjects, &range, page);
+            revisions.extend(indexed.map_err(|fault| self.report(fault))?);
         }
 
         // Merge them into one page.
@@ -158,9 +164,27 @@ impl AuditReader {
         }
         revisions.truncate(page.max);
 
-        Ok(revisions
-            .into_iter()
-            .map(move |revision| read_redacted(&*engine, &pending, &jobs, revision)))
+        let reader = self.clone();
+        Ok(revisions.into_iter().map(move |revision| {
+            let is_pruned = || read_floor(&*engine).is_ok_and(|(floor, _)| revision < floor);
+            read_redacted(&*engine, &pending, &jobs, revision)
+                .map_err(|fault| if is_pruned() { fault } else { reader.report(fault) })
+        }))
+    }
+
+    /// Fails the storage if a fault is damage, and returns the fault with the remedy for that.
+    pub(crate) fn report(&self, fault: Fault) -> Fault {
+        let fault = fault.in_state();
+        if fault.kind == FaultKind::DamagedState {
+            self.health.fail(&fault);
+        }
+        fault
+    }
+
+    /// Whether a snapshot has replaced the rows of a view.
+    pub(crate) fn is_replaced(&self, view: &View) -> bool {
+        let mark = read_watermark(&*self.current_engine.load());
+        mark.is_ok_and(|mark| mark.installed.map(|id| id.index) > view.applied_index())
     }
 
     /// The oldest revision whose row this node keeps. Reads below it fail with `compacted`.
@@ -179,8 +203,11 @@ impl AuditReader {
             return Ok(Some(chained.clone()));
         }
         let key = keys::audit::key(revision);
-        let value = self.current_engine.load().get(Space::Audit, &key)?;
-        value.map(|value| keys::audit::decode(&key, &value).map(Arc::new)).transpose()
+        let read = || {
+            let value = self.current_engine.load().get(Space::Audit, &key)?;
+            value.map(|value| keys::audit::decode(&key, &value).map(Arc::new)).transpose()
+        };
+        read().map_err(|fault| self.report(fault))
     }
 
     /// The approximate size of the rows and their index on disk, in bytes.
@@ -232,8 +259,10 @@ impl AuditReader {
                 .and_then(|()| verifier.finish(&view.state.history));
 
             // Retry if an erasure, a snapshot or a pruning may have changed rows meanwhile.
-            if verdict.is_ok() || (self.views.epoch() == epoch && self.floor()? <= from) {
-                return verdict;
+            let has_changed =
+                self.views.epoch() != epoch || self.is_replaced(&view) || self.floor()? > from;
+            if verdict.is_ok() || !has_changed {
+                return verdict.map_err(|fault| self.report(fault));
             }
         }
     }
@@ -355,10 +384,7 @@ impl AuditReader {
 
 /// Reads the floor, and the chain's head before it, from the watermark.
 fn read_floor(engine: &dyn Engine) -> Result<(Revision, Head), Fault> {
-    let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
-        Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
-    })?;
-    Ok(watermark::decode(&value)?.audit_floor)
+    Ok(read_watermark(engine)?.audit_floor)
 }
 
 /// An empty list of subjects matches every row.

@@ -66,10 +66,10 @@ impl Verifier {
 
         // A redacted row's head cannot reveal that a row before it is missing.
         let has_gap = chained.redaction.is_some() && revision != self.next;
-        if has_gap || !keys::audit::follows(&self.verdict.head, value)? {
-            let cause = format_args!("the hash chain is broken before revision {revision}");
-            return Err(Fault::corrupt(PLACE, cause));
+        if has_gap {
+            return Err(broken_before(revision));
         }
+        extend(&self.verdict.head, revision, value)?;
 
         self.settle_claims(&chained)?;
         if let Some(redaction) = chained.redaction {
@@ -100,10 +100,7 @@ impl Verifier {
         if let Some(claim) = self.claims.values().flatten().next() {
             return Err(unjustified(claim.revision));
         }
-        if self.verdict.head != *head {
-            let cause = "the hash chain of the audit log does not match the state";
-            return Err(Fault::corrupt(PLACE, cause));
-        }
+        ensure_ends_in(&self.verdict.head, head)?;
         Ok(ChainVerdict { redaction_digest: self.seals.finalize().into(), ..self.verdict })
     }
 
@@ -136,6 +133,28 @@ impl Verifier {
         }
         Ok(())
     }
+}
+
+/// Verifies that a stored row continues the chain from `previous`, and returns the head after it.
+/// This does not decode the row, and so takes a fraction of the time of [`Verifier::link`].
+pub(crate) fn extend(previous: &Head, revision: Revision, value: &[u8]) -> Result<Head, Fault> {
+    if !keys::audit::follows(previous, value)? {
+        return Err(broken_before(revision));
+    }
+    keys::audit::head(value)
+}
+
+/// Verifies that a chain has reached the head that the state records.
+pub(crate) fn ensure_ends_in(reached: &Head, recorded: &Head) -> Result<(), Fault> {
+    if reached != recorded {
+        let cause = "the hash chain of the audit log does not match the state";
+        return Err(Fault::corrupt(PLACE, cause));
+    }
+    Ok(())
+}
+
+fn broken_before(revision: Revision) -> Fault {
+    Fault::corrupt(PLACE, format_args!("the hash chain is broken before revision {revision}"))
 }
 
 /// The fault of a redacted row that no erasure accounts for.

@@ -65,12 +65,24 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             | Stored::Attachment(_) => {}
         }
 
-        for part in [object::key(&object.id()), object::body(&object)] {
-            hash.update((part.len() as u64).to_be_bytes());
-            hash.update(&part);
-        }
+        add_object(&mut hash, &object);
     }
     hash.finalize().into()
+}
+
+/// The SHA-256 of every object in full. Unlike [`content_hash`], it is equal only among the nodes
+/// of one cluster, and covers everything that can affect a decision.
+pub fn objects_hash(state: &State) -> [u8; 32] {
+    let mut hash = Sha256::new();
+    state.objects().for_each(|object| add_object(&mut hash, &object));
+    hash.finalize().into()
+}
+
+fn add_object(hash: &mut Sha256, object: &Stored) {
+    for part in [object::key(&object.id()), object::body(object)] {
+        hash.update((part.len() as u64).to_be_bytes());
+        hash.update(&part);
+    }
 }
 
 #[cfg(test)]

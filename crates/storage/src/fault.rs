@@ -6,6 +6,14 @@
 
 use std::fmt;
 
+/// The advice for a node that cannot continue on its data directory. A node does not know whether
+/// the others are only slow to start, so the operator must make that distinction.
+pub const REPLACE_OR_RECOVER: &str = "delete nothing, because this node may have the only copy of \
+    some changes. If the other nodes have a quorum (`bailiwick cluster status`), move this data \
+    directory aside and replace the node (`bailiwick cluster replace`). Otherwise start them \
+    first. If they are lost too, or this is the only node, run `bailiwick-node force-new-cluster` \
+    on each node that has data, which only reports without `--confirm`";
+
 /// The category of a fault, which determines its remedy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FaultKind {
@@ -13,8 +21,14 @@ pub enum FaultKind {
     Corrupt,
     /// A required file or record does not exist.
     Missing,
+    /// The state is corrupt or incomplete. It is derived data, so it can be rebuilt.
+    DamagedState,
+    /// Another process has the directory open.
+    InUse,
     /// The directory belongs to another node or another cluster.
     WrongOwner,
+    /// The directory may be an older copy of the node's own.
+    Outdated,
     /// The data was written by a newer version.
     Newer,
     /// The log has unapplied commands that need another rules version.
@@ -30,14 +44,16 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
-    /// Whether the fault may be transient: the device was full or failed, but the existing data is
-    /// intact.
+    /// Whether the fault may be transient: the device was full, busy or failed, but the existing
+    /// data is intact.
     pub fn is_transient(self) -> bool {
         match self {
-            Self::Full | Self::Io => true,
+            Self::Full | Self::Io | Self::InUse => true,
             Self::Corrupt
             | Self::Missing
+            | Self::DamagedState
             | Self::WrongOwner
+            | Self::Outdated
             | Self::Newer
             | Self::Rules
             | Self::Stopped
@@ -45,13 +61,20 @@ impl FaultKind {
         }
     }
 
+    /// Whether stored data is corrupt or incomplete, and nothing is known to repair it.
+    pub fn is_damage(self) -> bool {
+        matches!(self, Self::Corrupt | Self::Missing)
+    }
+
     /// The instructions for the operator.
     pub fn remedy(self) -> &'static str {
         match self {
-            Self::Corrupt | Self::Missing => {
-                "do not restart this node on this data directory: remove it from the cluster, \
-                 then add it under a new node ID with an empty data directory"
+            Self::Corrupt | Self::Missing | Self::Outdated => REPLACE_OR_RECOVER,
+            Self::DamagedState => {
+                "the node rebuilds its state when it next starts, and then deletes the damaged \
+                 files: copy the data directory first if you need them as evidence"
             }
+            Self::InUse => "stop the node first, or use another node",
             Self::WrongOwner => {
                 "point the node at its own data directory, or correct the node ID and cluster \
                  name in its configuration"
@@ -63,8 +86,8 @@ impl FaultKind {
                 "upgrade in two steps: 1. start all nodes with the previous version and stop them \
                  cleanly; 2. start all nodes with this version. Delete nothing: this node may be \
                  the only one with the latest changes. If the cluster already has a leader on \
-                 this version (`bailiwick cluster status`), remove this node instead and add it \
-                 under a new ID with an empty data directory"
+                 this version (`bailiwick cluster status`), move this data directory aside \
+                 instead, and replace the node"
             }
             Self::Full => {
                 "free some disk space, then restart the node; the database stays closed until the \
@@ -108,6 +131,12 @@ impl Fault {
         Self::new(kind, place, error)
     }
 
+    /// Attributes damage to the state. Any other fault stays as it is.
+    pub fn in_state(self) -> Self {
+        let kind = if self.kind.is_damage() { FaultKind::DamagedState } else { self.kind };
+        Self { kind, ..self }
+    }
+
     /// Prefixes the cause with the operation that failed, as in `while writing the log: …`.
     pub fn while_doing(mut self, doing: impl fmt::Display) -> Self {
         self.cause = format!("while {doing}: {}", self.cause);
@@ -129,11 +158,16 @@ impl fmt::Display for Fault {
 impl From<Fault> for std::io::Error {
     fn from(fault: Fault) -> Self {
         let kind = match fault.kind {
-            FaultKind::Corrupt | FaultKind::Missing | FaultKind::Newer | FaultKind::Rules => {
-                std::io::ErrorKind::InvalidData
-            }
+            FaultKind::Corrupt
+            | FaultKind::Missing
+            | FaultKind::DamagedState
+            | FaultKind::Newer
+            | FaultKind::Rules => std::io::ErrorKind::InvalidData,
+            FaultKind::InUse => std::io::ErrorKind::ResourceBusy,
             FaultKind::Full => std::io::ErrorKind::StorageFull,
-            FaultKind::WrongOwner | FaultKind::Misuse => std::io::ErrorKind::InvalidInput,
+            FaultKind::WrongOwner | FaultKind::Outdated | FaultKind::Misuse => {
+                std::io::ErrorKind::InvalidInput
+            }
             FaultKind::Io | FaultKind::Stopped => std::io::ErrorKind::Other,
         };
         Self::new(kind, fault)

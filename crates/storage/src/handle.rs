@@ -1,5 +1,6 @@
 //! The handle through which a node monitors, maintains and closes its storage.
 
+use std::any::Any;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
@@ -12,13 +13,12 @@ use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
 use crate::identity::Identity;
 use crate::log::LogShared;
-use crate::memory_disk::TemporaryDirectory;
-use crate::older_rows;
 use crate::progress::FlushTracker;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::state::Shared;
 use crate::types::LogId;
 use crate::views::Views;
+use crate::{older_rows, repair};
 
 /// Reports the health, progress and free space of an open data directory, and closes it.
 pub struct Storage {
@@ -35,7 +35,7 @@ pub struct Storage {
     pub(crate) machine_alive: watch::Receiver<()>,
     pub(crate) compact: Box<dyn Fn() -> Result<bool, Fault> + Send + Sync>,
     pub(crate) close: Box<dyn Fn() + Send + Sync>,
-    pub(crate) _temporary: Option<Arc<TemporaryDirectory>>,
+    pub(crate) _guard: Arc<dyn Any + Send + Sync>,
 }
 
 impl Storage {
@@ -47,6 +47,15 @@ impl Storage {
     /// The first fault, after which the process must exit.
     pub fn health(&self) -> Health {
         self.health.clone()
+    }
+
+    /// Fails the storage, because its state differs from that of the other nodes. The snapshot may
+    /// have the same defect, so the rebuild does not use it. Blocks on the disk.
+    pub fn distrust_state(&self, reason: &str) {
+        if let Err(error) = repair::record_outvoted(&self.directory, reason) {
+            tracing::error!(%error, "cannot record that the state has diverged");
+        }
+        self.health.fail(&Fault::corrupt(self.directory.display().to_string(), reason).in_state());
     }
 
     /// The approximate size of the log entries after `index`, or of all entries for `None`.
@@ -138,6 +147,16 @@ impl Storage {
         self.snapshots.current_file()
     }
 
+    /// Verifies the current snapshot's file. Blocks on the disk.
+    pub fn verify_snapshot(&self) {
+        self.snapshots.verify();
+    }
+
+    /// Whether the snapshot was found damaged. The next one replaces it even if it is no newer.
+    pub fn is_snapshot_damaged(&self) -> bool {
+        self.snapshots.is_damaged()
+    }
+
     /// The recent failure to write or receive a snapshot, if any. It is retried, and does not stop
     /// the node.
     pub fn snapshot_fault(&self) -> Option<Fault> {
@@ -184,5 +203,20 @@ impl Storage {
     /// Writes and flushes the queued data, and joins the threads. Shut Raft down first.
     pub fn close(&self) {
         (self.close)();
+        self.request_rebuild_if_damaged();
+    }
+
+    fn request_rebuild_if_damaged(&self) {
+        let damage = self.health.fault().filter(|fault| fault.kind == FaultKind::DamagedState);
+        if let Some(Err(error)) = damage.map(|it| repair::request_rebuild(&self.directory, &it)) {
+            tracing::error!(%error, "cannot request a rebuild of the state");
+        }
+    }
+}
+
+/// A start that fails halfway never closes the storage.
+impl Drop for Storage {
+    fn drop(&mut self) {
+        self.request_rebuild_if_damaged();
     }
 }

@@ -1,10 +1,13 @@
 //! The on-disk formats of a node: the Raft log, the state and the snapshots, stored in RocksDB or,
 //! for tests, in memory.
 //!
-//! Start at `open`, which has the layout of a data directory and the steps of crash recovery. An
-//! entry then passes through `log`, which syncs it, `state`, which applies it, `views`, which
-//! publishes the result, and `state::persist`, which writes that result. `snapshot` lets the log be
-//! purged.
+//! Start at `data_directory`, which has the layout, and `open`, which has the steps of crash
+//! recovery. An entry then passes through `log`, which syncs it, `state`, which applies it, `views`,
+//! which publishes the result, and `state::persist`, which writes that result. `snapshot` lets the
+//! log be purged.
+//!
+//! `engine::rocks` detects damage, `state::rebuild` repairs it, and `salvage` opens what is left if
+//! nothing can.
 //!
 //! `codec` and `keys` define the bytes, `engine` is the key-value store, and `worker` runs the
 //! threads. `usage` is independent of the replicated state.
@@ -15,6 +18,7 @@ pub mod fault;
 pub mod identity;
 pub mod offline;
 mod registry;
+pub mod repair;
 pub mod snapshot;
 pub mod types;
 
@@ -24,12 +28,16 @@ mod confirmation;
 mod content;
 #[cfg(feature = "rocksdb")]
 mod create;
+#[cfg(feature = "rocksdb")]
+mod data_directory;
 mod disk;
 mod disk_space;
 mod failpoint;
 mod handle;
 mod health;
 mod keys;
+#[cfg(feature = "rocksdb")]
+mod lock;
 mod log;
 mod memory_disk;
 mod older_rows;
@@ -37,6 +45,8 @@ mod open;
 mod planted_bugs;
 mod progress;
 mod redaction;
+#[cfg(feature = "rocksdb")]
+mod salvage;
 mod state;
 mod usage;
 mod views;
@@ -51,11 +61,11 @@ pub use audit::{AuditPage, AuditReader};
 pub use chain::ChainVerdict;
 pub use codec::{decode_entry, decode_envelope, encode_entry, encode_envelope};
 pub use confirmation::Confirmation;
-pub use content::content_hash;
-pub use disk::{create_directory, read_if_exists, sync_directory, write_atomically};
+pub use content::{content_hash, objects_hash};
+pub use disk::{create_directory, exists, read_if_exists, sync_directory, write_atomically};
 pub use disk_space::{DiskSpace, Room, disk_free};
 pub use engine::Order;
-pub use fault::{Fault, FaultKind};
+pub use fault::{Fault, FaultKind, REPLACE_OR_RECOVER};
 pub use handle::Storage;
 pub use health::Health;
 pub use identity::{Identity, IdentityExpectation};
@@ -65,6 +75,8 @@ pub use memory_disk::MemoryDisk;
 pub use open::Opened;
 pub use planted_bugs::Planted;
 pub use registry::DirectoryRegistry;
+#[cfg(feature = "rocksdb")]
+pub use salvage::Salvage;
 pub use snapshot::{Receiving, SnapshotFile};
 pub use state::{SnapshotBuilder, StateMachine};
 pub use types::*;

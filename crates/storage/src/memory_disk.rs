@@ -39,7 +39,7 @@ impl Storage {
             directory: disk.directory.0.clone(),
             identity: disk.identity.clone(),
             driver,
-            temporary: Some(disk.directory.clone()),
+            guard: disk.directory.clone(),
         })
     }
 }
@@ -158,7 +158,7 @@ impl Generations for MemoryGenerations {
 }
 
 /// A directory that is deleted when this is dropped.
-pub(crate) struct TemporaryDirectory(PathBuf);
+struct TemporaryDirectory(PathBuf);
 
 impl Drop for TemporaryDirectory {
     fn drop(&mut self) {

@@ -1,21 +1,9 @@
-//! Opens a data directory: verifies its owner, loads the log, the state and the snapshot, and
-//! checks that they are consistent with each other. A corrupt directory is refused, never repaired.
-//! The exception is a corrupt snapshot, which is ignored if the state already contains its data.
+//! Loads the log, the state and the snapshot, and checks that they are consistent with each other.
 //!
 //! openraft completes the recovery when it starts. It installs the snapshot if that is ahead of the
 //! state, and then applies the entries up to the log's committed marker.
-//!
-//! ```text
-//! identity            the node and cluster that own the directory
-//! directories             the data directory on which each node was last seen
-//! confirmation        the age of the state
-//! raft/               the log, the vote, and the committed and purged markers
-//! state/current       the number of the current generation
-//! state/gen-N/        objects, audit log, request outcomes and watermark
-//! snapshots/*.snap    the latest snapshot
-//! usage/              when grants were last used
-//! ```
 
+use std::any::Any;
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -26,17 +14,17 @@ use bailiwick_decide::index::Index;
 use tokio::sync::watch;
 
 use crate::audit::{AuditReader, PendingRows};
-use crate::engine::{Database, Engine};
+use crate::engine::{Batch, Condition, Database, Engine};
 use crate::fault::{Fault, FaultKind};
 use crate::handle::Storage;
 use crate::health::Health;
 use crate::identity::Identity;
 use crate::keys::watermark::Watermark;
 use crate::log::{self, LogShared, LogStore};
-use crate::memory_disk::TemporaryDirectory;
 use crate::progress::FlushTracker;
 use crate::redaction;
-use crate::snapshot::SnapshotStore;
+use crate::repair::Part;
+use crate::snapshot::{self, SnapshotStore};
 use crate::state::generations::{CurrentEngine, Generations};
 use crate::state::load::{Loaded, load};
 use crate::state::persist::{self, Persister};
@@ -59,38 +47,6 @@ pub struct Opened {
     pub storage: Storage,
 }
 
-impl Storage {
-    /// Opens the data directory of the expected node and cluster, creating it if it is new.
-    #[cfg(feature = "rocksdb")]
-    pub fn open(directory: &Path, expected: &crate::IdentityExpectation) -> Result<Opened, Fault> {
-        use crate::create;
-        use crate::engine::RocksEngine;
-        use crate::state::generations::DiskGenerations;
-
-        let identity = match Identity::read(directory)? {
-            Some(identity) => {
-                // A crash at the very end of the creation leaves the marker behind.
-                create::remove_marker(directory)?;
-                identity
-            }
-            None => create::data_directory(directory, expected)?,
-        };
-        identity.check(directory, expected)?;
-
-        let engine = Arc::new(RocksEngine::open(&directory.join(create::RAFT), Database::Raft)?);
-        let generations = Arc::new(DiskGenerations::new(&directory.join(create::STATE)));
-        let parts = Parts {
-            engine,
-            generations,
-            directory: directory.to_owned(),
-            identity,
-            driver: Driver::Thread,
-            temporary: None,
-        };
-        open_parts(parts)
-    }
-}
-
 /// The inputs of [`open_parts`], which differ between RocksDB and memory.
 pub(crate) struct Parts {
     pub engine: Arc<dyn Engine>,
@@ -98,27 +54,23 @@ pub(crate) struct Parts {
     pub directory: PathBuf,
     pub identity: Identity,
     pub driver: Driver,
-    pub temporary: Option<Arc<TemporaryDirectory>>,
+    /// Keeps the directory locked, or a temporary one alive.
+    pub guard: Arc<dyn Any + Send + Sync>,
 }
 
 pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
-    let Parts { engine, generations, directory, identity, driver, temporary } = parts;
+    let Parts { engine, generations, directory, identity, driver, guard } = parts;
 
     // Load what is on disk.
-    let state_engine = generations.current()?.ok_or_else(|| {
-        Fault::new(
-            FaultKind::Missing,
-            directory.join("state").display().to_string(),
-            "the state database is missing",
-        )
-    })?;
+    let state_engine = open_state(&*generations, &directory).map_err(Fault::in_state)?;
     let (log_shared, loaded, snapshots) = load_parts(&*engine, &*state_engine, &directory)?;
     let snapshots = Arc::new(snapshots);
 
     // Check that the parts are consistent, before any thread can write to them.
     check_log_matches_state(&log_shared, &loaded.mark, &directory)?;
-    check_snapshot(&snapshots, &loaded.mark)?;
     log::check_rules(&*engine, loaded.mark.applied)?;
+    accept(&*engine)?;
+    accept(&*state_engine)?;
 
     // Build the in-memory structures that readers use.
     let health = Health::default();
@@ -126,10 +78,11 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     let index = Index::build(&loaded.state);
     let views = Views::new(first_view(&loaded, &index));
     let pending = Arc::new(PendingRows::default());
-    resume_erasures(&*state_engine, &views, &pending)?;
+    resume_erasures(&*state_engine, &views, &pending).map_err(Fault::in_state)?;
     let current_engine = Arc::new(CurrentEngine::new(state_engine));
     let compact = compaction(Arc::downgrade(&engine), Arc::downgrade(&current_engine));
-    let audit = AuditReader::new(current_engine.clone(), pending.clone(), views.clone());
+    let audit =
+        AuditReader::new(current_engine.clone(), pending.clone(), views.clone(), health.clone());
 
     // Start the threads that write the state and the log.
     let step = Persister::new(
@@ -183,7 +136,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
             persister.close();
             handle.writer.close();
         }),
-        _temporary: temporary,
+        _guard: guard,
     };
 
     tracing::info!(
@@ -198,6 +151,13 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     Ok(Opened { log, machine, views, audit, storage })
 }
 
+fn open_state(generations: &dyn Generations, directory: &Path) -> Result<Arc<dyn Engine>, Fault> {
+    generations.current()?.ok_or_else(|| {
+        let place = directory.join("state").display().to_string();
+        Fault::new(FaultKind::Missing, place, "the state database is missing")
+    })
+}
+
 /// Loads the log, the state and the snapshots in parallel: after a crash, the whole cluster waits
 /// for the first node that is back.
 fn load_parts(
@@ -207,7 +167,7 @@ fn load_parts(
 ) -> Result<(LogShared, Loaded, SnapshotStore), Fault> {
     let (log_shared, loaded, snapshots) = thread::scope(|scope| {
         let log = scope.spawn(|| log::load(log_engine));
-        let snapshots = scope.spawn(|| SnapshotStore::open(&directory.join("snapshots")));
+        let snapshots = scope.spawn(|| SnapshotStore::open(&snapshot::directory(directory)));
         let loaded = load(state_engine);
 
         let log = log.join().unwrap_or_else(|panic| resume_unwind(panic));
@@ -216,11 +176,11 @@ fn load_parts(
     });
 
     let reclassify = |fault| log::reclassify_if_newer(log_engine, fault);
-    Ok((log_shared.map_err(reclassify)?, loaded.map_err(reclassify)?, snapshots?))
+    let log_shared = log_shared.map_err(reclassify)?;
+    Ok((log_shared, loaded.map_err(reclassify).map_err(Fault::in_state)?, snapshots?))
 }
 
-/// Checks that neither the log nor the state has lost data that the other relies on. RocksDB
-/// discards a truncated tail without an error, so it cannot detect such a loss itself.
+/// Checks that neither the log nor the state has lost data that the other relies on.
 fn check_log_matches_state(
     log: &LogShared,
     mark: &Watermark,
@@ -240,7 +200,7 @@ fn check_log_matches_state(
             describe(applied),
             describe(purged)
         );
-        return Err(corrupt("state", cause));
+        return Err(corrupt("state", cause).in_state());
     }
 
     // Entries are applied only after they are synced. A snapshot bypasses the log, which then ends
@@ -263,6 +223,13 @@ fn check_log_matches_state(
         );
         return Err(corrupt("raft", cause));
     }
+
+    // A node saves a leader's vote before any of that leader's entries.
+    if let Some((vote, last)) = log.vote().zip(last)
+        && vote.leader_id.term < last.leader_id.term
+    {
+        return Err(corrupt("raft", format!("the vote {vote} is older than the entry {last}")));
+    }
     Ok(())
 }
 
@@ -275,20 +242,15 @@ fn describe(entry: Option<LogId>) -> String {
     entry.map_or("nothing".to_owned(), |id| id.to_string())
 }
 
-/// Refuses a corrupt snapshot that is ahead of the state, whose installation cannot be repeated.
-fn check_snapshot(snapshots: &SnapshotStore, mark: &Watermark) -> Result<(), Fault> {
-    let Some((last, fault)) = &snapshots.damaged else { return Ok(()) };
-    if *last > mark.applied.map(|id| id.index) {
-        return Err(fault.clone());
+/// Completes the recovery of a database that has passed every check.
+fn accept(engine: &dyn Engine) -> Result<(), Fault> {
+    match engine.condition() {
+        Condition::Intact => {}
+        // Only the state opens in this condition, and the log restores what it has lost.
+        Condition::Truncated(damage) => Part::State.record_repair(&damage),
+        // Any batch stores a checksum.
+        Condition::Unverified => engine.write(Batch::default(), true)?,
     }
-
-    // The state and the log suffice. If any entries were purged, openraft builds a new snapshot
-    // while it starts.
-    tracing::warn!(
-        place = fault.place,
-        cause = fault.cause,
-        "ignoring a corrupt or unreadable snapshot: the state already contains its data"
-    );
     Ok(())
 }
 

@@ -103,7 +103,8 @@ pub(crate) fn redact_value(
 
     let chained = keys::audit::decode(&keys::audit::key(revision), value)?;
     let Some((erasure, row)) = redact(jobs, &chained) else { return Ok(None) };
-    ensure_follows(previous, &chained)?;
+    // A new seal must not hide that the row was altered before its redaction.
+    chain::extend(previous, revision, value)?;
     Ok(Some(keys::audit::redacted(previous, &chained.head, erasure, &row)))
 }
 
@@ -136,18 +137,6 @@ fn original_subject(redactor: &Redactor, subject: &AuditSubject) -> Option<Audit
         | AuditSubject::Relations(_)
         | AuditSubject::GroupAssignments(_) => None,
     }
-}
-
-/// A new seal must not hide that a row was altered before its redaction.
-fn ensure_follows(previous: &Head, chained: &Chained) -> Result<(), Fault> {
-    if keys::audit::follows(previous, &chained.value)? {
-        return Ok(());
-    }
-    let revision = chained.row.revision;
-    Err(Fault::corrupt(
-        "audit",
-        format_args!("the hash chain is broken before revision {revision}"),
-    ))
 }
 
 /// The progress of a job. It is not stored: a restart scans again, and skips the rewritten rows.
@@ -221,7 +210,7 @@ impl Rewrite {
         } else {
             floor.1
         };
-        ensure_follows(&previous, chained)?;
+        chain::extend(&previous, revision, &chained.value)?;
 
         let value = keys::audit::redacted(&previous, &chained.head, erasure, &row);
         batch.put(Space::Audit, keys::audit::key(revision), value);

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::{frame, strict};
 use crate::disk;
-use crate::fault::{Fault, FaultKind};
+use crate::fault::{Fault, FaultKind, REPLACE_OR_RECOVER};
 
 /// The file's name in a data directory.
 const FILE: &str = "folders";
@@ -117,18 +117,18 @@ impl Record {
     /// Refuses a directory that may be an older copy. `inode` is its current inode number.
     fn check_not_copied(&self, directory: &Path, inode: u64) -> Result<(), Fault> {
         if self.inode != inode {
-            let cause = "this data directory was copied or moved. An older copy lacks writes that \
-                the node has acknowledged: remove the node, and add it under an unused node ID. \
-                If the whole directory was moved while the node was stopped, start once with \
-                --moved";
-            return Err(Fault::new(FaultKind::WrongOwner, directory.display().to_string(), cause));
+            let cause = "this data directory was copied or moved. If it is the node's latest data, \
+                or if every node's directory was restored from copies of the same moment, start \
+                once with --moved. If it is an older copy, it lacks writes that the node has \
+                acknowledged";
+            return Err(Fault::new(FaultKind::Outdated, directory.display().to_string(), cause));
         }
 
         if self.refused {
             let cause = "another node has refused this data directory: it is an older copy that \
                 lacks writes that this node has acknowledged. Start the node on its original data \
-                directory, or remove it and add it under an unused node ID";
-            return Err(Fault::new(FaultKind::WrongOwner, directory.display().to_string(), cause));
+                directory, if that still exists";
+            return Err(Fault::new(FaultKind::Outdated, directory.display().to_string(), cause));
         }
         Ok(())
     }
@@ -206,6 +206,13 @@ impl DirectoryRegistry {
     /// Why the state of a stopped node has diverged, if a majority of the nodes found that it has.
     pub fn divergence_in(directory: &Path) -> Result<Option<String>, Fault> {
         Ok(read(&directory.join(FILE))?.and_then(|record| record.wrong))
+    }
+
+    /// Whether [`Self::start`] would refuse a data directory.
+    pub fn is_refused(directory: &Path) -> bool {
+        let inode = fs::metadata(directory).map_or(0, |found| found.ino());
+        let is_copied = |record: Record| record.check_not_copied(directory, inode).is_err();
+        read(&directory.join(FILE)).map_or(true, |record| record.is_some_and(is_copied))
     }
 
     /// Deletes the record of a stopped node whose directory is to start a new cluster, to which
@@ -302,8 +309,7 @@ impl DirectoryRegistry {
 
         Err(format!(
             "node {node} is running on {mismatch}, and has lost writes that it acknowledged: start \
-             it on its original data directory, or remove it (`bailiwick cluster remove {node}`) \
-             and add it under an unused node ID"
+             it on its original data directory. If that is lost, {REPLACE_OR_RECOVER}"
         ))
     }
 }
@@ -379,7 +385,7 @@ mod tests {
         started(directory.path()).record_refusal().unwrap();
         let fault = DirectoryRegistry::start(directory.path(), false).unwrap_err();
         assert!(
-            fault.kind == FaultKind::WrongOwner && fault.to_string().contains("has refused"),
+            fault.kind == FaultKind::Outdated && fault.to_string().contains("has refused"),
             "{fault}"
         );
         DirectoryRegistry::start(directory.path(), true).unwrap();
@@ -422,7 +428,7 @@ mod tests {
         fs::copy(from.path().join(FILE), to.path().join(FILE)).unwrap();
         let fault = DirectoryRegistry::start(to.path(), false).unwrap_err();
         assert!(
-            fault.kind == FaultKind::WrongOwner && fault.to_string().contains("--moved"),
+            fault.kind == FaultKind::Outdated && fault.to_string().contains("--moved"),
             "{fault}"
         );
         assert_ne!(DirectoryRegistry::start(to.path(), true).unwrap().own(), own);

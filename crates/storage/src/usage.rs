@@ -1,7 +1,7 @@
 //! A small node-local database, separate from the state, that records when grants were used.
 //!
-//! The data is advisory, so no fault in it prevents a start or stops the node. A corrupt database
-//! is recreated with a new observation window, and data that cannot be written stays in memory.
+//! The data is advisory, so no fault in it prevents a start or stops the node. If uses have been
+//! lost, a new observation window begins. Data that cannot be written stays in memory.
 
 #[cfg(feature = "rocksdb")]
 use std::path::Path;
@@ -10,9 +10,10 @@ use std::sync::Arc;
 
 use bailiwick_model::ids::Tick;
 
-use crate::engine::{Batch, Engine, MemoryEngine, Order, Space, Visit};
+use crate::engine::{Batch, Condition, Engine, MemoryEngine, Order, Space, Visit};
 use crate::fault::Fault;
 use crate::keys::{self, usage as family};
+use crate::repair::Part;
 
 /// The database's name in a data directory.
 #[cfg(feature = "rocksdb")]
@@ -77,7 +78,7 @@ impl UsageStore {
             Ok(opened) => Ok(opened),
             // The data may be intact, so a transient fault must not delete it.
             Err(fault) if fault.kind.is_transient() => Err(fault),
-            Err(fault) => Self::recreate(&directory, &fault, now),
+            Err(fault) => recreate(&directory, &fault).and_then(|engine| Self::load(engine, now)),
         };
 
         let (store, read) = opened.unwrap_or_else(|fault| {
@@ -91,18 +92,14 @@ impl UsageStore {
         (Self { directory: Some(directory), ..store }, read)
     }
 
-    /// Replaces a database that is missing or unreadable with an empty one.
+    /// Replaces the database with an empty one after [`Self::write`] has found it damaged. The
+    /// caller must then write all of its rows again.
     #[cfg(feature = "rocksdb")]
-    fn recreate(directory: &Path, fault: &Fault, now: Tick) -> Result<(Self, UsageRead), Fault> {
-        use crate::engine::{Database, RocksEngine};
-
-        if directory.exists() {
-            tracing::warn!(error = %fault, "cannot read the grant usage data: resetting it");
+    pub fn recreate(&mut self, damage: &Fault) -> Result<(), Fault> {
+        if let Some(directory) = &self.directory {
+            self.engine = Some(recreate(directory, damage)?);
         }
-
-        remove_database(directory)?;
-        let engine = RocksEngine::create(directory, Database::Usage)?;
-        Self::load(Arc::new(engine), now)
+        Ok(())
     }
 
     #[cfg(feature = "rocksdb")]
@@ -110,11 +107,8 @@ impl UsageStore {
         use crate::engine::{Database, RocksEngine};
 
         let directory = self.directory.as_deref().unwrap_or(Path::new(DIRECTORY));
-        let open = if directory.join("CURRENT").exists() {
-            RocksEngine::open
-        } else {
-            RocksEngine::create
-        };
+        let open =
+            if crate::disk::exists(directory)? { RocksEngine::open } else { RocksEngine::create };
         Ok(Arc::new(open(directory, Database::Usage)?))
     }
 
@@ -137,7 +131,14 @@ impl UsageStore {
         expect(dead_code, reason = "only what is on a disk is read back")
     )]
     fn load(engine: Arc<dyn Engine>, now: Tick) -> Result<(Self, UsageRead), Fault> {
-        let window = match engine.get(Space::Usage, family::WINDOW)? {
+        // The rows that are left are true, but no longer show that a grant was not used.
+        let mut stored = engine.get(Space::Usage, family::WINDOW)?;
+        if let Condition::Truncated(damage) = engine.condition() {
+            Part::Usage.record_repair(&damage);
+            stored = None;
+        }
+
+        let window = match stored {
             Some(value) => family::decode_window(&value)?,
             None => {
                 let window = UsageWindow { since: now, missed: 0 };
@@ -196,13 +197,22 @@ impl UsageStore {
     }
 }
 
+/// Creates an empty database in place of one that is missing or damaged.
 #[cfg(feature = "rocksdb")]
-fn remove_database(directory: &Path) -> Result<(), Fault> {
-    match std::fs::remove_dir_all(directory) {
-        Ok(()) => Ok(()),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(Fault::io(directory.display().to_string(), &error)),
+fn recreate(directory: &Path, damage: &Fault) -> Result<Arc<dyn Engine>, Fault> {
+    use crate::engine::{Database, RocksEngine};
+    use crate::{disk, repair};
+
+    let is_repair = disk::exists(directory)?;
+    if let Some(data) = directory.parent().filter(|_| is_repair) {
+        repair::set_aside(data, &[directory.to_owned()])?;
     }
+
+    let engine = RocksEngine::create(directory, Database::Usage)?;
+    if is_repair {
+        Part::Usage.record_repair(damage);
+    }
+    Ok(Arc::new(engine))
 }
 
 #[cfg(test)]

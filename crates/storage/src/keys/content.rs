@@ -1,5 +1,5 @@
-//! Space `watermark`, key `content`: the content hash at the last clean shutdown. The next start
-//! verifies it, unless the state has advanced since.
+//! Space `watermark`, key `content`: the content hash that releases up to 6c001bde write at a clean
+//! shutdown. It verifies a state that has no checksum yet.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,7 @@ struct Record {
 }
 
 /// Encodes the last applied entry, and the content hash after it.
+#[cfg(test)]
 pub(crate) fn value(applied: LogId, content: [u8; 32]) -> Vec<u8> {
     frame::wrap(VERSION, &strict::to_named(&Record { applied: applied.into(), content }))
 }

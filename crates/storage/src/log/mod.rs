@@ -114,6 +114,29 @@ fn count_commands_after(engine: &dyn Engine, applied: Option<LogId>) -> Result<u
     Ok(count)
 }
 
+/// Makes a log that is not open continue a state that ends at the committed entry `last`. Unless
+/// the log has that entry, all of its own are older or were never committed, and are deleted.
+#[cfg(feature = "rocksdb")]
+pub(crate) fn align_with(engine: &dyn Engine, last: LogId) -> Result<(), Fault> {
+    let key = keys::log::key(last.index);
+    let entry = engine.get(Space::Log, &key)?.map(|value| keys::log::decode(&key, &value));
+    let has_entry = entry.transpose()?.is_some_and(|entry| entry.log_id == last);
+    let purged = read_marker(engine, keys::mark::PURGED, "purged")?;
+
+    let mut batch = Batch::default();
+    if !has_entry && purged.map(|id| id.index) < Some(last.index) {
+        batch.delete_range(Space::Log, keys::log::key(0), keys::END);
+        batch.put(Space::Marks, keys::mark::PURGED, keys::mark::value(Some(last)));
+    }
+
+    // A node that receives a leader's entry or snapshot also takes that leader's vote.
+    if read_vote(engine)?.is_some_and(|vote| vote.leader_id < last.leader_id) {
+        let vote = Vote::new(last.leader_id.term, last.leader_id.node_id);
+        batch.put(Space::Marks, keys::vote::KEY, keys::vote::value(&vote));
+    }
+    engine.write(batch, true)
+}
+
 /// Loads the log, and verifies that its markers exist, its checksums match and it has no gap. Only
 /// the last entry is decoded.
 pub(crate) fn load(engine: &dyn Engine) -> Result<LogShared, Fault> {

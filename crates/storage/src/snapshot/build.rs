@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use super::format::Writer;
 use super::{SnapshotFile, SnapshotStore, TemporaryFile};
-use crate::fault::{Fault, FaultKind};
+use crate::fault::Fault;
 use crate::planted_bugs::{self, Planted};
 use crate::state::Shared;
 use crate::state::persist::watermark_of;
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
-use crate::{disk_space, failpoint};
+use crate::{chain, disk_space, failpoint};
 
 /// Maximum size of the audit log in a snapshot. A node that starts from a snapshot fetches older
 /// entries afterwards.
@@ -23,12 +23,10 @@ pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 3
 /// The size of the write buffer.
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// Builds a snapshot of a view and makes it the current one, unless that is at least as new.
+/// Builds a snapshot of a view and makes it the current one, unless that is intact and as new.
 pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snapshot, Fault> {
-    if let Some(current) = shared.snapshots.current()
-        && current.meta.last_log_id >= view.applied
-    {
-        return Ok(current);
+    if let Some(file) = shared.snapshots.covering(view.applied) {
+        return Ok(Snapshot { meta: file.meta().clone(), snapshot: file });
     }
 
     // Check the free space before the flush, which needs space too.
@@ -56,15 +54,17 @@ pub(crate) async fn backup(shared: &Arc<Shared>) -> Result<SnapshotFile, Fault> 
         let job = move || write(&job_shared, &job_view, Kind::Backup);
         match shared.driver.run("backup writer", job).await {
             Err(_) if is_outdated(shared, &view) => {}
-            result => return Ok(SnapshotFile { _temporary: None, ..result? }),
+            Err(fault) => return Err(shared.audit.report(fault)),
+            Ok(file) => return Ok(SnapshotFile { _temporary: None, ..file }),
         }
     }
 }
 
-/// Whether an erasure or a pruning may have changed the audit rows of a view.
+/// Whether an erasure, a pruning or a snapshot may have changed the audit rows of a view.
 pub(crate) fn is_outdated(shared: &Shared, view: &View) -> bool {
     view.applied_index() < shared.views.erased_at()
         || view.state.oldest_retained() < shared.views.load().state.oldest_retained()
+        || shared.audit.is_replaced(view)
 }
 
 /// Waits until the state is durable up to the view.
@@ -129,21 +129,20 @@ fn write(shared: &Shared, view: &View, kind: Kind) -> Result<SnapshotFile, Fault
         BufWriter::with_capacity(BUFFER_BYTES, SpaceCheckedFile { file, kind, written: 0, store });
     let (mut writer, digest) = Writer::write_state(&place, out, &view.state, &mark)?;
 
-    // Write the audit log. A concurrent pruning may delete rows before they are read.
+    // Write the audit log. Unlike the state, it comes from the disk, so every link is verified.
     let (floor, head) = match kind {
         Kind::Snapshot => shared.audit.newest(view.revision, AUDIT_BYTES_MAX)?,
         Kind::Backup => shared.audit.start()?,
     };
     writer.begin_audit(floor, head)?;
     let mut rows = 0u64;
+    let mut reached = head;
     shared.audit.values((floor, head), view.revision, view.revision, &mut |revision, value| {
         rows += 1;
+        reached = chain::extend(&reached, revision, value)?;
         writer.write_row(revision, value)
     })?;
-    let has_all_rows = rows + floor.0.max(1) == view.revision.0 + 1;
-    if !has_all_rows && is_outdated(shared, view) {
-        return Err(Fault::new(FaultKind::Missing, place, "audit log entries have been pruned"));
-    }
+    chain::ensure_ends_in(&reached, &view.state.history)?;
 
     // The content must be durable before the file gets its final name.
     let file = writer.finish(rows)?.into_inner().map_err(|e| Fault::io(&place, e.error()))?.file;

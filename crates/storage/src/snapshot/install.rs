@@ -75,7 +75,7 @@ fn publish_generation(
 }
 
 /// Writes a snapshot's contents to an empty generation, and flushes it.
-fn populate(
+pub(crate) fn populate(
     engine: &dyn Engine,
     meta: &SnapshotMeta,
     file: &SnapshotFile,

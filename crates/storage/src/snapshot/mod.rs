@@ -25,9 +25,12 @@ use parking_lot::Mutex;
 
 use crate::chain::ChainVerdict;
 use crate::fault::{Fault, FaultKind};
+use crate::repair::Part;
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::{disk, failpoint};
 pub(crate) use build::{backup, build, is_outdated};
+#[cfg(feature = "rocksdb")]
+pub(crate) use install::populate;
 pub(crate) use install::{Installed, install};
 pub use receive::Receiving;
 
@@ -123,6 +126,11 @@ pub fn revision_of(place: &str, source: impl io::Read) -> Result<Revision, Fault
     Ok(format::verify(place, source)?.mark.revision)
 }
 
+/// The directory of a data directory's snapshots.
+pub fn directory(data: &Path) -> PathBuf {
+    data.join("snapshots")
+}
+
 const FINISHED: &str = "snap";
 const UNFINISHED: &str = "tmp";
 
@@ -133,9 +141,9 @@ const FAILURE_REPORTED_FOR: Duration = Duration::from_secs(180);
 /// The snapshot directory, which holds the current snapshot and any temporary files.
 pub(crate) struct SnapshotStore {
     directory: PathBuf,
-    /// The last index and the fault of the newest file, if it was corrupt or unreadable at startup.
-    /// That file is ignored, and deleted when the next snapshot is adopted.
-    pub(crate) damaged: Option<(Option<u64>, Fault)>,
+    /// The damage to the newest file, until the next snapshot replaces it. A file that was already
+    /// damaged at startup is not the current one.
+    damage: Mutex<Option<Fault>>,
     /// Lock-free, because Raft's threads read it.
     current: ArcSwapOption<SnapshotFile>,
     /// Serialises [`Self::adopt`].
@@ -180,7 +188,7 @@ impl SnapshotStore {
         finished.sort_by_key(|path| last_index(path));
 
         let mut current = None;
-        let mut damaged = None;
+        let mut damage = None;
         if let Some(newest) = finished.pop() {
             match SnapshotFile::open(&newest, |place, file| format::verify_blocks(place, file)) {
                 Ok(file) => {
@@ -188,14 +196,14 @@ impl SnapshotStore {
                     finished.iter().try_for_each(fs::remove_file).map_err(io_fault)?;
                     current = Some(file);
                 }
-                Err(fault) if is_damage(&fault) => damaged = Some((last_index(&newest), fault)),
+                Err(fault) if is_damage(&fault) => damage = Some(warn_of_damage(fault)),
                 Err(fault) => return Err(fault),
             }
         }
 
         Ok(Self {
             directory: directory.to_owned(),
-            damaged,
+            damage: Mutex::new(damage),
             expected_bytes: AtomicU64::new(current.as_ref().map_or(0, SnapshotFile::len)),
             current: ArcSwapOption::from_pointee(current),
             adopting: Mutex::default(),
@@ -213,6 +221,30 @@ impl SnapshotStore {
 
     pub(crate) fn current(&self) -> Option<Snapshot> {
         self.current_file().map(|file| Snapshot { meta: file.meta.clone(), snapshot: file })
+    }
+
+    /// The current snapshot, unless a new one that ends at `last` should replace it.
+    fn covering(&self, last: Option<LogId>) -> Option<SnapshotFile> {
+        let current = self.current_file()?;
+        let is_same = current.meta.last_log_id == last;
+        (current.meta.last_log_id > last || (is_same && !self.is_damaged())).then_some(current)
+    }
+
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.damage.lock().is_some()
+    }
+
+    /// Reads the current snapshot's file, and records any damage.
+    pub(crate) fn verify(&self) {
+        let Some(file) = self.current_file().filter(|_| !self.is_damaged()) else { return };
+        let verified = SnapshotFile::open(&file.path, |place, file| format::verify(place, file));
+        let Err(fault) = verified else { return };
+
+        // A newer snapshot may have replaced the file meanwhile.
+        let _guard = self.adopting.lock();
+        if self.current_file().is_some_and(|current| Arc::ptr_eq(&current.file, &file.file)) {
+            *self.damage.lock() = Some(warn_of_damage(fault));
+        }
     }
 
     fn expected_bytes(&self) -> u64 {
@@ -238,15 +270,12 @@ impl SnapshotStore {
             .map(|(_, fault)| fault.clone())
     }
 
-    /// Makes a synced file the current snapshot, unless the current one is at least as new. Returns
-    /// the snapshot that is current afterwards.
+    /// Makes a synced file the current snapshot, unless the current one is intact and as new.
+    /// Returns the snapshot that is current afterwards.
     pub(crate) fn adopt(&self, file: SnapshotFile) -> Result<SnapshotFile, Fault> {
         let _guard = self.adopting.lock();
-        let current = self.current_file();
-        if let Some(current) = &current
-            && file.meta.last_log_id <= current.meta.last_log_id
-        {
-            return Ok(current.clone());
+        if let Some(current) = self.covering(file.meta.last_log_id) {
+            return Ok(current);
         }
 
         // A rename is atomic only within one file system.
@@ -272,6 +301,9 @@ impl SnapshotStore {
         *self.last_failure.lock() = None;
 
         self.remove_snapshots_except(&file.path);
+        if let Some(damage) = self.damage.lock().take() {
+            Part::Snapshot.record_repair(&damage);
+        }
         Ok(file)
     }
 
@@ -280,7 +312,7 @@ impl SnapshotStore {
     fn remove_snapshots_except(&self, keep: &Path) {
         let Ok(entries) = fs::read_dir(&self.directory) else { return };
         for path in entries.flatten().map(|entry| entry.path()) {
-            if path.as_path() != keep && path.extension().is_some_and(|e| e == FINISHED) {
+            if path.as_path() != keep && is_finished(&path) {
                 remove(&path);
             }
         }
@@ -325,7 +357,20 @@ fn is_damage(fault: &Fault) -> bool {
     matches!(fault.kind, FaultKind::Corrupt | FaultKind::Io | FaultKind::Newer)
 }
 
-fn file_name(id: Option<LogId>) -> String {
+fn warn_of_damage(fault: Fault) -> Fault {
+    tracing::warn!(
+        place = fault.place,
+        cause = fault.cause,
+        "ignoring a corrupt or unreadable snapshot: a new one will replace it"
+    );
+    fault
+}
+
+pub(crate) fn is_finished(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == FINISHED)
+}
+
+pub(crate) fn file_name(id: Option<LogId>) -> String {
     match id {
         Some(id) => {
             format!(

@@ -50,7 +50,6 @@ mod on_disk {
     use crate::codec::frame;
     use crate::disk;
     use crate::engine::{Database, RocksEngine};
-    use crate::fault::FaultKind;
 
     /// The pointer file, which holds the generation's number as eight bytes in a frame.
     pub(crate) const POINTER: &str = "current";
@@ -80,11 +79,9 @@ mod on_disk {
         /// Deletes all other generations. A crash can leave one that was never published, or one
         /// that was replaced.
         fn remove_others(&self, keep: u64) -> Result<(), Fault> {
-            let fault = |e| Fault::io(self.directory.display().to_string(), &e);
-            for entry in std::fs::read_dir(&self.directory).map_err(fault)? {
-                let path = entry.map_err(fault)?.path();
+            for path in disk::list(&self.directory)? {
                 if path != self.path(keep) && path.is_dir() {
-                    std::fs::remove_dir_all(&path).map_err(fault)?;
+                    disk::remove_directory(&path)?;
                 }
             }
             Ok(())
@@ -94,26 +91,20 @@ mod on_disk {
     impl Generations for DiskGenerations {
         fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault> {
             let Some(generation) = self.read_pointer()? else { return Ok(None) };
-            let path = self.path(generation);
-            if !path.is_dir() {
-                return Err(Fault::new(
-                    FaultKind::Missing,
-                    path.display().to_string(),
-                    "the current state generation is missing",
-                ));
-            }
+            let engine = RocksEngine::open(&self.path(generation), Database::State)?;
 
             self.remove_others(generation)?;
-            Ok(Some(Arc::new(RocksEngine::open(&path, Database::State)?)))
+            Ok(Some(Arc::new(engine)))
         }
 
         fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault> {
-            let mut next = self.read_pointer()?.map_or(1, |current| current.saturating_add(1));
-            // Skip a directory that still exists, such as that of an abandoned installation.
-            while self.path(next).exists() {
-                next = next.saturating_add(1);
-            }
-            Ok((next, Arc::new(RocksEngine::create(&self.path(next), Database::State)?)))
+            // The pointer may be damaged. A directory may also remain from an abandoned
+            // installation, or from a replaced generation that still has readers.
+            let current = self.read_pointer().ok().flatten().unwrap_or(0);
+            let (offset, path) = disk::unused_path(|n| self.path(current.saturating_add(n)))?;
+
+            let engine = RocksEngine::create(&path, Database::State)?;
+            Ok((current.saturating_add(offset), Arc::new(engine)))
         }
 
         fn publish(&self, generation: u64) -> Result<(), Fault> {

@@ -8,6 +8,8 @@ pub(crate) mod generations;
 pub(crate) mod load;
 pub(crate) mod persist;
 mod pruning;
+#[cfg(feature = "rocksdb")]
+pub(crate) mod rebuild;
 
 use std::io;
 use std::sync::Arc;
@@ -260,6 +262,7 @@ impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
                 }
                 result => {
                     return result
+                        .map_err(Fault::in_state)
                         .inspect_err(|fault| self.shared.health.fail(fault))
                         .map_err(io::Error::from);
                 }

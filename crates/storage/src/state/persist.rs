@@ -15,7 +15,6 @@ use tokio::sync::oneshot;
 
 use super::{backfill, pruning};
 use crate::audit::PendingRows;
-use crate::content::content_hash;
 use crate::engine::{Batch, Engine, Space};
 use crate::fault::Fault;
 use crate::health::Health;
@@ -106,7 +105,6 @@ pub(crate) struct Persister {
     pending: Arc<PendingRows>,
     flush_tracker: Arc<FlushTracker>,
     health: Health,
-    /// For the content hash that is written when the storage is closed.
     views: Views,
     /// The last watermark written.
     mark: Watermark,
@@ -382,36 +380,6 @@ impl Persister {
         Ok(())
     }
 
-    /// Writes the hash of the state with its last applied entry. The next start verifies the hash
-    /// if the state on disk ends at that entry.
-    fn write_content_hash(&self) -> Result<(), Fault> {
-        let view = self.views.load();
-        let Some(applied) = view.applied else { return Ok(()) };
-
-        // The hash is already there if nothing was applied since the last start.
-        if self.has_content_hash(applied)? {
-            return Ok(());
-        }
-        // The view includes entries that never reached the persister. The log still has them.
-        if view.applied != self.mark.applied {
-            return Ok(());
-        }
-
-        let mut batch = Batch::default();
-        let value = keys::content::value(applied, content_hash(&view.state));
-        batch.put(Space::Watermark, keys::content::KEY, value);
-        self.current_engine.load().write(batch, false)
-    }
-
-    /// Whether the hash on disk is that of the state after the entry `applied`.
-    fn has_content_hash(&self, applied: LogId) -> Result<bool, Fault> {
-        let engine = self.current_engine.load();
-        let Some(stored) = engine.get(Space::Watermark, keys::content::KEY)? else {
-            return Ok(false);
-        };
-        Ok(keys::content::decode(&stored).is_ok_and(|(hashed_at, _)| hashed_at == applied))
-    }
-
     /// Switches to a generation that is already flushed and published. The old one is deleted after
     /// its last reader has finished, or by the next start.
     fn replace(&mut self, replaced: Replaced) {
@@ -431,7 +399,7 @@ impl Persister {
 
     fn record_fault(&self, result: Result<(), Fault>) {
         if let Err(fault) = result {
-            self.health.fail(&fault);
+            self.health.fail(&fault.in_state());
         }
     }
 }
@@ -454,7 +422,7 @@ impl Step for Persister {
                 }
                 Request::Prepend(older, done) => match self.prepend(&older) {
                     Ok(fits) => drop(done.send(fits)),
-                    Err(fault) => self.health.fail(&fault),
+                    Err(fault) => self.record_fault(Err(fault)),
                 },
                 Request::Wake => {}
             }
@@ -480,7 +448,7 @@ impl Step for Persister {
 
     fn close(&mut self) {
         if self.health.fault().is_none() {
-            let result = self.write_content_hash().and_then(|()| self.flush());
+            let result = self.flush();
             self.record_fault(result);
         }
     }

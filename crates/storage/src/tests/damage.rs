@@ -1,5 +1,5 @@
-//! A damaged disk makes a node refuse to serve; it never gives a wrong answer and never repairs by
-//! guessing. Only a snapshot of what the state has is made again.
+//! The checks that do not depend on an engine: each row's checksum, and the consistency of the log
+//! with the state. `disk_faults` damages real files, and covers the repairs.
 
 use super::*;
 use crate::engine::{Batch, Space};
@@ -26,8 +26,7 @@ async fn a_flipped_byte_in_any_row_is_refused_and_named() {
         (Space::Marks, 2, "rules"),
         (Space::Objects, 0, "objects"),
         (Space::Requests, 0, "requests"),
-        (Space::Watermark, 0, "content hash"),
-        (Space::Watermark, 1, "watermark"),
+        (Space::Watermark, 0, "watermark"),
     ] {
         for byte in [0, 3, 7, 40] {
             let disk = closed().await;
@@ -35,9 +34,9 @@ async fn a_flipped_byte_in_any_row_is_refused_and_named() {
             let engine = if raft { disk.raft() } else { disk.state().unwrap() };
             engine.rot(space, row, byte);
             let fault = refused(&disk);
-            assert_eq!(fault.kind, FaultKind::Corrupt, "{fault}");
+            let kind = if raft { FaultKind::Corrupt } else { FaultKind::DamagedState };
+            assert_eq!(fault.kind, kind, "{fault}");
             assert!(fault.to_string().contains(named), "{space:?} {byte}: {fault}");
-            assert!(fault.to_string().contains("add it under a new node ID"), "{fault}");
         }
     }
 }
@@ -47,12 +46,14 @@ async fn a_rotten_audit_row_is_found_by_reading_it_and_by_judging_the_chain() {
     let disk = closed().await;
     disk.state().unwrap().rot(Space::Audit, 2, 20);
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
-    assert_eq!(store.audit.verify().unwrap_err().kind, FaultKind::Corrupt);
-    assert!(store.audit.rows(bailiwick_model::ids::Revision(1), 10).is_err());
-    assert!(
-        store.audit.rows(bailiwick_model::ids::Revision(1), 2).is_ok(),
-        "rows behind a page aren't read"
-    );
+    let first = bailiwick_model::ids::Revision(1);
+    assert!(store.audit.rows(first, 2).is_ok(), "rows behind a page aren't read");
+    assert_eq!(store.storage.health().fault(), None);
+
+    let fault = store.audit.rows(first, 10).unwrap_err();
+    assert_eq!(fault.kind, FaultKind::DamagedState);
+    assert_eq!(store.storage.health().fault(), Some(fault));
+    assert_eq!(store.audit.verify().unwrap_err().kind, FaultKind::DamagedState);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -68,18 +69,27 @@ async fn a_missing_mark_is_damage_and_not_a_beginning() {
     let mut batch = Batch::default();
     batch.delete(Space::Watermark, keys::watermark::KEY);
     disk.state().unwrap().write(batch, true).unwrap();
-    assert_eq!(refused(&disk).kind, FaultKind::Missing);
+    assert_eq!(refused(&disk).kind, FaultKind::DamagedState);
 }
 
-/// Every row that is left has its checksum: only the whole shows that one is missing.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_object_is_found_by_the_content_hash() {
+async fn no_backup_is_made_of_an_audit_log_with_a_hole() {
     let disk = closed().await;
     let mut batch = Batch::default();
-    let store = bailiwick_model::ids::ObjectId::Store(id("acme"), id("s3"));
-    batch.delete(Space::Objects, keys::object::key(&store));
+    batch.delete(Space::Audit, keys::audit::key(bailiwick_model::ids::Revision(3)));
     disk.state().unwrap().write(batch, true).unwrap();
-    assert!(refused(&disk).to_string().contains("content hash"));
+
+    let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
+    assert_eq!(store.storage.backup().await.unwrap_err().kind, FaultKind::DamagedState);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vote_older_than_the_log_is_refused() {
+    let disk = closed().await;
+    let mut batch = Batch::default();
+    batch.put(Space::Marks, keys::vote::KEY, keys::vote::value(&crate::Vote::new(0, 1)));
+    disk.raft().write(batch, true).unwrap();
+    assert!(refused(&disk).to_string().contains("is older than the entry"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,131 +127,4 @@ async fn a_state_older_than_the_purged_log_is_refused() {
     );
     disk.state().unwrap().write(state, true).unwrap();
     assert!(refused(&disk).to_string().contains("was purged"));
-}
-
-#[cfg(feature = "rocksdb")]
-mod on_disk {
-    use super::*;
-    use crate::identity::IdentityExpectation;
-    use openraft::storage::RaftSnapshotBuilder;
-    use std::path::{Path, PathBuf};
-
-    fn expected() -> IdentityExpectation {
-        IdentityExpectation { cluster: "c1".into(), node: 1 }
-    }
-
-    async fn made(directory: &Path) {
-        let mut store = Storage::open(directory, &expected()).unwrap();
-        commit_range(&mut store, 0..40).await;
-        let mut builder =
-            RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
-        RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await.unwrap();
-        commit_range(&mut store, 40..50).await;
-        store.storage.close();
-    }
-
-    fn files(directory: &Path, wanted: &str) -> Vec<PathBuf> {
-        let mut found = Vec::new();
-        for entry in std::fs::read_dir(directory).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                found.extend(files(&path, wanted));
-            } else if path.to_string_lossy().contains(wanted) {
-                found.push(path);
-            }
-        }
-        found
-    }
-
-    /// Flips one byte of each kind of file in turn. The node refuses, or has lost nothing and
-    /// answers the same.
-    #[tokio::test(flavor = "multi_thread")]
-    async fn bit_rot_in_any_file_is_refused_or_harmless() {
-        let directory = tempfile::tempdir().unwrap();
-        made(directory.path()).await;
-        let whole = {
-            let mut store = Storage::open(directory.path(), &expected()).unwrap();
-            recover(&mut store).await;
-            let whole = print(&view(&store));
-            store.storage.close();
-            whole
-        };
-        let mut refusals = 0;
-        for kind in ["identity", "state/current", ".snap", ".sst", "MANIFEST", "/CURRENT", ".log"] {
-            for path in files(directory.path(), kind) {
-                let good = std::fs::read(&path).unwrap();
-                if good.is_empty() {
-                    continue;
-                }
-                for at in [0, good.len() / 2, good.len() - 1] {
-                    let mut rotten = good.clone();
-                    rotten[at] ^= 0x20;
-                    let copied = tempfile::tempdir().unwrap();
-                    copy(directory.path(), copied.path());
-                    let to = copied.path().join(path.strip_prefix(directory.path()).unwrap());
-                    std::fs::write(&to, &rotten).unwrap();
-                    match Storage::open(copied.path(), &expected()) {
-                        Err(fault) => {
-                            refusals += 1;
-                            assert!(!fault.place.is_empty(), "{fault}");
-                        }
-                        Ok(mut store) => {
-                            let Opened { log, machine, .. } = &mut store;
-                            let started =
-                                openraft::StorageHelper::<TypeConfig, _, _>::new(log, machine)
-                                    .with_id(1)
-                                    .get_initial_state()
-                                    .await;
-                            if started.is_ok() {
-                                assert_eq!(
-                                    print(&view(&store)),
-                                    whole,
-                                    "{} byte {at}",
-                                    path.display()
-                                );
-                            }
-                        }
-                    }
-                    if ["identity", "state/current"].contains(&kind) {
-                        assert!(
-                            Storage::open(copied.path(), &expected()).is_err(),
-                            "{} byte {at}",
-                            path.display()
-                        );
-                    }
-                }
-            }
-        }
-        assert!(refusals > 10, "{refusals}");
-    }
-
-    fn copy(from: &Path, to: &Path) {
-        std::fs::create_dir_all(to).unwrap();
-        for entry in std::fs::read_dir(from).unwrap() {
-            let path = entry.unwrap().path();
-            let to = to.join(path.file_name().unwrap());
-            if path.is_dir() {
-                copy(&path, &to);
-            } else {
-                std::fs::copy(&path, &to).unwrap();
-            }
-        }
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_missing_part_is_refused_by_name() {
-        for part in ["identity", "raft", "state", "state/current"] {
-            let directory = tempfile::tempdir().unwrap();
-            made(directory.path()).await;
-            let path = directory.path().join(part);
-            if path.is_dir() {
-                std::fs::remove_dir_all(&path).unwrap()
-            } else {
-                std::fs::remove_file(&path).unwrap()
-            }
-            let fault = Storage::open(directory.path(), &expected()).err().expect(part);
-            assert_eq!(fault.kind, FaultKind::Missing, "{fault}");
-            assert!(fault.place.contains(part.split('/').next().unwrap()), "{fault}");
-        }
-    }
 }

@@ -324,7 +324,7 @@ async fn forged_redactions_fail_verification_or_change_the_digest() {
         ("after the erasure", 11, forge(11, history.head(10), erasure)),
     ] {
         let verdict = history.verify_with(revision, value).map_err(|fault| fault.kind);
-        assert_eq!(verdict, Err(FaultKind::Corrupt), "{case}");
+        assert_eq!(verdict, Err(FaultKind::DamagedState), "{case}");
     }
     let resealed = history.verify_with(8, forge(8, history.head(7), erasure)).unwrap();
     assert_eq!(resealed.head, genuine.head);

@@ -291,14 +291,12 @@ fn make_unreadable(path: &Path) {
 
 /// What can happen to a file.
 type Damage = fn(&Path);
-/// Each with the fault that is found then.
-const DAMAGES: [(Damage, FaultKind); 2] =
-    [(flip_a_bit, FaultKind::Corrupt), (make_unreadable, FaultKind::Io)];
+const DAMAGES: [Damage; 2] = [flip_a_bit, make_unreadable];
 
 /// Other nodes may lack what was purged from the log, so the next one is there before Raft begins.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_damaged_snapshot_of_what_the_state_has_is_made_anew() {
-    for (damage, _) in DAMAGES {
+    for damage in DAMAGES {
         let (disk, mut store) = memory();
         commit_range(&mut store, 0..10).await;
         let damaged = build(&mut store).await.snapshot.path().to_owned();
@@ -322,14 +320,17 @@ async fn a_damaged_snapshot_of_what_the_state_has_is_made_anew() {
     }
 }
 
-/// The state isn't there yet that the snapshot was to become.
+/// The node had not acknowledged the snapshot, so the leader sends it again.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_snapshot_that_is_ahead_of_the_state_is_refused() {
-    for (damage, kind) in DAMAGES {
+async fn a_damaged_snapshot_that_is_ahead_of_the_state_is_ignored() {
+    for damage in DAMAGES {
         let (disk, file, _sent) = crashed_before_the_pointer().await;
         damage(&file);
-        let fault = Storage::open_disk(&disk, Driver::Thread).err().expect("a damaged snapshot");
-        assert_eq!((fault.kind, file.exists()), (kind, true));
+
+        let mut again = Storage::open_disk(&disk, Driver::Thread).unwrap();
+        recover(&mut again).await;
+        assert_eq!(view(&again).applied_index(), Some(1));
+        assert!(again.storage.is_snapshot_damaged() && file.exists());
     }
 }
 
