@@ -2,6 +2,8 @@
 
 mod apply;
 mod damage;
+#[cfg(feature = "rocksdb")]
+mod disk_faults;
 mod effects;
 mod erasure;
 mod golden;
