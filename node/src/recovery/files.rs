@@ -7,12 +7,12 @@ use std::path::Path;
 
 use bailiwick_encryption::Recipients;
 use bailiwick_policy::state::State;
-use bailiwick_storage::{Opened, SnapshotFile, content_hash};
+use bailiwick_storage::{Fault, Identity, Opened, Salvage, SnapshotFile, content_hash};
 
-use super::open::open_stopped;
-use super::renew::{apply_committed, last_log_id};
+use super::open::open_recovered;
+use super::renew::last_log_id;
 use super::verify::describe_redactions;
-use super::{Input, path_error, refuse_diverged};
+use super::{Input, path_error};
 use crate::error::BoxError;
 
 /// The buffer size for copying.
@@ -22,12 +22,10 @@ const COPY_BYTES: usize = 4 * 1024 * 1024;
 pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result<String, BoxError> {
     let is_stdout = file.as_os_str() == "-";
     check_destination(file, is_stdout)?;
-    refuse_diverged(data)?;
 
     // The backup is first written to a temporary file in the data directory. If a crash leaves that
     // file behind, the storage deletes it when it is next opened.
-    let (identity, mut opened) = open_stopped(data)?;
-    apply_committed(&mut opened, identity.node).await?;
+    let (mut opened, salvage) = open_recovered(data).await?;
     let backup = opened.storage.backup().await?;
 
     let destination = if is_stdout {
@@ -39,14 +37,13 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
     };
 
     let revision = opened.views.load().revision;
-    let omissions = describe_omissions(&mut opened).await?;
+    let origin = describe_origin(&salvage);
+    let omissions = describe_omissions(&mut opened, &salvage).await?;
     opened.storage.close();
 
     let unit = if recipients.is_empty() { "bytes" } else { "bytes before encryption" };
     Ok(format!(
-        "node {} of cluster `{}`, revision {revision}: {} {unit} in {destination}{omissions}",
-        identity.node,
-        identity.cluster,
+        "{origin}, revision {revision}: {} {unit} in {destination}{omissions}",
         backup.len()
     ))
 }
@@ -88,11 +85,25 @@ fn check_destination(file: &Path, is_stdout: bool) -> Result<(), BoxError> {
     Ok(())
 }
 
+fn describe_origin(salvage: &Salvage) -> String {
+    match &salvage.identity {
+        Some(Identity { node, cluster, .. }) => format!("node {node} of cluster `{cluster}`"),
+        None => "a node whose `identity` file is damaged".to_owned(),
+    }
+}
+
 /// Describes what a backup of this node lacks. Each line begins with a newline.
-async fn describe_omissions(opened: &mut Opened) -> Result<String, BoxError> {
+async fn describe_omissions(opened: &mut Opened, salvage: &Salvage) -> Result<String, BoxError> {
     let last_index = last_log_id(opened).await?.map_or(0, |last| last.index);
     let view = opened.views.load();
     let mut omissions = String::new();
+
+    if let Some(Fault { cause, .. }) = salvage.log_damage() {
+        omissions += &format!(
+            "\nThis node's Raft log is damaged ({cause}), so the backup may lack acknowledged \
+             changes. Another node may have them"
+        );
+    }
 
     let floor = opened.audit.floor()?;
     if floor > view.state.oldest_retained() {

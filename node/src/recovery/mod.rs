@@ -22,7 +22,7 @@ use bailiwick_rpc::tls::read_certificates;
 use bailiwick_storage::DirectoryRegistry;
 
 pub use input::Input;
-pub use ownership::ensure_same_owner;
+pub use ownership::{ensure_accessible, ensure_same_owner};
 pub use renew::{Renewal, apply_committed, renew, replace_log};
 pub use restore::refuse_unfinished;
 
@@ -45,7 +45,15 @@ pub(crate) fn operator_secret(pem: &Path) -> Result<Secret, BoxError> {
 
 /// Refuses a data directory whose state is known to have diverged from the cluster's.
 fn refuse_diverged(data: &Path) -> Result<(), BoxError> {
-    let Some(reason) = DirectoryRegistry::divergence_in(data)? else { return Ok(()) };
+    let reason = match DirectoryRegistry::divergence_in(data) {
+        Ok(Some(reason)) => reason,
+        Ok(None) => return Ok(()),
+        Err(fault) if fault.kind.is_damage() => {
+            tracing::warn!(fault.place, fault.cause, "cannot tell whether the state had diverged");
+            return Ok(());
+        }
+        Err(fault) => return Err(fault.into()),
+    };
     Err(format!(
         "the state in `{}` has diverged from the cluster's: use another surviving node or a \
          backup. The node reported: {reason}",

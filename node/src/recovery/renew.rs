@@ -19,7 +19,7 @@ use openraft::storage::{
     RaftLogReader, RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine,
 };
 
-use crate::error::BoxError;
+use crate::error::{BoxError, root_cause};
 
 /// The parameters of a new incarnation.
 pub struct Renewal {
@@ -80,11 +80,12 @@ pub async fn renew(opened: &mut Opened, renewal: Renewal) -> Result<(), BoxError
 
 /// Applies everything that the log knows to be committed, as Raft does when a node starts.
 pub async fn apply_committed(opened: &mut Opened, node: u64) -> Result<(), BoxError> {
-    let Opened { log, machine, .. } = opened;
+    let Opened { log, machine, storage, .. } = opened;
     StorageHelper::<TypeConfig, LogStore, _>::new(log, machine)
         .with_id(node)
         .get_initial_state()
-        .await?;
+        .await
+        .map_err(|error| root_cause(&storage.health(), error))?;
     Ok(())
 }
 
@@ -95,7 +96,9 @@ pub async fn replace_log(opened: &mut Opened) -> Result<(), BoxError> {
     // crash here, the log is still complete.
     let mut builder =
         RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
-    let snapshot = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await?;
+    let snapshot = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder)
+        .await
+        .map_err(|error| root_cause(&opened.storage.health(), error))?;
 
     if let Some(last) = snapshot.meta.last_log_id {
         log(opened).purge(last).await?;

@@ -8,11 +8,13 @@ use std::path::Path;
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::state::State;
-use bailiwick_storage::{IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig};
+use bailiwick_storage::{
+    IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig, exists,
+};
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 
 use super::renew::{Renewal, renew};
-use super::{Input, ensure_same_owner, files, operator_secret, path_error};
+use super::{Input, ensure_accessible, ensure_same_owner, files, operator_secret, path_error};
 use crate::config::{Config, InitialMember};
 use crate::error::BoxError;
 
@@ -36,6 +38,7 @@ pub async fn restore(
     let operator = operator.map(operator_secret).transpose()?;
     let data = &config.data;
     ensure_same_owner(data)?;
+    ensure_accessible(data)?;
     prepare_directory(data)?;
 
     // Opening the storage creates the staging directory, and syncs its name.
@@ -75,7 +78,7 @@ pub async fn restore(
 
 /// Rejects a data directory that holds an incomplete restore.
 pub fn refuse_unfinished(data: &Path) -> Result<(), BoxError> {
-    if data.join(STAGING_DIR).exists() {
+    if exists(&data.join(STAGING_DIR))? {
         ensure_no_node_data(data)?;
         return Err(path_error(
             data,
@@ -125,7 +128,7 @@ fn member_label(id: u64, member: &InitialMember) -> String {
 /// Removes what an interrupted restore left behind. Rejects a directory that holds a node's data.
 fn prepare_directory(data: &Path) -> Result<(), BoxError> {
     let staging = data.join(STAGING_DIR);
-    if staging.exists() {
+    if exists(&staging)? {
         ensure_no_node_data(data)?;
 
         // Any parts alongside the staging directory were moved out of it. The directory is removed

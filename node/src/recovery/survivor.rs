@@ -2,17 +2,18 @@
 //! and no backup is as recent as the survivor's data.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::impact::counted;
 use bailiwick_storage::{
-    DirectoryRegistry, EntryPayload, Identity, IdentityExpectation, LogId, Opened, PeerNode, View,
+    DirectoryRegistry, EntryPayload, Identity, IdentityExpectation, LogId, Opened, PeerNode,
+    Salvage, View,
 };
 
-use super::open::open_stopped;
-use super::renew::{Renewal, apply_committed, last_log_id, renew, replace_log, unapplied_entries};
-use super::{operator_secret, refuse_diverged};
+use super::open::open_recovered;
+use super::operator_secret;
+use super::renew::{Renewal, last_log_id, renew, replace_log, unapplied_entries};
 use crate::config::Config;
 use crate::error::BoxError;
 
@@ -27,32 +28,39 @@ pub async fn force_new_cluster(
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
     let operator = operator.map(operator_secret).transpose()?;
-    let (identity, mut opened) = open_survivor(config)?;
+    let (mut opened, salvage) = open_recovered(&config.data).await?;
+    let view = opened.views.load();
+    let identity = identify(config, &view, &salvage)?;
     let node = identity.node;
 
-    // Apply the committed entries, as any start of the node would.
-    apply_committed(&mut opened, node).await?;
-    let view = opened.views.load();
     let Some(cluster) = &view.state.cluster else {
         return Err(format!("node {node} has no cluster state to recover from").into());
     };
     let other_nodes = other_members(&mut opened, node).await?;
     let is_confirmed = confirm == Some(identity.cluster.as_str());
 
-    // Only a new incarnation can add an operator.
-    if other_nodes.is_empty() && operator.is_none() {
+    // Only a new incarnation can add an operator, or disown the changes that a log has lost.
+    if other_nodes.is_empty() && operator.is_none() && salvage.log_damage().is_none() {
         // An earlier attempt may have died after it committed the new membership, so redo the steps
         // that follow the commit.
+        let is_refused = salvage.identity.is_none() || DirectoryRegistry::is_refused(&config.data);
         if is_confirmed {
             replace_log(&mut opened).await?;
-            forget_peers(&config.data)?;
+            finish(&opened, salvage, &config.data, &identity)?;
+        } else if is_refused {
+            let cluster = &identity.cluster;
+            let message = format!(
+                "node {node} is already the only member of the cluster, and no change would be \
+                 lost. To let it start on this data directory, add `--confirm {cluster}`"
+            );
+            return Err(message.into());
         }
         opened.storage.close();
         return Ok(format!("node {node} is already the only member of the cluster: start it"));
     }
 
     let log_end = last_log_id(&mut opened).await?;
-    let warning = format_warning(&identity, &view, &other_nodes, log_end);
+    let warning = format_warning(&identity, &view, &other_nodes, log_end, &salvage);
     if !is_confirmed {
         opened.storage.close();
         return Err(format!(
@@ -74,25 +82,47 @@ pub async fn force_new_cluster(
     };
     renew(&mut opened, renewal).await?;
 
-    // This comes after the renewal, so that a crash cannot leave a copied or refused directory free
-    // to start as a member of the old cluster.
-    forget_peers(&config.data)?;
-    opened.storage.close();
+    // This comes after the renewal, so that a crash cannot leave a copied, damaged or refused
+    // directory free to start as a member of the old cluster.
+    let kept_note = match finish(&opened, salvage, &config.data, &identity)? {
+        Some(path) => format!(" The damaged log is in `{}` until you delete it.", path.display()),
+        None => String::new(),
+    };
 
     Ok(format!(
-        "{warning}\n\nDone. Next: start node {node}, then add new nodes (`bailiwick cluster add`)"
+        "{warning}\n\nDone.{kept_note} Next: start node {node}, then add new nodes (`bailiwick \
+         cluster add`)"
     ))
 }
 
-/// Opens the data directory, unless its state has diverged or it belongs to another node.
-fn open_survivor(config: &Config) -> Result<(Identity, Opened), BoxError> {
-    refuse_diverged(&config.data)?;
-    let (identity, opened) = open_stopped(&config.data)?;
+/// The owner of the data directory. Fails if that is not the configured node.
+fn identify(config: &Config, view: &View, salvage: &Salvage) -> Result<Identity, BoxError> {
+    let identity = match &salvage.identity {
+        Some(identity) => identity.clone(),
+        None => identity_in_state(config, view)?,
+    };
 
     // A node that is configured with a name takes its ID from the data directory.
     let node = if config.name.is_some() { identity.node } else { config.node };
     identity.check(&config.data, &IdentityExpectation { cluster: config.cluster.clone(), node })?;
-    Ok((identity, opened))
+    Ok(identity)
+}
+
+/// Stands in for a damaged identity file: the state's cluster, and the configured member.
+fn identity_in_state(config: &Config, view: &View) -> Result<Identity, BoxError> {
+    let own = config.own_member().map(|(_, member)| member);
+    let is_own = |id: u64, peer: &str| match config.name {
+        Some(_) => config.listed_member(id, peer) == own,
+        None => id == config.node,
+    };
+
+    let mut members = view.membership.membership().nodes();
+    let node = members.find(|(id, node)| is_own(**id, &node.peer)).map(|(id, _)| *id);
+    let (node, cluster) = node.zip(view.state.cluster.as_ref()).ok_or(
+        "the `identity` file is damaged, and the state does not list this node as a member: take \
+         a backup (`bailiwick-node backup create`), and restore it",
+    )?;
+    Ok(Identity::new(&IdentityExpectation { cluster: cluster.id.to_string(), node }))
 }
 
 /// The other voters and learners in the last applied membership, and in those that follow it in the
@@ -121,10 +151,19 @@ fn own_addresses(config: &Config, view: &View, node: u64) -> PeerNode {
     }
 }
 
-/// Deletes the record of the cluster's data directories. It no longer matters whether the lost
-/// nodes refused this directory, or whether it is a copy.
-fn forget_peers(data: &Path) -> Result<(), BoxError> {
-    Ok(DirectoryRegistry::delete(data)?)
+/// Closes the storage, and lets the node start on its directory. It no longer matters whether the
+/// lost nodes refused that directory, or whether it is a copy. Returns where a damaged log is kept.
+fn finish(
+    opened: &Opened,
+    salvage: Salvage,
+    data: &Path,
+    identity: &Identity,
+) -> Result<Option<PathBuf>, BoxError> {
+    opened.storage.close();
+    opened.storage.health().check()?;
+
+    DirectoryRegistry::delete(data)?;
+    Ok(salvage.finish(data, identity)?)
 }
 
 /// Describes what may be lost, and how to choose among several survivors.
@@ -133,6 +172,7 @@ fn format_warning(
     view: &View,
     other_nodes: &[u64],
     log_end: Option<LogId>,
+    salvage: &Salvage,
 ) -> String {
     let Identity { cluster, node, .. } = identity;
     let revision = view.revision.0;
@@ -144,11 +184,19 @@ fn format_warning(
     let retired_note = match ids.as_slice() {
         [] => String::new(),
         ids => format!(
-            "- Stop nodes {} and delete their data: they must never run on it again. Their IDs \
-             cannot be reused.\n",
+            "- Stop nodes {} and move their data directories aside: they must never run on them \
+             again. Their IDs cannot be reused.\n",
             ids.join(", ")
         ),
     };
+
+    let damage_note = salvage.log_damage().map_or_else(String::new, |damage| {
+        format!(
+            "- That log is damaged ({}), so changes that node {node} did receive may be LOST too. \
+             Prefer an undamaged node whose log is as recent.\n",
+            damage.cause
+        )
+    });
 
     format!(
         "This creates a new cluster `{cluster}` with node {node} as its only member. Use it only \
@@ -157,6 +205,6 @@ fn format_warning(
          receive are LOST, even if they were acknowledged.\n\
          - Its Raft log ends at {log_end} (term and index). If several nodes survive, use the one \
          with the most recent log: the highest term, then the highest index.\n\
-         {retired_note}- Existing receipts become invalid."
+         {damage_note}{retired_note}- Existing receipts become invalid."
     )
 }
