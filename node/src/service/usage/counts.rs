@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bailiwick_storage::{UsageMark, UsageRead, UsageStore, UsageWindow};
+use bailiwick_storage::{Fault, UsageMark, UsageRead, UsageStore, UsageWindow};
 use tracing::{info, warn};
 
 /// The most marks. Each takes about 100 bytes.
@@ -130,11 +130,12 @@ impl Counts {
         if self.changed.is_empty() && !self.window_changed {
             return;
         }
-        let marks = &self.marks;
-        let changed = self.changed.iter().map(|(org, grant)| {
-            (&**org, &**grant, marks.get(org).and_then(|marks| marks.get(grant)).copied())
-        });
-        match self.store.write(self.window, changed) {
+
+        let written = match self.write_changed() {
+            Err(damage) if damage.kind.is_damage() => self.rebuild(&damage),
+            written => written,
+        };
+        match written {
             Ok(()) => {
                 self.changed.clear();
                 self.window_changed = false;
@@ -152,6 +153,24 @@ impl Counts {
                 }
             }
         }
+    }
+
+    fn write_changed(&mut self) -> Result<(), Fault> {
+        let marks = &self.marks;
+        let changed = self.changed.iter().map(|(org, grant)| {
+            (&**org, &**grant, marks.get(org).and_then(|marks| marks.get(grant)).copied())
+        });
+        self.store.write(self.window, changed)
+    }
+
+    /// Writes every mark to a new database.
+    fn rebuild(&mut self, damage: &Fault) -> Result<(), Fault> {
+        for (org, marks) in &self.marks {
+            self.changed.extend(marks.keys().map(|grant| (org.clone(), grant.clone())));
+        }
+
+        self.store.recreate(damage)?;
+        self.write_changed()
     }
 }
 
