@@ -10,6 +10,7 @@ mod logging;
 mod operator;
 
 use std::io::Write;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::LazyLock;
@@ -21,7 +22,7 @@ use clap::builder::BoolishValueParser;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::config::{Config, FollowerConfig, FollowerFlags, NamesVariable, Overrides, Variables};
-use crate::error::BoxError;
+use crate::error::{BoxError, NeedsOperator, damaged_state};
 use crate::recovery::verify;
 use crate::server;
 use backup::{BackupVerb, Target};
@@ -228,6 +229,12 @@ pub fn main() -> ExitCode {
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
+        Err(error) if is_node && damaged_state(&error).is_some() => {
+            log.fatal("the state is damaged: restarting in order to rebuild it");
+            drop(log);
+            eprintln!("bailiwick-node: cannot restart: {}; start the node again", restart());
+            ExitCode::FAILURE
+        }
         Err(error) => {
             log.fatal(&error.to_string());
             if is_node && needs_operator(error) {
@@ -301,7 +308,19 @@ fn flag_variables(command: &clap::Command) -> Vec<String> {
 /// Whether the node stopped for a permanent fault in its data directory, rather than for a device
 /// error or another condition that may be transient.
 fn needs_operator(error: BoxError) -> bool {
-    error.downcast::<Fault>().is_ok_and(|fault| !fault.kind.is_transient())
+    error.is::<NeedsOperator>()
+        || error.downcast_ref::<Fault>().is_some_and(|fault| !fault.kind.is_transient())
+}
+
+/// Replaces this process with a new run of the same command, which keeps the process ID, so that a
+/// repair does not depend on a service manager. Returns only if that fails.
+fn restart() -> std::io::Error {
+    let mut arguments = std::env::args_os();
+    let name = arguments.next().unwrap_or_default();
+    match std::env::current_exe() {
+        Ok(program) => std::process::Command::new(program).arg0(name).args(arguments).exec(),
+        Err(error) => error,
+    }
 }
 
 #[cfg(test)]

@@ -92,7 +92,8 @@ async fn initialize(cluster: &Cluster) {
         error!(
             node = config.node,
             "node {other} reports that the cluster already exists, but this node has no Raft log, \
-             so its data was lost: remove it and add it under an unused node ID"
+             so its data was lost: start it on its original data directory, or replace it \
+             (`bailiwick cluster replace`) once the other nodes have a quorum"
         );
         return;
     }

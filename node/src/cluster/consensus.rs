@@ -7,7 +7,7 @@ use std::time::Duration;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_rpc::api::NodeStatus;
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
-use bailiwick_storage::{LogStore, PeerNode, Planted, StateMachine, TypeConfig, Views};
+use bailiwick_storage::{LogStore, PeerNode, Planted, StateMachine, Storage, TypeConfig, Views};
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
@@ -53,9 +53,10 @@ impl Consensus {
         peers: Peers,
         log: LogStore,
         machine: StateMachine,
+        storage: &Arc<Storage>,
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
-        let network = Network::new(peers.clone());
+        let network = Network::new(peers.clone(), storage.clone());
         let views = machine.views();
         // Raft recovers here: it replays the entries that the log marks as committed, and that the
         // state on disk lacks. Later entries are applied once a leader has committed them.
@@ -277,6 +278,8 @@ fn raft_config(config: &Config) -> Result<Arc<openraft::Config>, openraft::Confi
         // Without this, an old leader's heartbeats can keep a connected majority from electing.
         quorum_loss_probe_interval: Some(2 * timing.election_ms_max),
         enable_leader_restore: Some(false),
+        // A follower that has lost its last write unnoticed must still be able to catch up.
+        allow_log_reversion: Some(true),
         // openraft counts entries, not bytes, so `snapshots` decides when to snapshot and purge.
         snapshot_policy: openraft::SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,

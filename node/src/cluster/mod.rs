@@ -16,6 +16,7 @@ mod clock;
 mod command_log;
 mod commits;
 mod consensus;
+mod damaged_files;
 mod discovery;
 mod disk_space;
 mod divergence;
@@ -35,6 +36,7 @@ mod raft_wire;
 mod replica;
 mod reviews;
 mod scheduler;
+mod snapshot_fetch;
 mod snapshots;
 mod status;
 mod sync_latency;
@@ -69,11 +71,12 @@ pub(crate) use peer_health::PeerHealth;
 #[cfg(test)]
 pub(crate) use planner::{Verdict, compare_preview, preview_outdated};
 use propose::new_request_id;
+pub(crate) use snapshot_fetch::{Repairing, SnapshotFetch};
 pub(crate) use versions::build;
 pub(crate) use watchdog::Watchdog;
 
 use crate::config::Config;
-use crate::error::BoxError;
+use crate::error::{self, BoxError, NeedsOperator};
 use audit_retention::AuditExtent;
 use audit_transfer::AuditTransfer;
 use backup::Backups;
@@ -141,8 +144,9 @@ impl Cluster {
             .iter()
             .filter_map(|member| Some((member.id?, member.peer.clone())));
         let peers = Peers::new(config.node, net, tls, registry, addresses.collect(), views.clone());
+        let starting = Consensus::start(&config, peers, log, machine, &storage, pool.clone());
         let (consensus, proposals) =
-            Consensus::start(&config, peers, log, machine, pool.clone()).await?;
+            starting.await.map_err(|error| error::root_cause(&storage.health(), error))?;
 
         let failover = Failover::new(consensus.clone(), &config);
         let clock = Arc::new(Clock::new(consensus.clone(), views.clone(), fixed_time));
@@ -157,6 +161,7 @@ impl Cluster {
             views.clone(),
             audit.clone(),
             membership.clone(),
+            storage.clone(),
         ));
 
         let replica = Arc::new(Replica {
@@ -255,6 +260,7 @@ impl Cluster {
                 snapshots::run(consensus, storage, views, &config.raft).await
             }),
             self.task("backups", async |cluster| cluster.backups.expire_idle().await),
+            self.task("damaged files", async |cluster| damaged_files::run(&cluster).await),
             self.task("audit transfer", async |cluster| cluster.audit_transfer.run().await),
             self.task("audit retention", async |cluster| audit_retention::run(&cluster).await),
             self.task("reviews", async |cluster| reviews::run(&cluster).await),
@@ -283,19 +289,26 @@ impl Cluster {
     pub async fn failed(&self) -> BoxError {
         let health = self.storage.health();
         tokio::select! {
+            // A storage fault also stops Raft.
+            biased;
+            fault = health.failed() => {
+                error!(error = %fault, "storage failed: exiting");
+                fault.into()
+            }
             reason = self.consensus.stopped() => {
                 error!(reason, "Raft has stopped: exiting");
-                format!("Raft has stopped: {reason}").into()
+                self.root_cause(format!("Raft has stopped: {reason}").into())
             }
             reason = self.consensus.peers.refused_as_outdated() => {
                 error!(reason, "this node has lost data that it acknowledged: exiting");
                 self.record_refusal(reason).await
             }
-            fault = health.failed() => {
-                error!(error = %fault, "storage failed: exiting");
-                fault.to_string().into()
-            }
         }
+    }
+
+    /// The storage fault that has led to an error, or else that error.
+    pub fn root_cause(&self, error: BoxError) -> BoxError {
+        error::root_cause(&self.storage.health(), error)
     }
 
     /// Hands over leadership, and waits until the entries in flight have been applied. Their
@@ -376,6 +389,6 @@ impl Cluster {
                 "cannot record the refusal: the node will try to join at its next start"
             );
         }
-        reason.into()
+        NeedsOperator(reason).into()
     }
 }

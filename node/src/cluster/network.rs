@@ -1,10 +1,11 @@
 //! Sends Raft's messages over the peer service. A timeout maps to a network error, which Raft
 //! retries immediately. A lost connection maps to `Unreachable`, which makes Raft back off.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_rpc::peer::{PeerClient, PeerFault, SnapshotChunk};
-use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, TypeConfig, Vote};
+use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, Storage, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, Stream, StreamExt};
@@ -37,15 +38,17 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 #[derive(Clone)]
 pub struct Network {
     peers: Peers,
+    storage: Arc<Storage>,
 }
 
 impl Network {
-    pub fn new(peers: Peers) -> Self {
-        Self { peers }
+    pub fn new(peers: Peers, storage: Arc<Storage>) -> Self {
+        Self { peers, storage }
     }
 
     fn link(&self, target: u64, node: &PeerNode, appends: Purpose) -> Link {
-        Link { peers: self.peers.clone(), target, addr: node.peer.clone(), appends }
+        let Self { peers, storage } = self.clone();
+        Link { peers, storage, target, addr: node.peer.clone(), appends }
     }
 }
 
@@ -68,6 +71,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 /// Raft's client for one member and one kind of message.
 pub struct Link {
     peers: Peers,
+    storage: Arc<Storage>,
     target: u64,
     addr: String,
     /// Which connection carries this client's appends.
@@ -140,7 +144,10 @@ impl Link {
         let mut offset = 0u64;
         let mut last_progress = Instant::now();
         loop {
-            let data = read_chunk(file.clone(), offset).await.map_err(network_error)?;
+            let data = match read_chunk(file.clone(), offset).await {
+                Ok(data) => data,
+                Err(error) => return self.suspect_snapshot(network_error(error)).await,
+            };
             let last = offset + data.len() as u64 >= len;
             let chunk =
                 SnapshotChunk { id: id.clone(), offset, data, last, meta: meta.clone(), len };
@@ -152,6 +159,10 @@ impl Link {
                 |client, ctx| async move { client.snapshot_chunk(ctx, chunk).await },
             );
             let reply = match sent.await {
+                // The receiver verifies the file after the last chunk.
+                Ok(Err(fault)) if last => {
+                    return self.suspect_snapshot(rpc_error(&PeerError::Fault(fault))).await;
+                }
                 Ok(reply) => reply.map_err(|fault| rpc_error(&PeerError::Fault(fault)))?,
                 // Before the first chunk there is nothing to resume, and waiting for a node that is
                 // down would keep the log from being purged.
@@ -175,6 +186,13 @@ impl Link {
             // result of the installation.
             offset = reply.next_offset.min(len);
         }
+    }
+
+    /// Verifies this node's snapshot, which is replaced if it is damaged, and fails the transfer.
+    async fn suspect_snapshot<T>(&self, error: RPCError<TypeConfig>) -> Rpc<T> {
+        let storage = self.storage.clone();
+        drop(tokio::task::spawn_blocking(move || storage.verify_snapshot()).await);
+        Err(error)
     }
 }
 

@@ -31,7 +31,8 @@ use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
 use super::versions::{self, Upgrader};
 use super::{
-    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover, new_request_id, wire,
+    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover, new_request_id,
+    snapshot_fetch, wire,
 };
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.
@@ -64,8 +65,8 @@ impl PeerApi {
             return Ok(());
         }
         let message = format!(
-            "node {node} is already running, and this process runs on a copy of its disk: stop it \
-             and delete the copy. A new node needs an empty data directory and an unused node ID"
+            "node {node} is already running, and this process runs on a copy of its disk: stop it. \
+             A new node needs an empty data directory and an unused node ID"
         );
         Err(Refusal::new(RefusalCode::FORGOT, message))
     }
@@ -231,6 +232,19 @@ impl PeerConnection {
         self.cluster.membership.check_removal(self.from).map_or(Ok(()), Err)
     }
 
+    /// Sends a chunk of a backup to a member whose state is damaged.
+    async fn send_state(&self, request: &[u8]) -> Result<Bytes, PeerFault> {
+        self.ensure_member()?;
+        if let Some(reason) = self.cluster.divergence.corruption() {
+            return Err(stopped(reason));
+        }
+
+        let owner: CredentialId = format!("peer-{}", self.from).parse().map_err(malformed)?;
+        let request = wire::decode(request).map_err(malformed)?;
+        let reply = self.cluster.backups.read(&owner, &request).await.map_err(stopped)?;
+        wire::encode(&reply).map_err(malformed)
+    }
+
     /// Handles a membership change that another node has forwarded.
     async fn lead_change(&self, request: &[u8]) -> Result<Bytes, PeerFault> {
         self.ensure_member()?;
@@ -392,6 +406,12 @@ impl Peer for PeerConnection {
             }
             clock::TOPIC => wire::encode(&wall_clock()).map_err(malformed),
             disk_space::TOPIC => wire::encode(&self.cluster.disk_space.local()).map_err(malformed),
+            snapshot_fetch::TOPIC => self.send_state(&request).await,
+            divergence::CONTENT_TOPIC => {
+                self.ensure_member()?;
+                let request = wire::decode(&request).map_err(malformed)?;
+                wire::encode(&self.cluster.divergence.content_at(&request).await).map_err(malformed)
+            }
             divergence::TOPIC => {
                 let checkpoint = wire::decode(&request).map_err(malformed)?;
                 wire::encode(&self.cluster.divergence.digest_at(&checkpoint).await)

@@ -1,4 +1,4 @@
-//! Decides when to take a snapshot, and how much of the log to purge behind it.
+//! Decides when to take or verify a snapshot, and how much of the log to purge behind it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,6 +30,7 @@ pub(super) async fn run(
         timing,
         retention: Retention::default(),
         last_snapshot: Instant::now(),
+        last_verification: Instant::now(),
         superseded_snapshot: None,
         requested_purge: None,
         finished_erasure: None,
@@ -44,6 +45,7 @@ pub(super) async fn run(
         let erasure = compactor.advance_erasure(covered).await;
         compactor.purge_log(covered, erasure).await;
         compactor.snapshot_if_due(applied, covered, erasure).await;
+        compactor.verify_if_due();
     }
 }
 
@@ -58,6 +60,7 @@ struct LogCompactor<'a> {
     timing: &'a RaftTiming,
     retention: Retention,
     last_snapshot: Instant,
+    last_verification: Instant,
     /// The value of `covered` when a snapshot was last requested.
     superseded_snapshot: Option<Option<u64>>,
     requested_purge: Option<u64>,
@@ -119,11 +122,13 @@ impl LogCompactor<'_> {
         erasure: Option<u64>,
     ) {
         let log_bytes = self.storage.log_bytes_after(covered);
-        let is_due = erasure > covered
-            || log_bytes >= self.timing.snapshot_log_bytes
-            || self.last_snapshot.elapsed() >= Duration::from_secs(self.timing.snapshot_age_s);
+        let is_due =
+            erasure > covered || log_bytes >= self.timing.snapshot_log_bytes || self.is_old();
         let is_requested = self.superseded_snapshot == Some(covered);
-        if !is_due || applied <= covered || is_requested {
+        let is_needed = is_due && applied > covered && !is_requested;
+
+        // Raft ignores a request while it is building a snapshot.
+        if !is_needed && !self.storage.is_snapshot_damaged() {
             return;
         }
 
@@ -133,6 +138,24 @@ impl LogCompactor<'_> {
         if let Err(error) = self.consensus.raft.trigger().snapshot().await {
             warn!(%error, "cannot take a snapshot");
         }
+    }
+
+    /// Verifies an old snapshot that no newer one replaces. Damage to it would otherwise go
+    /// unnoticed until a repair of the state needs it.
+    fn verify_if_due(&mut self) {
+        if self.is_old() && self.last_verification.elapsed() >= self.age_max() {
+            self.last_verification = Instant::now();
+            let storage = self.storage.clone();
+            tokio::task::spawn_blocking(move || storage.verify_snapshot());
+        }
+    }
+
+    fn is_old(&self) -> bool {
+        self.last_snapshot.elapsed() >= self.age_max()
+    }
+
+    fn age_max(&self) -> Duration {
+        Duration::from_secs(self.timing.snapshot_age_s)
     }
 }
 

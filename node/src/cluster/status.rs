@@ -135,8 +135,10 @@ pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
         alarms.push(AlarmKind::DiskSpace.alarm(format!("disk nearly full: {free} free")));
     }
     if let Some(fault) = cluster.storage.snapshot_fault() {
+        // Only a snapshot that was received can be damaged.
+        let disk = if fault.kind.is_damage() { "the leader's disk" } else { "the disk" };
         alarms.push(AlarmKind::SnapshotFailed.alarm(format!(
-            "snapshot failed: {}: {}; check the disk (the node retries automatically)",
+            "snapshot failed: {}: {}; check {disk} (the node retries automatically)",
             fault.place, fault.cause
         )));
     }

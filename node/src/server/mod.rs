@@ -1,17 +1,19 @@
 //! Runs one node: builds its layers in dependency order, supervises them, and stops them in
 //! reverse.
 
+mod data_directory;
 mod decision_log;
 mod host;
 mod node_id;
 mod reload;
 mod signals;
 mod supervisor;
+mod waiting;
 
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bailiwick_pdp::admission::{Admission, CONNECTIONS_MAX};
 use bailiwick_pdp::authn::jwks::KeySets;
@@ -24,9 +26,6 @@ use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::{Listener, Net};
 use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
-use bailiwick_storage::{
-    DirectoryRegistry, Fault, IdentityExpectation, Opened, UsageRead, UsageStore,
-};
 use tokio::runtime::Handle;
 use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
@@ -37,6 +36,7 @@ use crate::config::Config;
 use crate::error::BoxError;
 use crate::service::{Dependencies, Service};
 use crate::{api, process, recovery};
+use data_directory::{DataDirectory, Opening};
 pub(crate) use decision_log::{flush_decision_log, start_decision_log};
 pub use host::Host;
 pub(crate) use host::System;
@@ -54,6 +54,8 @@ const BACKGROUND_ASYNC_THREADS: usize = 2;
 
 /// Runs a node until it receives SIGTERM or SIGINT, or fails. `moved` confirms that the data
 /// directory was moved as a whole and is not an older copy.
+///
+/// After a failure with a damaged state, the next start repairs that state.
 pub fn serve(host: Arc<dyn Host>, config: Config, moved: bool) -> Result<(), BoxError> {
     serve_at(host, config, moved, None)
 }
@@ -65,7 +67,9 @@ pub(crate) fn serve_at(
     moved: bool,
     fixed_time: Option<Tick>,
 ) -> Result<(), BoxError> {
+    let started = Instant::now();
     recovery::ensure_same_owner(&config.data.join("identity"))?;
+    recovery::ensure_accessible(&config.data)?;
     process::raise_open_file_limit();
     if moved {
         warn!(
@@ -86,12 +90,13 @@ pub(crate) fn serve_at(
         .build()?;
     let pool = BackgroundPool::new(background.handle().clone());
 
-    let result = raft.block_on(run(&host, config, moved, fixed_time, requests.handle(), pool));
+    let result =
+        raft.block_on(run(&host, config.clone(), moved, fixed_time, requests.handle(), pool));
 
     background.shutdown_background();
     requests.shutdown_timeout(Duration::from_secs(1));
     raft.shutdown_timeout(Duration::from_secs(2));
-    result
+    result.map_err(|error| data_directory::limit_restarts(error, &config, started))
 }
 
 /// Starts the node, serves until a signal or a failure, and shuts the node down.
@@ -118,9 +123,8 @@ async fn run(
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
     recovery::refuse_unfinished(&config.data)?;
 
-    // Bind before the storage is opened, so that a port in use does not cost a recovery.
-    let listeners = Listeners::bind(&**host, &config).await?;
-    let data = DataDirectory::open(host.clone(), &config, moved).await?;
+    let opening = Opening { host, config: &config, tls: &tls, moved };
+    let Some((listeners, data)) = opening.run(&mut signals).await? else { return Ok(()) };
     let first_operator = first_operator(&config, &data)?;
     let (layers, (proposals_name, proposals)) =
         Layers::start(&**host, &config, &tls, data, pool, fixed_time).await?;
@@ -165,7 +169,7 @@ async fn run(
         error = cluster.failed() => Err(error),
         stopped = tasks.first_stopped(&stop_clients) => {
             error!(%stopped, "a background task has stopped: exiting");
-            Err(stopped.into())
+            Err(cluster.root_cause(stopped.into()))
         }
     };
 
@@ -390,47 +394,6 @@ impl Listeners {
                 None => None,
             },
         })
-    }
-}
-
-/// The opened data directory.
-struct DataDirectory {
-    opened: Opened,
-    usage: (UsageStore, UsageRead),
-    registry: DirectoryRegistry,
-}
-
-impl DataDirectory {
-    async fn open(host: Arc<dyn Host>, config: &Config, moved: bool) -> Result<Self, BoxError> {
-        let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
-        let directory = config.data.clone();
-        let opening = tokio::task::spawn_blocking(move || {
-            // The storage verifies whose directory this is, so it must come before any other write.
-            let opened = host.open_storage(&directory, &expected)?;
-            let usage = host.open_usage(&directory);
-
-            // The start is counted on disk before any peer hears of it. Peers use that count to
-            // recognise an older copy of this directory.
-            let registry = DirectoryRegistry::start(&directory, moved)?;
-            Ok::<_, Fault>(Self { opened, usage, registry })
-        });
-        let mut data = opening.await??;
-
-        if let Some(own) = data.opened.views.load().membership.membership().get_node(&config.node) {
-            node_id::check_data_owner(config, &own.peer)?;
-        }
-
-        // Raft must not send entries of another rules version, so replace them before it starts.
-        if data.opened.log.has_other_rules()? {
-            info!(
-                "the Raft log was written under another rules version: replacing it with a \
-                 snapshot"
-            );
-            recovery::replace_log(&mut data.opened).await?;
-        }
-
-        info!(node = config.node, revision = data.opened.views.load().revision.0, "recovered");
-        Ok(data)
     }
 }
 

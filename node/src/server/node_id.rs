@@ -2,19 +2,14 @@
 
 use std::sync::Arc;
 
-use bailiwick_pdp::http::starting;
 use bailiwick_rpc::discovery::NO_ID;
 use bailiwick_rpc::renewal::NodeTls;
-use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
 use bailiwick_storage::{Fault, FaultKind, Identity};
-use futures::FutureExt;
-use futures::future::{BoxFuture, select_all};
-use tokio::signal::unix::SignalKind;
-use tokio_util::sync::CancellationToken;
 
 use super::signals::StopSignals;
+use super::waiting::Wait;
 use super::{Host, Listeners};
-use crate::cluster::{WaitingNode, reload_certificates};
+use crate::cluster::WaitingNode;
 use crate::config::Config;
 use crate::error::BoxError;
 use crate::recovery;
@@ -35,6 +30,7 @@ pub(super) async fn resolve(
     if let Some(identity) = Identity::read(&config.data)? {
         return Ok(Some(identity.node));
     }
+    Identity::ensure_not_lost(&config.data)?;
 
     // Report an unreadable operator certificate before this node helps to form a cluster.
     recovery::fingerprint_of(&config.first_operator)?;
@@ -43,13 +39,10 @@ pub(super) async fn resolve(
     let node = WaitingNode::new(initial_id, member);
 
     // The ID is stored only when the storage is created. A node that dies before that asks again.
-    signals.listen(host)?;
-    let serving = select_all(waiting_tasks(host, config, &tls, &node).await?);
-    tokio::select! {
-        id = node.wait_for_id(config, tls.peers()) => Ok(Some(id)),
-        _ = signals.received() => Ok(None),
-        _ = serving => Err("a listener has stopped".into()),
-    }
+    let listeners = Listeners::bind(host, config).await?;
+    let wait = Wait { host, config: &Config { node: NO_ID, ..config.clone() }, tls: &tls };
+    wait.run(listeners, node.clone(), NOT_READY, signals, node.wait_for_id(config, tls.peers()))
+        .await
 }
 
 /// Fails if the data belongs to another listed member. Nodes that share a certificate could
@@ -71,42 +64,6 @@ pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(),
         )),
         Some(_) | None => Ok(()),
     }
-}
-
-/// The tasks of a waiting node. The client listener stays closed, so that clients fail over.
-async fn waiting_tasks(
-    host: &dyn Host,
-    config: &Config,
-    tls: &Arc<NodeTls>,
-    node: &WaitingNode,
-) -> Result<Vec<BoxFuture<'static, ()>>, BoxError> {
-    let listeners = Listeners::bind(host, config).await?;
-
-    let name = NodeName {
-        node: NO_ID,
-        cluster: config.cluster.clone(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        folder: String::new(),
-    };
-    let peers = serve_connections(
-        listeners.peer,
-        tls.peers().clone(),
-        Limits::default(),
-        name,
-        Arc::new(node.clone()),
-        Stats::named("peer"),
-        CancellationToken::new(),
-    );
-    let reload = reload_certificates(tls.clone(), host.signal(SignalKind::hangup())?);
-
-    let mut tasks = vec![peers.boxed(), reload.boxed()];
-    if let Some(listener) = listeners.http {
-        tasks.push(starting::serve(listener, Some(tls.callers().clone()), NOT_READY).boxed());
-    }
-    if let Some(listener) = listeners.plain {
-        tasks.push(starting::serve(listener, None, NOT_READY).boxed());
-    }
-    Ok(tasks)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::NodeStatus;
 use bailiwick_rpc::auth_log::Reason;
+use bailiwick_storage::repair::Part;
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
@@ -82,6 +83,7 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     register_gauges(registry, service, status, &counts);
     register_slow_disk(registry, &counts);
     register_counters(registry, service, status, &counts);
+    register_repairs(registry);
 }
 
 fn register_gauges(
@@ -215,6 +217,15 @@ fn register_counters(
     for (name, help, value) in counters {
         registry.register(name, help, ConstCounter::new(value));
     }
+}
+
+fn register_repairs(registry: &mut Registry) {
+    let repairs = Family::<_, Counter>::default();
+    for part in Part::ALL {
+        repairs.get_or_create(&[("part", part.name())]).inc_by(part.repairs());
+    }
+    let help = "Repairs of damaged data in the data directory, by the part that was rebuilt";
+    registry.register("storage_repairs", help, repairs);
 }
 
 fn seconds(us: u64) -> f64 {

@@ -104,7 +104,7 @@ fn id_to_remove(member: &MemberDetails) -> Result<Option<u64>, CallError> {
         let name = member.name.as_ref().map(|name| format!(" (`{name}`)")).unwrap_or_default();
         let message = format!(
             "node {id}{name} is running as a voter, so there is nothing to replace: to discard \
-             its data, stop it and empty its data directory first"
+             its data, stop it and move its data directory aside first"
         );
         return Err(CallError::new(ApiError::NODE_RUNNING, message));
     }

@@ -140,8 +140,8 @@ impl Obstacle {
             ),
             Self::StaleData => format!(
                 "member `{name}` has no data and no member knows of a cluster, but some have \
-                 belonged to one: stop all members and empty their data directories, then start \
-                 them or restore a backup"
+                 belonged to one: stop all members and move their data directories aside, then \
+                 start them or restore a backup"
             ),
         }
     }

@@ -85,8 +85,8 @@ impl Membership {
                 self.config.add_command()
             )),
             Role::Removed => Some(
-                "this node was removed from the cluster: stop it and delete its data directory; \
-                 its node ID cannot be reused"
+                "this node was removed from the cluster: stop it and move its data directory \
+                 aside; its node ID cannot be reused"
                     .to_owned(),
             ),
         }

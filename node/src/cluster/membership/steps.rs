@@ -231,8 +231,8 @@ impl Membership {
         let is_voter_with_log = status.last_log != 0 && status.role == Role::Voter.as_str();
         if status.error.is_some() || is_voter_with_log {
             let message = format!(
-                "node {id} at {} already has a Raft log: start it with an empty data directory \
-                 and an unused node ID",
+                "node {id} at {} already has a Raft log: move its data directory aside, and \
+                 start it with an unused node ID",
                 node.peer
             );
             return Err(reject(ApiError::NODE_NOT_EMPTY, message));
