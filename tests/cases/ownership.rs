@@ -1,4 +1,6 @@
-//! Root must not leave files in a data directory that the node's own user could not write.
+//! Data directories that belong to another user than the process.
+
+use std::process::Command;
 
 use bailiwick_tests::harness::{Cluster, Progress};
 
@@ -33,4 +35,37 @@ async fn root_does_not_open_another_users_data_directory() {
         let refused = cli.expect(1, command);
         assert!(refused.stderr.contains("user 12345"), "{refused}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_users_files_lead_to_chown_and_are_not_taken_for_damage() {
+    let progress = Progress::begin();
+    let cluster = Cluster::start(one_node()).await;
+    cluster.stop(1);
+    let data = cluster.data(1).display().to_string();
+    let config = cluster.config(1).display().to_string();
+
+    let chown = |user, path: &str| Command::new("chown").args(["-R", user, path]).status();
+    if !chown("nobody", &format!("{data}/raft")).expect("chown").success() {
+        return progress.skipped("only root can change the owner of a file");
+    }
+
+    // Without its capabilities, root is a user like any other.
+    let run = |arguments: &[&str]| {
+        let mut command = Command::new("setpriv");
+        command.args(["--bounding-set=-all", "--inh-caps=-all"]);
+        let output = command.arg(cluster.node(1).process.program()).args(arguments).output();
+        let output = output.expect("setpriv");
+        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    let verify = ["audit", "verify", "--data", &data];
+    for (arguments, code) in [(&["serve", "--config", &config][..], 78), (&verify, 1)] {
+        let (found, message) = run(arguments);
+        assert_eq!(found, Some(code), "{message}");
+        assert!(message.contains("belongs to user nobody, and this process runs as user root"));
+        assert!(message.contains(&format!("`chown -R root {data}`")), "{message}");
+    }
+
+    chown("root", &data).expect("chown");
+    assert_eq!(run(&verify).0, Some(0));
 }

@@ -25,7 +25,7 @@ const CLUSTER_LABELS: [&str; 4] = ["job", "cluster", "namespace", "service"];
 type Samples = BTreeMap<String, f64>;
 
 /// Creates a metrics credential, and returns the file with its token.
-async fn metrics_token(cluster: &Cluster) -> PathBuf {
+pub(crate) async fn metrics_token(cluster: &Cluster) -> PathBuf {
     let file = cluster.directory().join("bailiwick.token");
     let path = file.to_str().expect("UTF-8");
     let args = ["credential", "create", "metrics", "prometheus", "--token-out", path, "--json"];
@@ -35,7 +35,7 @@ async fn metrics_token(cluster: &Cluster) -> PathBuf {
 }
 
 /// Scrapes a node with the token that [`metrics_token`] has created.
-async fn scrape(cluster: &Cluster, node: u64) -> Samples {
+pub(crate) async fn scrape(cluster: &Cluster, node: u64) -> Samples {
     let token = fs::read_to_string(cluster.directory().join("bailiwick.token")).expect("the token");
     let bearer = format!("Bearer {}", token.trim());
     let web = Web::new(&cluster.node(node).web_addr, Some(&cluster.ca()));

@@ -71,7 +71,7 @@ async fn by_a_snapshot_once_the_log_is_purged() {
 }
 
 /// Writes until the leader has purged its log up to `index`, and returns its snapshot's index.
-async fn write_until_purged(leader: &Caller, index: u64) -> u64 {
+pub(super) async fn write_until_purged(leader: &Caller, index: u64) -> u64 {
     let stores = seed::codes(64);
     let mut groups = ["Admin", "Instore"].into_iter().cycle();
 

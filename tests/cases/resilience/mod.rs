@@ -3,6 +3,7 @@
 pub(crate) mod backup_jobs;
 pub(crate) mod backups;
 pub(crate) mod catch_up;
+pub(crate) mod damage;
 pub(crate) mod disks;
 pub(crate) mod faults;
 pub(crate) mod kill_leader;
@@ -13,3 +14,4 @@ pub(crate) mod shutdown;
 pub(crate) mod slow_disks;
 pub(crate) mod stale;
 pub(crate) mod stopped_nodes;
+pub(crate) mod torn_writes;

@@ -14,7 +14,8 @@
 //!   with the credential of an org.
 //! - `gateway` asks as gateways do, and `authzen` as applications do, over the HTTP client in
 //!   `web`.
-//! - `nginx` runs the shipped gateway configuration. `slow_sync` delays a node's syncs.
+//! - `nginx` runs the shipped gateway configuration. `slow_sync` delays and records a node's syncs,
+//!   and `power_loss` damages what they have not covered.
 //! - `scim` provisions as a directory does.
 //! - `script` runs both programs from a shell.
 //! - `upgrade` raises the cluster version.
@@ -40,6 +41,7 @@ pub mod namespaces;
 pub mod nginx;
 mod picture;
 pub mod ports;
+pub mod power_loss;
 pub mod process;
 pub mod progress;
 pub mod restored;

@@ -1,5 +1,5 @@
-//! Slow disks for single nodes. A preloaded library delays `fsync` and `fdatasync`, so this works
-//! with every build of the node, and without root.
+//! Slow disks for single nodes. A preloaded library delays and records `fsync` and `fdatasync`, so
+//! this works with every build of the node, and without root.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ pub struct SlowSync {
     library: PathBuf,
     delay_file: PathBuf,
     count_file: PathBuf,
+    lengths_file: PathBuf,
 }
 
 impl SlowSync {
@@ -22,11 +23,13 @@ impl SlowSync {
             library: directory.join("slow_sync.so"),
             delay_file: directory.join(format!("n{node}.sync-delay")),
             count_file: directory.join(format!("n{node}.sync-count")),
+            lengths_file: directory.join(format!("n{node}.sync-lengths")),
         };
         if !this.library.exists() {
             compile(&this.library, include_str!("slow_sync.c"));
         }
         fs::write(&this.count_file, "").expect("the counter is created");
+        fs::write(&this.lengths_file, "").expect("the record is created");
         this.set(Duration::ZERO);
         this
     }
@@ -44,12 +47,19 @@ impl SlowSync {
         fs::metadata(&self.count_file).expect("the counter exists").len()
     }
 
+    /// Damages the unsynced bytes in the data directory of the killed node, as a power loss would.
+    /// Returns the number of WALs that had any.
+    pub fn lose_unsynced(&self, data: &Path, rng: &mut impl rand::Rng) -> usize {
+        super::power_loss::damage_unsynced(data, &self.lengths_file, rng)
+    }
+
     /// Returns the environment variables that subject a process to the delay.
-    pub fn environment(&self) -> [(&'static str, &Path); 3] {
+    pub fn environment(&self) -> [(&'static str, &Path); 4] {
         [
             ("LD_PRELOAD", &self.library),
             ("SLOW_SYNC_DELAY", &self.delay_file),
             ("SLOW_SYNC_COUNT", &self.count_file),
+            ("SLOW_SYNC_LENGTHS", &self.lengths_file),
         ]
     }
 }
