@@ -384,6 +384,23 @@ tests:
               runbook: docs/reference/metrics.md#storage-alarms
       - { alertname: BailiwickAlarm, eval_time: 15m }
 
+  - name: a node repairs its state as it starts
+    interval: 1m
+    input_series:
+      - series: 'bailiwick_storage_repairs_total{job="bailiwick", instance="n2", part="state"}'
+        values: 1x70
+      - series: 'bailiwick_uptime_seconds{job="bailiwick", instance="n2"}'
+        values: 0+60x70
+    alert_rule_test:
+      - alertname: BailiwickStorageRepaired
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bailiwick, instance: n2, part: state }
+            exp_annotations:
+              summary: n2 has repaired its damaged state data
+              runbook: docs/operations/failures.md#a-disk-is-damaged
+      - { alertname: BailiwickStorageRepaired, eval_time: 65m }
+
   - name: a node diverges
     interval: 1m
     input_series:

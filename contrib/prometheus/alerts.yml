@@ -139,6 +139,16 @@ groups:
           summary: "The disk of {{ $labels.instance }} hangs or returns errors"
           runbook: docs/reference/metrics.md#storage-alarms
 
+      # Most repairs happen as the node starts, so the counter is never seen at 0.
+      - alert: BailiwickStorageRepaired
+        expr: |
+          increase(bailiwick_storage_repairs_total[1h]) > 0
+            or (bailiwick_storage_repairs_total > 0 and ignoring (part) bailiwick_uptime_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has repaired its damaged {{ $labels.part }} data"
+          runbook: docs/operations/failures.md#a-disk-is-damaged
+
       - alert: BailiwickDiskNearlyFull
         expr: bailiwick_alarm{kind="disk_space"} > 0
         for: 1m
