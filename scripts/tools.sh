@@ -239,7 +239,7 @@ need_postgres() {
 need_lemonldap() {
     local installed
     need_commands openssl:openssl
-    need_pinned tests/api/unpack-debian.sh lemonldap liblemonldap-ng-portal-perl \
+    need_pinned tests/interop/unpack-debian.sh lemonldap liblemonldap-ng-portal-perl \
         lib{crypt-openssl-bignum,email-sender,io-socket-ssl,io-string,mime-tools,string-random,unicode-string}-perl
     LEMONLDAP_ROOT=$installed
 }

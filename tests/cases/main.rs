@@ -19,7 +19,7 @@ mod effects;
 mod erasure;
 mod hostile;
 mod imports;
-mod keys;
+mod keystrokes;
 mod moments;
 mod monitoring;
 mod named_members;

@@ -268,7 +268,7 @@ fn rules_named_anywhere_exist() {
         .1;
     let rules = rules(text);
     assert!(rules.len() > 80, "only {} rules were found", rules.len());
-    let scripts = ["tests/scenarios/", "tests/keys/"];
+    let scripts = ["tests/scenarios/", "tests/keystrokes/"];
     let mut unknown = Vec::new();
     for (path, text) in &files {
         // The module that finds such names has invented ones in its comments and tests.

@@ -8,13 +8,13 @@
 
 mod access_rules;
 mod agreement;
+mod cedar;
 mod explanations;
 mod files;
 mod followers;
 mod holders;
 mod impact;
 mod matrix;
-mod peers;
 mod people;
 mod places;
 mod reasons;

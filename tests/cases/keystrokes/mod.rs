@@ -1,4 +1,4 @@
-//! Runs the scripts of `tests/keys/`: what an operator does, key by key, in a real terminal on a
+//! Runs the scripts of `tests/keystrokes/`: what an operator does, key by key, in a real terminal on a
 //! real cluster.
 //!
 //! Each script has its own copy of the demo, and starts in the console of a platform operator.
@@ -18,7 +18,7 @@ use self::session::Session;
 use self::step::{Step, parse_line, parse_script};
 use crate::support::{file_stems, settings, test_each};
 
-const SCRIPTS: &str = "tests/keys";
+const SCRIPTS: &str = "tests/keystrokes";
 /// The scripts that show a change reaching every node.
 const REPLICATED: [&str; 3] = ["job_key_rotation", "job_stolen_till", "job_two_operators"];
 

@@ -1,5 +1,5 @@
 //! Replays answers that Cedar gave about random orgs. The index and the reference must give the
-//! same, from the documents alone. `tests/peers` has the program that writes these files and
+//! same, from the documents alone. `tests/cedar` has the program that writes these files and
 //! translates an org for Cedar.
 
 use std::collections::BTreeSet;
@@ -16,7 +16,7 @@ use bailiwick_testkit::corpus::{Cluster, ORG, Question, Scene};
 const QUESTIONS_MIN: usize = 5_000;
 
 fn directory() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../tests/peers/corpus")
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../tests/cedar/corpus")
 }
 
 /// All stored scenes, with their names.
