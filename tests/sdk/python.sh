@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced after scripts/lib.sh: builds, lints, tests and measures the package in sdk/python.
+# Sourced after scripts/lib/common.sh: builds, lints, tests and measures the package in sdk/python.
 
 # Sets `python_build_tools` to a virtual environment that can build the package.
 need_python_build_tools() {

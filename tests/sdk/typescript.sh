@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Sourced after scripts/lib.sh: builds, lints, tests and measures the TypeScript package.
-# shellcheck disable=SC2154 # scripts/lib.sh sets `top`.
+# Sourced after scripts/lib/common.sh: builds, lints, tests and measures the TypeScript package.
+# shellcheck disable=SC2154 # scripts/lib/common.sh sets `top`.
 
 # Installs the versions that package.json names, and sets `typescript_modules` to their directory.
 typescript_tools() {

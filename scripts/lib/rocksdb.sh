@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Sourced by lib.sh: functions that install or compile RocksDB.
-# shellcheck disable=SC2154 # lib.sh sets `profile`.
+# Sourced by common.sh: functions that install or compile RocksDB.
+# shellcheck disable=SC2154 # common.sh sets `profile`.
 
 # Provides RocksDB and tells Cargo where it is, unless ROCKSDB_LIB_DIR is already set. Left to
 # itself, Cargo would compile it for each profile and again after each `cargo clean`.
@@ -36,7 +36,7 @@ need_rocksdb() {
     fi
 
     if [ "$origin" != source ] && [ "$profile" = dev ]; then
-        if with_lock "$dir/unity.lock" scripts/rocksdb-unity "$unity" 9>&-; then
+        if with_lock "$dir/unity.lock" scripts/lib/rocksdb-unity "$unity" 9>&-; then
             export ROCKSDB_LIB_DIR=$unity ROCKSDB_STATIC=1
             return
         fi

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by lib.sh: functions that install the tools for linting, testing and packaging.
+# Sourced by common.sh: functions that install the tools for linting, testing and packaging.
 
 # Installs nginx, and puts it on the PATH.
 need_nginx() {

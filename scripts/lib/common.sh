@@ -3,7 +3,7 @@
 
 set -euo pipefail
 
-top=$(cd -P "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+top=$(cd -P "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 cd "$top"
 
 # The target directory is outside the checkout, so that a fresh clone reuses earlier builds.
@@ -235,6 +235,6 @@ is_node() { [ -r "/proc/$1/cmdline" ] && tr '\0' ' ' <"/proc/$1/cmdline" | grep 
 dev_pids() { [ ! -f "$dev_json" ] || sed -n 's/.*"pid": *\([0-9]\+\).*/\1/p' "$dev_json" || true; }
 
 # shellcheck source=rocksdb.sh
-. "$top/scripts/rocksdb.sh"
+. "$top/scripts/lib/rocksdb.sh"
 # shellcheck source=tools.sh
-. "$top/scripts/tools.sh"
+. "$top/scripts/lib/tools.sh"
