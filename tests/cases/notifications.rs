@@ -4,6 +4,7 @@ mod receivers;
 
 use bailiwick_tests::harness::script::{Background, Shell};
 use bailiwick_tests::harness::*;
+use bailiwick_tests::tidy;
 use serde_json::json;
 
 use crate::support::{one_node, settings, unit_script, until_printed};
@@ -27,9 +28,9 @@ const NOTIFY: &str = "bailiwick --token-file token notify";
 /// A node, and a mail server that requires STARTTLS and a password.
 struct Office {
     shell: Shell,
-    /// Defines `acme`, `mail` for the mail server's API, and the variables for sending.
+    /// Defines `acme`, `mail`, which prints the received messages, and the variables for sending.
     preamble: String,
-    _mailpit: Background,
+    _mail_server: Background,
     _cluster: Cluster,
 }
 
@@ -38,23 +39,22 @@ impl Office {
         let cluster = Cluster::start(one_node()).await;
         let shell = Shell::new(&cluster, &settings());
         seed::retailer(&cluster.node(1).caller, "acme", 2).await;
-        let [smtp, api] = ports::free(2)[..] else { panic!("two ports") };
+        let smtp = ports::free(1)[0];
         shell.output("echo 'access:s3cret' >accounts; printf 's3cret\\r\\n' >password");
-        let mailpit = shell.spawn(&format!(
-            "mailpit --quiet --disable-version-check --smtp-disable-rdns --database mail.db \
-             --smtp 127.0.0.1:{smtp} --listen 127.0.0.1:{api} --smtp-auth-file accounts \
-             --smtp-tls-cert n1.pem --smtp-tls-key n1.key --smtp-require-starttls \
-             --smtp-allowed-recipients '@acme.example$'"
+        let server = tidy::root().join("tests/cases/notifications/mail_server.py");
+        let mail_server = shell.spawn(&format!(
+            "/usr/bin/python3 '{}' {smtp} n1.pem n1.key \"$PWD/inbox\"",
+            server.display()
         ));
         let preamble = format!(
             "acme() {{ operator --org acme \"$@\"; }}
-            mail() {{ curl -fsS \"http://127.0.0.1:{api}/api/v1/$1\" \"${{@:2}}\"; }}
+            inbox=$PWD/inbox; mail() {{ find \"$inbox\" -name '*.json' -exec cat {{}} +; }}
             export BAILIWICK_SMTP_URL=smtp://localhost:{smtp} BAILIWICK_SMTP_CA=$BAILIWICK_CA \
                 BAILIWICK_SMTP_USER=access BAILIWICK_SMTP_PASSWORD_FILE=password \
                 BAILIWICK_NOTIFY_PAUSE=0s BAILIWICK_MAIL_FROM='Access <access@acme.example>'\n"
         );
-        let office = Self { shell, preamble, _mailpit: mailpit, _cluster: cluster };
-        office.until_printed("mail messages | jq .total", "0").await;
+        let office = Self { shell, preamble, _mail_server: mail_server, _cluster: cluster };
+        office.until_printed("ls -d inbox", "inbox").await;
         office.run(0, PEOPLE);
         office
     }
@@ -80,9 +80,9 @@ impl Office {
     /// message.
     fn notify_after(&self, change: &str) -> Vec<String> {
         let script = format!(
-            "mail messages -X DELETE >/dev/null; ({change}) >/dev/null
+            "rm -f inbox/*; ({change}) >/dev/null
             bailiwick --token-file token notify --once --state sent --fallback-to it@acme.example >/dev/null
-            mail messages | jq -r '.messages[] | \"\\(.To[].Address) \\(.Subject)\"' | sed 's/@acme.example//' | sort"
+            mail | jq -r '\"\\(.to[].address) \\(.subject)\"' | sed 's/@acme.example//' | sort"
         );
         self.run(0, &script).stdout.lines().map(str::to_owned).collect()
     }
@@ -99,14 +99,14 @@ async fn a_mailed_invitation_signs_its_user_in() {
     let office = Office::start().await;
     let sent = office.run(0, "acme user invite kit --send");
     assert!(sent.stderr.contains("to kit@acme.example") && !sent.stdout.contains("bw"), "{sent}");
-    let message = office.run(0, "mail message/latest").json();
-    assert_eq!(message["To"].as_array().map(Vec::len), Some(1));
-    assert_eq!(message["To"][0]["Name"], r#"Kit "K", <x@evil.example> Müller"#);
+    let message = office.run(0, "mail").json();
+    assert_eq!(message["to"].as_array().map(Vec::len), Some(1));
+    assert_eq!(message["to"][0]["name"], r#"Kit "K", <x@evil.example> Müller"#);
     let whoami = office.run(
         0,
         r#"mkdir home; cd home; unset BAILIWICK_NODES BAILIWICK_CA
-        mail message/latest | jq -r .Text | tr -d '\r' >text
-        mail "message/latest/part/$(mail message/latest | jq -r '.Attachments[0].PartID')" >ca.pem
+        mail | jq -r .text | tr -d '\r' >text
+        mail | jq -r '.attachments[0]' >ca.pem
         grep . text | tail -1 | tr -d ' ' | bash -c "$(grep 'login -' text)"
         bailiwick whoami"#,
     );
