@@ -163,9 +163,25 @@ build() {
     cargo build --profile "$profile" "${cargo_options[@]}" --workspace "$@" 9>&-
 }
 
+# Builds the two programs that are shipped. Outside the dev profile, only their own packages are
+# selected, because the workspace would add the features that tests need.
+build_programs() {
+    if [ "$profile" = dev ]; then
+        build --bin bailiwick-node --bin bailiwick
+    else
+        cargo build --profile "$profile" --locked --package bailiwick-node --package bailiwick-tui 9>&-
+    fi
+}
+
+# build_probe NAME: builds an in-process benchmark, with no features but those of the policy.
+build_probe() {
+    cargo build --profile "$profile" --package bailiwick-policy --example "$1" 9>&-
+}
+
 # Builds bailiwick-tools and the two programs that it runs.
 build_with_tools() {
-    build --bin bailiwick-node --bin bailiwick --bin bailiwick-tools
+    build --bin bailiwick-tools
+    build_programs
 }
 
 release_cache="$CARGO_TARGET_DIR/compat"

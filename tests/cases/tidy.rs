@@ -71,6 +71,46 @@ fn dependencies(package: &str) -> BTreeSet<String> {
     tree.lines().filter_map(|line| Some(line.split(' ').next()?.to_owned())).collect()
 }
 
+/// The crates and features, as `CRATE/FEATURE`, that shell commands would build with the functions
+/// of the scripts.
+fn features_of(commands: &str) -> BTreeSet<String> {
+    let list_instead = r#"
+        cargo() {
+            "${CARGO:-$(type -P cargo)}" tree --offline --edges normal,build --prefix none \
+                --format '{f} {p}' $(grep -oE -- '--(package \S+|workspace)' <<<"$*")
+        }"#;
+    let script = format!("profile=release; . scripts/lib/common.sh; {list_instead}; {commands}");
+    let run = Command::new("bash").args(["-c", &script]).current_dir(root()).output();
+    let run = run.expect("bash runs");
+    assert!(run.status.success(), "{}", String::from_utf8_lossy(&run.stderr));
+
+    let mut found = BTreeSet::new();
+    for line in String::from_utf8_lossy(&run.stdout).lines() {
+        let mut words = line.split(' ');
+        let Some((features, name)) = words.next().zip(words.next()) else { continue };
+        found.extend(features.split(',').chain([""]).map(|feature| format!("{name}/{feature}")));
+    }
+    found
+}
+
+#[test]
+fn packages_and_benchmarks_have_the_features_of_cargo_install() {
+    let shipped = features_of("build_programs");
+    let installed = features_of("cargo --package bailiwick-node; cargo --package bailiwick-tui");
+    let differences = Vec::from_iter(shipped.symmetric_difference(&installed));
+    assert!(differences.is_empty(), "{differences:?}");
+
+    let tested = features_of("build");
+    for feature in ["tokio/test-util", "bailiwick-cli/testing"] {
+        assert!(tested.contains(feature) && !shipped.contains(feature), "{feature}");
+    }
+
+    for script in ["package", "bench"] {
+        let text = std::fs::read_to_string(root().join("scripts").join(script)).expect("a script");
+        assert!(text.contains("build_programs") && !text.contains("--bin bailiwick"), "{script}");
+    }
+}
+
 #[test]
 fn shared_crates_are_built_without_raft_rocksdb_or_a_terminal() {
     let banned = ["openraft", "rocksdb", "librocksdb-sys", "clap", "ratatui", "crossterm"];
