@@ -23,7 +23,7 @@ use futures::future::BoxFuture;
 use serde_bytes::ByteBuf;
 use tarpc::context::Context;
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
+use tokio::sync::{Barrier, Semaphore};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -40,17 +40,22 @@ pub trait Sample {
     async fn sized(bytes: usize) -> ByteBuf;
     async fn measure(data: ByteBuf) -> usize;
     async fn wait(ms: u64) -> ();
+    /// Waits twice at [`Open::barrier`]: to show that it is being served, and to be released.
+    async fn hold() -> ();
 }
 
 #[derive(Clone)]
-struct SampleServer(String);
+struct SampleServer {
+    who: String,
+    barrier: Arc<Barrier>,
+}
 
 impl Sample for SampleServer {
     async fn echo(self, _: Context, text: String) -> String {
         text
     }
     async fn who(self, _: Context) -> String {
-        self.0
+        self.who
     }
     async fn sized(self, _: Context, bytes: usize) -> ByteBuf {
         ByteBuf::from(vec![7; bytes])
@@ -61,6 +66,10 @@ impl Sample for SampleServer {
     async fn wait(self, _: Context, ms: u64) {
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }
+    async fn hold(self, _: Context) {
+        self.barrier.wait().await;
+        self.barrier.wait().await;
+    }
 }
 
 /// Lets in the callers that the test allows.
@@ -68,6 +77,7 @@ pub struct SampleHandler<I> {
     pub admit: fn(&I) -> Result<(), Refusal>,
     /// For large messages of all connections.
     pub room: Arc<Semaphore>,
+    pub barrier: Arc<Barrier>,
 }
 
 impl<I: Debug + Send + Sync + 'static> Handler<I> for SampleHandler<I> {
@@ -85,7 +95,8 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for SampleHandler<I> {
             decoder: Handle::current(),
             on_exceeded: Arc::new(|| {}),
         });
-        let server = SampleServer(format!("{:?}", connection.who));
+        let server =
+            SampleServer { who: format!("{:?}", connection.who), barrier: self.barrier.clone() };
         Box::pin(connection.run(server.serve()))
     }
 }
@@ -153,6 +164,8 @@ pub struct Open {
     pub stats: Arc<Stats>,
     pub stop: CancellationToken,
     pub task: JoinHandle<()>,
+    /// Synchronises a test with the handler of a `hold` request.
+    pub barrier: Arc<Barrier>,
 }
 
 pub async fn open<T: ServerTls>(
@@ -165,7 +178,9 @@ pub async fn open<T: ServerTls>(
     let (stats, stop) = (Arc::new(Stats::default()), CancellationToken::new());
     let us =
         NodeName { node: 1, cluster: "demo".into(), version: "0".into(), folder: String::new() };
-    let handler = Arc::new(SampleHandler { admit, room: Arc::new(Semaphore::new(LARGE_KIB_MAX)) });
+    let room = Arc::new(Semaphore::new(LARGE_KIB_MAX));
+    let barrier = Arc::new(Barrier::new(2));
+    let handler = Arc::new(SampleHandler { admit, room, barrier: barrier.clone() });
     let task = tokio::spawn(serve_connections(
         listener,
         tls,
@@ -175,7 +190,7 @@ pub async fn open<T: ServerTls>(
         stats.clone(),
         stop.clone(),
     ));
-    Open { addr, stats, stop, task }
+    Open { addr, stats, stop, task, barrier }
 }
 
 /// Opens a listener for callers, which need a certificate or a token.

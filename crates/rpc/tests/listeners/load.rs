@@ -1,5 +1,6 @@
 //! Limits of connections and requests, and how a listener closes.
 
+use std::io::ErrorKind;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -102,18 +103,24 @@ async fn a_deadline_ends_the_handler() {
 #[tokio::test]
 async fn a_listener_that_closes_answers_what_is_under_way_and_lets_nobody_in() {
     let pki = Pki::new("demo");
-    let listener = open_callers(&pki, Limits::default()).await;
-    let client = client(
-        connect_as_caller(&listener, &pki.ca(), None, hello().with_token(token())).await.unwrap(),
-    );
-    client.echo(soon(), "in".into()).await.unwrap();
-    let under_way = tokio::spawn({
-        let client = client.clone();
-        async move { client.wait(soon(), 300).await }
-    });
-    // The answer to the second request shows that the first is being served.
-    client.echo(soon(), "after".into()).await.unwrap();
+    let listener = open_callers(&pki, Limits { grace: PATIENCE, ..Limits::default() }).await;
+    let ca = pki.ca();
+    let connect = || connect_as_caller(&listener, &ca, None, hello().with_token(token()));
+    let client = client(connect().await.unwrap());
+    let under_way = tokio::spawn(async move { client.hold(soon()).await });
+    within("the request is being served", listener.barrier.wait()).await;
+
+    // The runtime has one thread, so yielding lets the listener see the cancellation.
     listener.stop.cancel();
+    tokio::task::yield_now().await;
+    match connect().await {
+        Err(ConnectError::Unreachable { source, .. })
+            if source.kind() == ErrorKind::ConnectionRefused => {}
+        other => panic!("{other:?}"),
+    }
+    assert!(!under_way.is_finished() && !listener.task.is_finished());
+
+    within("the request is released", listener.barrier.wait()).await;
     under_way.await.unwrap().unwrap();
     within("the listener has closed", listener.task).await.unwrap();
     assert_eq!(listener.stats.connections.load(Ordering::Relaxed), 0);
