@@ -9,6 +9,7 @@ mod audit_feed;
 mod audit_retention;
 mod certificate_files;
 mod certificates;
+mod codes;
 mod command_line;
 mod compat;
 mod console;

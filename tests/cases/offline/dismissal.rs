@@ -3,6 +3,7 @@
 use bailiwick_tests::harness::script::{Background, Shell};
 use bailiwick_tests::harness::*;
 
+use crate::monitoring::{metrics_token, scrape};
 use crate::offline::enrolment::{Computer, PERMIT, enrol, retailer};
 use crate::support::{settings, until_printed};
 
@@ -68,6 +69,12 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     shell.output("bailiwick-node block --data s2/data user:lee");
     let alarms = "operator cluster status --json | grep -c 'a shop has blocked a user'";
     until_printed(&shell, alarms, "1").await;
+    metrics_token(&cluster).await;
+    let mut raised = 0.0;
+    for node in cluster.nodes() {
+        raised += scrape(&cluster, node.id).await[r#"bailiwick_alarm{kind="follower_block"}"#];
+    }
+    assert!(raised > 0.0, "no node exports the alarm");
     shell.output("bailiwick-node unblock --data s2/data user:lee");
 
     progress.phase("the link returns, and changes reach every shop again");

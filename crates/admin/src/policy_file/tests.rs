@@ -72,7 +72,9 @@ fn pruning_is_refused_if_the_change_cant_be_previewed() {
     }
 
     apply(&backend, "resources:\n  obsolete: Obsolete\n");
-    assert_eq!(plan_text(&backend, &large, true).err(), Some(PolicyFileError::PruneTooLarge));
+    let error = plan_text(&backend, &large, true).unwrap_err();
+    assert_eq!(error, PolicyFileError::PruneTooLarge);
+    assert_eq!(error.code(), "too_large_to_preview");
     assert_eq!(plan_text(&backend, "resources: {}\n", true).unwrap().len(), 1);
 }
 

@@ -113,6 +113,7 @@ fn a_change_too_large_for_one_preview_has_its_start_validated_and_cant_expect_a_
         (0..=PREVIEW_COMMANDS_MAX).map(|n| create_store(&format!("s{n}"))).collect();
     let expecting = block_on(submit(&backend, submission(&commands, Precondition::Digest("x"))));
     assert_eq!(expecting, Err(SubmitError::TooLargeToPreview));
+    assert_eq!(expecting.unwrap_err().code(), "too_large_to_preview");
 
     commands.insert(5, allocate("missing"));
     assert_eq!(run(&backend, submission(&commands, Precondition::None)).invalid_batch, Some(5));

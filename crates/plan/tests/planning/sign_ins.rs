@@ -127,7 +127,7 @@ fn an_id_token_starts_at_most_one_sign_in() {
     world.ok_as(node(), refresh(200, second.clone()));
     world.ok_as(node(), end(200));
     for (byte, used) in [(200, first.clone()), (201, first), (201, second)] {
-        assert_eq!(world.rejection_as(node(), start(byte, used)).code, NewerCode::IdTokenUsed);
+        assert_eq!(world.rejection_as(node(), start(byte, used)).code_name(), "id_token_used");
     }
     let early = VerifiedToken { issued_at: Tick(world.now + 9 * MINUTE), ..token(&world, "bob") };
     let late = VerifiedToken { expires_at: Tick(world.now), ..token(&world, "bob") };
@@ -271,7 +271,7 @@ fn the_provider_session_of_a_revoked_sign_in_starts_no_other() {
     pass(&mut world, MINUTE);
     for (sid, at) in [(Some("stolen"), began), (Some("stolen"), None), (None, began)] {
         let rejection = world.rejection_as(node(), start_in(&world, "bob", 201, session(sid, at)));
-        assert_eq!(rejection.code, NewerCode::SessionRevoked);
+        assert_eq!(rejection.code_name(), "session_revoked");
     }
     world.ok_as(node(), start_in(&world, "sam", 201, session(Some("other"), began)));
     // Some providers keep the session's ID when the user authenticates again.

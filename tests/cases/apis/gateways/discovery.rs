@@ -78,6 +78,7 @@ async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm(
         assert!(raised.contains(cause), "{name}: {raised}");
         let finding = findings.iter().find(|finding| finding.place == format!("issuer:{name}"));
         assert!(finding.is_some_and(|finding| finding.text.contains(cause)), "{findings:?}");
+        assert_eq!(finding.map(|finding| &*finding.code), Some("issuer_keys_unavailable"));
     }
     assert!(run("cluster status".to_owned()).stdout.contains("status 404"));
     let (web, bearer) = (Web::new(&node.web_addr, Some(&cluster.ca())), key.reveal());

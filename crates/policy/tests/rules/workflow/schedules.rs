@@ -30,10 +30,7 @@ fn a_change_runs_once_at_its_time_in_its_authors_name_and_can_be_undone() {
     let mut world = world();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     let early = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
-    assert_eq!(
-        (early.code_name(), world.store("north-1").active),
-        (NewerCode::ScheduleNotDue.as_str(), true)
-    );
+    assert_eq!((early.code_name(), world.store("north-1").active), ("schedule_not_due", true));
 
     let row = run(&mut world, id).row.expect("an audit entry");
     assert!(!world.store("north-1").active && world.state.next_schedule().is_none());

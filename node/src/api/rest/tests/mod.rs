@@ -3,6 +3,7 @@
 mod audit;
 mod authorization;
 mod changes;
+mod codes;
 mod document;
 mod events;
 mod files;

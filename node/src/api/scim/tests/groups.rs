@@ -104,6 +104,7 @@ async fn a_refused_request_still_removes_members() {
 
     let status = node.fixture.service.node_status(&node.fixture.operator, false).await.unwrap();
     assert!(status.alarms.concat().contains("from a directory was refused"));
+    assert!(node.has_metric(r#"bailiwick_alarm{kind="directory_refused"} 1"#).await);
 }
 
 #[tokio::test]
