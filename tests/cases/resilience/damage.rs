@@ -136,12 +136,13 @@ async fn damage_that_is_found_later_heals_without_a_service_manager() {
     let cluster = cluster_with_a_revocation(one_node()).await;
     flush_and_stop(&cluster, 1).await;
 
-    // A table names its column family. A start reads only the end of the audit log's.
+    // A table's properties have the `name` of its column family. Only a node that is serving reads
+    // the beginning of the audit log.
     let is_audit = |path: &PathBuf| {
         let text = String::from_utf8_lossy(&fs::read(path).expect("a file")).into_owned();
         path.extension().is_some_and(|extension| extension == "sst")
-            && text.contains("audit")
-            && !text.contains("audit-index")
+            && text.contains("nameaudit")
+            && !text.contains("nameaudit-index")
     };
     let tables = power_loss::files(&cluster.data(1).join("state"));
     let audit = tables.into_iter().find(is_audit).expect("a table");
@@ -149,12 +150,12 @@ async fn damage_that_is_found_later_heals_without_a_service_manager() {
     bytes[100] ^= 1;
     fs::write(&audit, bytes).expect("a table");
 
-    cluster.start_node(1).await;
-    cluster.fresh().await;
-    assert_eq!(state_repairs(&cluster, 1).await, 0.0);
-    assert_ne!(cluster.cli(ORG).run(&["audit", "verify"]).code, 0);
-
+    cluster.node(1).process.start();
     logged(cluster.node(1), "repaired damaged data").await;
+    let log = cluster.node(1).process.log_text();
+    let (before_repair, _) = log.split_once("the state is damaged").expect("the cause");
+    assert_eq!(before_repair.matches("serving node=1").count(), 2, "{log}");
+
     cluster.node(1).caller.forget().await;
     assert_revocation_holds(&cluster).await;
     cluster.cli(ORG).expect(0, &["audit", "verify"]);

@@ -111,7 +111,7 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
     .await;
     let log = cluster.node(2).process.log_text();
     assert!(
-        log.contains("has lost writes that it acknowledged") && log.contains("cluster remove 2"),
+        log.contains("has lost writes that it acknowledged") && log.contains("cluster replace"),
         "{log}"
     );
 

@@ -86,5 +86,5 @@ fn retired_nodes(data: &Path) -> Vec<u64> {
     let view = opened.views.load();
     opened.storage.close();
 
-    view.state.cluster.as_ref().expect("a cluster").retired_nodes.iter().copied().collect()
+    view.state.cluster.as_ref().expect("a cluster").retired_nodes.to_vec()
 }
