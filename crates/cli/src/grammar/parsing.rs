@@ -1,9 +1,10 @@
 //! Parses a command line.
 
 use std::ffi::OsString;
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, FromArgMatches};
+use clap::{Command, CommandFactory, FromArgMatches};
 
 use super::spellings::Line;
 use super::{help, suggestions};
@@ -20,10 +21,9 @@ impl Cli {
 
     /// Parses a whole command line, in any spelling.
     pub fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
-        let program = Self::command();
-        let line = Line::read(&program, args);
+        let line = Line::read(&program(), args);
 
-        let matches = program.try_get_matches_from(line.as_defined());
+        let matches = program().try_get_matches_from_mut(line.as_defined());
         let matches = matches.map_err(|error| in_current_spelling(error, &line))?;
         let mut cli = Self::from_arg_matches(&matches)?.with_mode_applied()?;
 
@@ -44,6 +44,12 @@ impl Cli {
     }
 }
 
+/// The definition of all commands. Building it takes longer than most commands do.
+fn program() -> MutexGuard<'static, Command> {
+    static PROGRAM: LazyLock<Mutex<Command>> = LazyLock::new(|| Mutex::new(Cli::command()));
+    PROGRAM.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Repeats a failed parse with the commands as the help shows them, which are costly to arrange.
 fn in_current_spelling(error: clap::Error, line: &Line<'_>) -> clap::Error {
     let args = if line.has_prefix { line.as_defined() } else { line.as_current() };
@@ -59,6 +65,6 @@ pub fn respelled(words: &[String]) -> Vec<String> {
     let args = Vec::from_iter(
         ["bailiwick"].into_iter().chain(words.iter().map(String::as_str)).map(OsString::from),
     );
-    let current = Line::read(&Cli::command(), &args).as_current();
+    let current = Line::read(&program(), &args).as_current();
     current.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect()
 }

@@ -187,7 +187,9 @@ fn recognise(program: &Command, parent: &[String], word: &str) -> Option<String>
         let path = [parent, std::slice::from_ref(name)].concat();
         let is_new_noun = parent.is_empty()
             && MOVED.iter().any(|(current, _)| current.split(' ').next() == Some(name));
-        is_new_noun || find(program, defined_path(&path)).is_some()
+
+        // clap adds `help` to each command that it has parsed.
+        is_new_noun || name != "help" && find(program, defined_path(&path)).is_some()
     })
 }
 
