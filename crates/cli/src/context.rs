@@ -11,7 +11,7 @@ pub mod rows;
 pub(crate) mod selection;
 pub mod versions;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bailiwick_admin::schedule::Due;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
@@ -19,7 +19,7 @@ use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::{AbilitiesRequest, ApiError, At};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use self::built_ins::BuiltIns;
 use crate::api::{Api, CallError};

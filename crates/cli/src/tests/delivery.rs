@@ -3,7 +3,7 @@
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::fleet::{Contact, Processes};
 use bailiwick_policy::version::ClusterVersion;
-use proptest::collection::{btree_set, vec};
+use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::in_acme::{done, run};
@@ -44,35 +44,39 @@ fn connect(fake: &Fake, shop: &str, is_connected: bool, processes: Processes) {
     fake.contacts.borrow_mut().insert(format!("pc-{shop}").parse().unwrap(), contact);
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(8))]
-
-    #[test]
-    fn the_delivery_of_a_change_does_not_depend_on_who_asks(
-        hosts in btree_set(1..SHOPS.len(), 1..=2),
-        offline in 1..SHOPS.len(),
-    ) {
+#[test]
+fn the_delivery_of_a_change_does_not_depend_on_who_asks() {
+    for hosts in [&[1][..], &[2], &[1, 2]] {
         let fake = chain();
-        for host in &hosts {
-            done(&fake, &format!("user-group members add Cashiers kit --place store:{}", SHOPS[*host]));
+        for host in hosts {
+            let shop = SHOPS[*host];
+            done(&fake, &format!("user-group members add Cashiers kit --place store:{shop}"));
         }
 
-        let is_concerned = hosts.contains(&offline);
-        let expected = if is_concerned { Exit::Undelivered } else { Exit::Done };
-        for (viewer, sees_host) in [(fake.copy(), true), (fake.copy().acting_as("max".parse().unwrap()), false)] {
-            for (number, shop) in SHOPS.into_iter().enumerate() {
-                connect(&viewer, shop, number != offline, Processes::default());
-            }
+        for offline in [1, 2] {
+            let is_concerned = hosts.contains(&offline);
+            assert_delivery(&fake.copy(), offline, is_concerned, true);
 
-            let preview = done(&viewer, "preview suspend user kit").stderr;
-            prop_assert_eq!(preview.contains("cannot reach 1 follower"), is_concerned, "{}", preview);
-
-            let waited = run(&viewer, WAITING);
-            prop_assert_eq!(waited.exit, expected, "{}", waited.stderr);
-            let is_named = (preview + &waited.stderr).contains(SHOPS[offline]);
-            prop_assert_eq!(is_named, is_concerned && sees_host, "{}", waited.stderr);
+            let max = fake.copy().acting_as("max".parse().unwrap());
+            assert_delivery(&max, offline, is_concerned, false);
         }
     }
+}
+
+/// Suspends Kit while one shop is offline.
+fn assert_delivery(viewer: &Fake, offline: usize, is_concerned: bool, sees_host: bool) {
+    for (number, shop) in SHOPS.into_iter().enumerate() {
+        connect(viewer, shop, number != offline, Processes::default());
+    }
+
+    let preview = done(viewer, "preview suspend user kit").stderr;
+    assert_eq!(preview.contains("cannot reach 1 follower"), is_concerned, "{preview}");
+
+    let waited = run(viewer, WAITING);
+    let expected = if is_concerned { Exit::Undelivered } else { Exit::Done };
+    assert_eq!(waited.exit, expected, "{}", waited.stderr);
+    let is_named = (preview + &waited.stderr).contains(SHOPS[offline]);
+    assert_eq!(is_named, is_concerned && sees_host, "{}", waited.stderr);
 }
 
 proptest! {

@@ -161,16 +161,8 @@ fn words(line: &str) -> Vec<String> {
     std::iter::once("bailiwick".to_owned()).chain(words).collect()
 }
 
-/// Like [`bailiwick`], with a paused clock, so that waiting takes no time.
-fn paused(fake: &Fake, line: &str) -> Seen {
-    run_words(fake, words(line), None, true)
-}
-
+/// The clock is paused, so that waiting takes no time.
 fn words_of(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>) -> Seen {
-    run_words(fake, words, terminal, false)
-}
-
-fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused: bool) -> Seen {
     let cli = match Cli::from_words(&words[1..]) {
         Ok(cli) => cli,
         Err(error) => {
@@ -192,7 +184,7 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
-        .start_paused(paused)
+        .start_paused(true)
         .build()
         .expect("a runtime");
     let org = cli.common.org.as_deref().map(|org| org.parse().expect("a code"));

@@ -337,7 +337,7 @@ fn following_denials_prints_a_row_again_only_when_it_has_grown() {
         Ok(denied(5, false)),
         Err(end),
     ]);
-    let seen = super::paused(&fake, "denies --follow --json");
+    let seen = bailiwick(&fake, "denies --follow --json");
     let counts: Vec<u64> = seen
         .stdout
         .lines()
@@ -357,7 +357,7 @@ fn following_denials_prints_nothing_again_when_a_silent_node_answers() {
         Ok(whole),
         Err(CallError::Refused("revoked".to_owned())),
     ]);
-    let seen = super::paused(&fake, "denies --follow");
+    let seen = bailiwick(&fake, "denies --follow");
     assert_eq!(seen.stdout.lines().count(), 1, "{}", seen.stdout);
     assert!(
         seen.stderr.contains("no response from node 3")
@@ -386,7 +386,7 @@ fn following_denials_prints_no_row_again_that_had_no_room_for_a_while() {
         Ok(full(1)),
         Err(CallError::Refused("revoked".to_owned())),
     ]);
-    let seen = super::paused(&fake, "denies --follow --limit 1");
+    let seen = bailiwick(&fake, "denies --follow --limit 1");
     assert_eq!(seen.stdout.lines().count(), 2, "{}", seen.stdout);
 }
 
@@ -402,7 +402,7 @@ fn following_denials_begins_with_as_many_as_its_limit_says() {
         Ok(reply),
         Err(CallError::Refused("revoked".to_owned())),
     ]);
-    let seen = super::paused(&fake, "denies --follow --limit 1 --json");
+    let seen = bailiwick(&fake, "denies --follow --limit 1 --json");
     assert!(
         seen.stdout.matches("\"count\"").count() == 1 && !seen.stdout.contains("/v2/older"),
         "{}",

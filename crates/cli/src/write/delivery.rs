@@ -1,12 +1,12 @@
 //! `--wait-for-followers`: waits until a change has reached the shops.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_reads::delivery::describe;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{FollowersReply, FollowersRequest, UndeliveredRequest};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::context::Context;
 use crate::exit::{CliError, Exit};

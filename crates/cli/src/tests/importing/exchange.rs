@@ -333,8 +333,6 @@ fn ag_40_separators_of_lines_and_paragraphs_stay_in_a_text() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 12, ..ProptestConfig::default() })]
-
     #[test]
     fn ag_40_every_list_is_imported_as_it_was_exported(
         texts in proptest::collection::vec(prop_oneof![proptest::sample::select(TEXTS).prop_map(str::to_owned), "[!-~à-ſ]([ -~à-ſ\\t]{0,12}[!-~à-ſ])?"], 4..9),

@@ -204,24 +204,22 @@ fn read_as_ash(fake: &Fake, read: &str) -> (Exit, Value) {
     (seen.exit, json)
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(8))]
+#[test]
+fn hidden_changes_leave_every_read_unchanged() {
+    let before = staffed_chain();
+    let seen_before = Vec::from_iter(READS.iter().map(|read| read_as_ash(&before, read)));
 
-    #[test]
-    fn hidden_changes_leave_every_read_unchanged(
-        changes in subsequence(HIDDEN_CHANGES, 4..=HIDDEN_CHANGES.len()),
-    ) {
-        let before = staffed_chain();
+    proptest!(|(changes in subsequence(HIDDEN_CHANGES, 4..=HIDDEN_CHANGES.len()))| {
         let after = before.copy();
         for change in changes {
             prop_assert_ne!(run(&after, change).exit, Exit::Usage, "{}", change);
         }
         prop_assert!(after.revision() > before.revision());
 
-        for read in READS {
-            prop_assert_eq!(read_as_ash(&before, read), read_as_ash(&after, read), "{}", read);
+        for (read, expected) in READS.iter().zip(&seen_before) {
+            prop_assert_eq!(expected, &read_as_ash(&after, read), "{}", read);
         }
-    }
+    });
 }
 
 #[test]
