@@ -6,6 +6,7 @@ mod chain;
 mod staff;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use bailiwick_testkit::random::SeededRng;
 use proptest::prelude::*;
@@ -16,73 +17,98 @@ use crate::import::{Layout, SyncOptions, UserOptions};
 
 const NIGHTS: usize = 30;
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases / 128))]
+#[test]
+fn um_18_a_plain_import_grants_exactly_its_rows() {
+    check(0..4, plain_imports);
+}
 
+#[test]
+fn um_18_after_a_sync_access_equals_the_rows() {
+    check(0..4, syncs);
+}
+
+mod slow {
     #[test]
-    fn um_18_a_plain_import_grants_exactly_its_rows(seed: u64) {
-        let mut rng = SeededRng::new(seed);
-        let chain = Chain::new();
-        let mut staff = Staff::default();
-        let options = UserOptions { staff_list: true, ..UserOptions::default() };
-
-        for _ in 0..NIGHTS {
-            let today = chain.next_night();
-            staff.change(today, &mut rng);
-            let rows = staff.rows();
-            let before = chain.access();
-
-            let night = chain.import(&staff.csv(), &Layout { users: options.clone(), ..Layout::default() });
-
-            let mut expected = before.clone();
-            expected.extend(chain.permits_of(&rows, |_| 0));
-            prop_assert_eq!(&chain.access(), &expected, "{}", staff.csv());
-            check_interruptions(&before, &night.after_each_batch)?;
-            prop_assert!(chain.suspended().is_superset(&staff.inactive()));
-            chain.resume_some(&mut rng);
-        }
+    fn um_18_holds_for_more_seeds() {
+        super::check(4..64, super::plain_imports);
+        super::check(4..64, super::syncs);
     }
+}
 
-    #[test]
-    fn um_18_after_a_sync_access_equals_the_rows(seed: u64) {
-        let mut rng = SeededRng::new(seed);
-        let chain = Chain::new();
-        let mut staff = Staff::default();
-        let mut loans: Vec<Job> = Vec::new();
-
-        for _ in 0..NIGHTS {
-            let today = chain.next_night();
-            let last_rows = staff.rows();
-            staff.change(today, &mut rng);
-            let tonight = Tonight { rows: staff.rows(), last_rows, today, ends_loans: rng.one_in(4) };
-            let before = chain.access();
-            let mut suspended = chain.suspended();
-            suspended.extend(staff.inactive());
-            suspended.extend(chain.people().into_iter().filter(|person| !staff.lists(*person)));
-
-            let night = chain.import(&staff.csv(), &tonight.layout());
-
-            let after = chain.access();
-            let listed = chain.permits_of(&tonight.rows, |store| STORES[store].1);
-            prop_assert!(listed.is_subset(&after), "{:?}\n{}", listed.difference(&after), staff.csv());
-            for permit in after.difference(&listed) {
-                let is_allowed = before.contains(permit)
-                    && (!staff.lists(permit.person) || tonight.may_be_loan(permit, &night.warnings));
-                prop_assert!(is_allowed, "{permit:?}\n{}", staff.csv());
-            }
-
-            loans = loans.into_iter().filter_map(|loan| tonight.surviving_part(loan)).collect();
-            prop_assert!(chain.permits_of(&loans, |_| 0).is_subset(&after), "{loans:?}\n{}", staff.csv());
-            prop_assert_eq!(chain.suspended(), suspended);
-            check_interruptions(&before, &night.after_each_batch)?;
-
-            let again = chain.import(&staff.csv(), &tonight.layout());
-            prop_assert!(again.after_each_batch.is_empty(), "{}", staff.csv());
-
-            loans.extend(chain.lend_someone(today, &mut rng));
-            chain.resume_some(&mut rng);
-        }
+fn check(seeds: Range<u64>, nights: fn(u64) -> Result<(), TestCaseError>) {
+    for seed in seeds {
+        nights(seed).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
     }
+}
+
+fn plain_imports(seed: u64) -> Result<(), TestCaseError> {
+    let mut rng = SeededRng::new(seed);
+    let chain = Chain::new();
+    let mut staff = Staff::default();
+    let options = UserOptions { staff_list: true, ..UserOptions::default() };
+
+    for _ in 0..NIGHTS {
+        let today = chain.next_night();
+        staff.change(today, &mut rng);
+        let rows = staff.rows();
+        let before = chain.access();
+
+        let night =
+            chain.import(&staff.csv(), &Layout { users: options.clone(), ..Layout::default() });
+
+        let mut expected = before.clone();
+        expected.extend(chain.permits_of(&rows, |_| 0));
+        prop_assert_eq!(&chain.access(), &expected, "{}", staff.csv());
+        check_interruptions(&before, &night.after_each_batch)?;
+        prop_assert!(chain.suspended().is_superset(&staff.inactive()));
+        chain.resume_some(&mut rng);
+    }
+    Ok(())
+}
+
+fn syncs(seed: u64) -> Result<(), TestCaseError> {
+    let mut rng = SeededRng::new(seed);
+    let chain = Chain::new();
+    let mut staff = Staff::default();
+    let mut loans: Vec<Job> = Vec::new();
+
+    for _ in 0..NIGHTS {
+        let today = chain.next_night();
+        let last_rows = staff.rows();
+        staff.change(today, &mut rng);
+        let tonight = Tonight { rows: staff.rows(), last_rows, today, ends_loans: rng.one_in(4) };
+        let before = chain.access();
+        let mut suspended = chain.suspended();
+        suspended.extend(staff.inactive());
+        suspended.extend(chain.people().into_iter().filter(|person| !staff.lists(*person)));
+
+        let night = chain.import(&staff.csv(), &tonight.layout());
+
+        let after = chain.access();
+        let listed = chain.permits_of(&tonight.rows, |store| STORES[store].1);
+        prop_assert!(listed.is_subset(&after), "{:?}\n{}", listed.difference(&after), staff.csv());
+        for permit in after.difference(&listed) {
+            let is_allowed = before.contains(permit)
+                && (!staff.lists(permit.person) || tonight.may_be_loan(permit, &night.warnings));
+            prop_assert!(is_allowed, "{permit:?}\n{}", staff.csv());
+        }
+
+        loans = loans.into_iter().filter_map(|loan| tonight.surviving_part(loan)).collect();
+        prop_assert!(
+            chain.permits_of(&loans, |_| 0).is_subset(&after),
+            "{loans:?}\n{}",
+            staff.csv()
+        );
+        prop_assert_eq!(chain.suspended(), suspended);
+        check_interruptions(&before, &night.after_each_batch)?;
+
+        let again = chain.import(&staff.csv(), &tonight.layout());
+        prop_assert!(again.after_each_batch.is_empty(), "{}", staff.csv());
+
+        loans.extend(chain.lend_someone(today, &mut rng));
+        chain.resume_some(&mut rng);
+    }
+    Ok(())
 }
 
 /// An interrupted import grants nothing beyond the old and the final state.
