@@ -57,6 +57,10 @@ fn programs() -> Programs {
     }
 }
 
+fn recorded_commands(release: &Release) -> BTreeSet<String> {
+    release.transcript(commands::COMMANDS).steps.into_iter().map(|step| step.input).collect()
+}
+
 /// Defines a group of tests of the release that `release()` returns.
 macro_rules! checks {
     (basic) => {
@@ -69,11 +73,6 @@ macro_rules! checks {
         }
 
         #[tokio::test]
-        async fn commands_keep_their_exit_codes_json_fields_and_request_ids() {
-            release().assert_compatible(&commands::observe(&release(), &programs()).await);
-        }
-
-        #[tokio::test]
         async fn recorded_requests_get_replies_with_every_recorded_field() {
             release().assert_compatible(&requests::replay(&release(), &programs()).await);
         }
@@ -81,6 +80,27 @@ macro_rules! checks {
         #[tokio::test]
         async fn a_cleanly_stopped_directory_opens() {
             data::check_stopped(&release(), &programs()).await;
+        }
+    };
+    (commands) => {
+        #[tokio::test]
+        async fn commands_keep_their_exit_codes_json_fields_and_request_ids() {
+            release().assert_compatible(&commands::observe(&release(), &programs()).await);
+        }
+    };
+    // The newest release passed these commands and recorded them again, so its replay covers them.
+    (repeated_commands) => {
+        #[test]
+        fn the_newest_release_repeats_every_command() {
+            let repeated = recorded_commands(&Release::new(NEWEST_RELEASE));
+            let missing = &recorded_commands(&release()) - &repeated;
+            assert!(missing.is_empty(), "{missing:#?}");
+        }
+
+        mod slow {
+            use super::*;
+
+            checks!(commands);
         }
     };
     // The release has backups, an HTTP listener, and today's rules for log entries.
@@ -132,18 +152,19 @@ macro_rules! releases {
 }
 
 releases! {
-    release_a176cde: basic;
-    release_4a0de200: basic, later;
-    release_e555e51f: basic, later;
-    release_f7ab172e: basic, later, follower;
-    release_c19fc48d: basic, later, follower;
-    release_6c001bde: basic, later, follower;
+    release_a176cde: basic, commands;
+    release_4a0de200: basic, repeated_commands, later;
+    release_e555e51f: basic, repeated_commands, later;
+    release_f7ab172e: basic, repeated_commands, later, follower;
+    release_c19fc48d: basic, repeated_commands, later, follower;
+    release_6c001bde: basic, commands, later, follower;
 }
 
 #[test]
 fn every_release_has_all_the_tests_that_apply_to_it() {
     for release in Release::all() {
-        let mut groups = vec!["basic"];
+        let is_repeated = !release.is_first() && release.commit != NEWEST_RELEASE;
+        let mut groups = vec!["basic", if is_repeated { "repeated_commands" } else { "commands" }];
         if !release.is_first() {
             groups.push("later");
         }
