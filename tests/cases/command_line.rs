@@ -150,7 +150,7 @@ fn indeterminate_exits_with_4(cli: &Cli) {
         4,
         &check(
             question("till:s1/t1", "GET", "/v2/tasks"),
-            &["--at", "at_exactly=1000000", "--json", "--deadline", "20s"],
+            &["--at", "at_exactly=1000000", "--json", "--deadline", "5s"],
         ),
     );
     assert_eq!(

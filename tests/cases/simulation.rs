@@ -31,9 +31,11 @@ fn a_random_run_keeps_the_invariants() {
 
 #[test]
 fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
-    let first = trace_hash(&["--scenario=follower-faults", "--seed=0"]);
-    assert_eq!(first, trace_hash(&["--scenario=follower-faults", "--seed=0", "--trace"]));
-    assert_ne!(first, trace_hash(&["--scenario=follower-faults", "--seed=2"]));
+    let first = trace_hash(&["--scenario=follower-faults", "--seed=1"]);
+    assert_eq!(first, trace_hash(&["--scenario=follower-faults", "--seed=1", "--trace"]));
+
+    let of_short_run = |seed| trace_hash(&["--scenario=deaf-leader", seed]);
+    assert_ne!(of_short_run("--seed=1"), of_short_run("--seed=2"));
 }
 
 test_each! {

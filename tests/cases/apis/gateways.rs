@@ -746,6 +746,20 @@ async fn envoy_identifies_by_certificate_and_not_by_header(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
+    fetch_keys_despite(&[Says::Elsewhere]).await;
+}
+
+mod slow {
+    use super::{Says, fetch_keys_despite};
+
+    /// A node waits 10 s after each failure.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn keys_are_kept_after_each_kind_of_failed_fetch() {
+        fetch_keys_despite(&[Says::Nothing, Says::Rubbish, Says::Elsewhere]).await;
+    }
+}
+
+async fn fetch_keys_despite(failures: &[Says]) {
     let progress = Progress::begin();
     let first = Identity::new("https://login.example/", "k1");
     // Its key has no name, so no token can say that it was signed with another.
@@ -783,7 +797,7 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     assert_eq!(ask_with_token(&gateway, &first.bearer(600, till("t1"))).await.status, 401);
 
     progress.phase("the address hangs, lies, or points elsewhere: the last good keys stay");
-    failed_fetches_keep_the_last_keys(&gateway, &publisher, &second).await;
+    failed_fetches_keep_the_last_keys(&gateway, &publisher, &second, failures).await;
 
     progress.phase("a node that restarts meanwhile still has them");
     publisher.says(Says::Nothing, None);
@@ -834,8 +848,9 @@ async fn failed_fetches_keep_the_last_keys(
     gateway: &Gateway,
     publisher: &Publisher,
     identity: &Identity,
+    failures: &[Says],
 ) {
-    for says in [Says::Nothing, Says::Rubbish, Says::Elsewhere] {
+    for &says in failures {
         publisher.says(says, None);
         let before = publisher.asked();
         let unknown = Identity::new("https://login.example/", &format!("{says:?}"));

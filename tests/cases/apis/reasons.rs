@@ -342,7 +342,9 @@ async fn every_node_gives_the_reason(cluster: &Cluster, case: &Case) {
             context,
             ..check_of(case.org, case.subject, case.action, case.path, case.at.clone())
         };
-        let reply = match node.caller.check(request.clone()).await {
+        let impatient = node.caller.impatient();
+        let caller = if case.reason == Reason::Behind { &impatient } else { &node.caller };
+        let reply = match caller.check(request.clone()).await {
             // A node waits for a revision until just before the deadline. On a busy machine its
             // answer can miss that.
             Err(CallFailed::Lost(_)) if case.reason == Reason::Behind => {

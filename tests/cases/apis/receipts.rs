@@ -97,7 +97,7 @@ async fn a_revision_is_answered_as_it_was() {
     progress.phase("a revision that nobody has reached");
     let ahead = Revision(after.0 + 1_000);
     for at in [At::AtExactly(ahead), At::AtLeast(Receipt::new("tests", 1, ahead))] {
-        let mut reason = tasks(&cluster.node(2).caller, "s1", at.clone()).await;
+        let mut reason = tasks(&cluster.node(2).caller.impatient(), "s1", at.clone()).await;
         if reason == "error lost" {
             // The node waits until just before the deadline. On a busy machine its answer can miss
             // that.

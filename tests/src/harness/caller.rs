@@ -68,6 +68,7 @@ pub struct Caller {
     tls: Arc<rustls::ClientConfig>,
     token: Option<Token>,
     rules: u32,
+    deadline: Duration,
     check: Mutex<Option<CheckClient>>,
     admin: Mutex<Option<AdminClient>>,
     browse: Mutex<Option<BrowseClient>>,
@@ -94,7 +95,7 @@ macro_rules! call {
                 }
             }
         };
-        match client.$method(context_within(DEADLINE) $(, $arg)*).await {
+        match client.$method(context_within($self.deadline) $(, $arg)*).await {
             Ok(answer) => answer.map_err(CallFailed::Api),
             Err(why) => {
                 *$self.$slot.lock().await = None;
@@ -116,6 +117,7 @@ impl Caller {
             tls: caller_client_config(ca, own).expect("certificates of ours can be read"),
             token,
             rules: RULES,
+            deadline: DEADLINE,
             check: Mutex::default(),
             admin: Mutex::default(),
             browse: Mutex::default(),
@@ -126,6 +128,21 @@ impl Caller {
     /// The same, as a program that knows other rules.
     pub fn with_rules(self, rules: u32) -> Self {
         Self { rules, ..self }
+    }
+
+    /// Another caller of the same node, for calls that are answered only at their deadline.
+    pub fn impatient(&self) -> Self {
+        Self {
+            addr: self.addr.clone(),
+            tls: self.tls.clone(),
+            token: self.token.clone(),
+            rules: self.rules,
+            deadline: Duration::from_secs(2),
+            check: Mutex::default(),
+            admin: Mutex::default(),
+            browse: Mutex::default(),
+            cluster: Mutex::default(),
+        }
     }
 
     /// The address of the node.

@@ -27,7 +27,7 @@ async fn openrafts_suite_passes_in_memory_on_threads() {
     Suite::test_all(Memory(Driver::Thread)).await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn openrafts_suite_passes_in_memory_inline() {
     Suite::test_all(Memory(Driver::Inline)).await.unwrap();
 }
