@@ -136,8 +136,8 @@ async fn damage_that_is_found_later_heals_without_a_service_manager() {
     let cluster = cluster_with_a_revocation(one_node()).await;
     flush_and_stop(&cluster, 1).await;
 
-    // A table's properties have the `name` of its column family. Only a node that is serving reads
-    // the beginning of the audit log.
+    // A table's properties have the `name` of its column family. A node reads the beginning of the
+    // audit log only after it has opened the state.
     let is_audit = |path: &PathBuf| {
         let text = String::from_utf8_lossy(&fs::read(path).expect("a file")).into_owned();
         path.extension().is_some_and(|extension| extension == "sst")
@@ -154,7 +154,7 @@ async fn damage_that_is_found_later_heals_without_a_service_manager() {
     logged(cluster.node(1), "repaired damaged data").await;
     let log = cluster.node(1).process.log_text();
     let (before_repair, _) = log.split_once("the state is damaged").expect("the cause");
-    assert_eq!(before_repair.matches("serving node=1").count(), 2, "{log}");
+    assert!(before_repair.contains("storage failed"), "it was found at the start: {log}");
 
     cluster.node(1).caller.forget().await;
     assert_revocation_holds(&cluster).await;
