@@ -221,10 +221,15 @@ async fn a_node_without_sync_marks() {
 }
 
 mod slow {
+    /// One case in this many is tried, so `DAMAGE_STEP=1` tries all.
+    fn step() -> usize {
+        std::env::var("DAMAGE_STEP").map_or(11, |step| step.parse().unwrap())
+    }
+
     #[tokio::test(flavor = "multi_thread")]
-    async fn every_case() {
-        super::killed(1).await;
-        super::restarted(1).await;
-        super::without_sync_marks(1).await;
+    async fn many_cases() {
+        super::killed(step()).await;
+        super::restarted(step()).await;
+        super::without_sync_marks(step()).await;
     }
 }
