@@ -214,7 +214,8 @@ async fn a_node_with_a_damaged_log_stays_out_until_it_is_replaced() {
     fs::rename(cluster.data(3), cluster.directory().join("aside")).expect("the move");
     cluster.remove_node(3);
     let new = cluster.add_node();
-    let (peer, client) = (&cluster.node(new).peer_addr, &cluster.node(new).client_addr);
+    let peer = &cluster.node(new).peer_addr;
+    let client = &cluster.node(new).client_addr;
     let cli = cluster.cli(ORG);
     cli.expect(0, &["cluster", "remove", "3", "--yes"]);
     cli.expect(0, &["cluster", "add", "4", "--peer", peer, "--client", client, "--yes"]);

@@ -17,7 +17,8 @@ fn names(directory: &std::path::Path) -> Vec<String> {
 
 #[test]
 fn all_pieces_are_in_the_file_and_its_hash_is_told() {
-    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let fake = Fake::empty();
+    let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("prod.backup");
     let line = format!("cluster backup '{}'", file.display());
     let seen = shelled(&fake, &format!("{line} --json"));
@@ -45,7 +46,8 @@ fn standard_output_carries_only_the_backup_and_is_never_restarted() {
 
 #[test]
 fn retention_deletes_only_older_backups_of_the_cluster_and_only_after_a_success() {
-    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let fake = Fake::empty();
+    let directory = tempfile::tempdir().unwrap();
     let deleted = [
         "test-20200101T000000.000Z.backup",
         "test-20200102T000000.000Z.backup.age",
@@ -84,7 +86,8 @@ fn retention_deletes_only_older_backups_of_the_cluster_and_only_after_a_success(
 
 #[test]
 fn unusable_options_are_rejected_before_anything_is_written() {
-    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let fake = Fake::empty();
+    let directory = tempfile::tempdir().unwrap();
     let path = directory.path().display();
     for arguments in [
         format!("'{path}' --keep 0"),
@@ -102,7 +105,8 @@ fn unusable_options_are_rejected_before_anything_is_written() {
 
 #[test]
 fn two_at_once_never_write_one_file() {
-    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let fake = Fake::empty();
+    let directory = tempfile::tempdir().unwrap();
     let other = std::fs::File::create(directory.path().join("prod.backup.part")).unwrap();
     other.lock().unwrap();
     let seen = shelled(
@@ -118,7 +122,8 @@ fn two_at_once_never_write_one_file() {
 
 #[test]
 fn one_that_breaks_off_is_taken_anew_and_one_that_never_comes_leaves_nothing() {
-    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let fake = Fake::empty();
+    let directory = tempfile::tempdir().unwrap();
     let line = |name: &str| format!("cluster backup '{}'", directory.path().join(name).display());
     // The second piece fails once.
     fake.breaks.set(1);
@@ -135,7 +140,8 @@ fn one_that_breaks_off_is_taken_anew_and_one_that_never_comes_leaves_nothing() {
 
 #[test]
 fn an_inaccessible_directory_is_not_taken_for_a_missing_one() {
-    let (fake, directory) = (Fake::empty(), tempfile::tempdir().unwrap());
+    let fake = Fake::empty();
+    let directory = tempfile::tempdir().unwrap();
     let target = directory.path().join("backups");
     std::os::unix::fs::symlink("backups", &target).expect("a link to itself");
 
