@@ -157,12 +157,13 @@ pub fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
 pub fn preview(state: &State, commands: &[Command], now: Tick) -> Preview {
     let changes: Vec<_> = commands.iter().flat_map(batches::changes_of).collect();
 
-    let mut before = state.clone();
+    let mut before = batches::expanded(state, &changes);
     before.clock = now;
-    let after = batches::applied(&before, &changes);
+    let (after, stored) = batches::applied(&before, &changes);
 
-    let mut preview = Preview { changes, ..Preview::default() };
+    let mut preview = Preview { changes: stored, ..Preview::default() };
     preview.add_impact(&before, &after);
+    preview.changes = changes;
     preview
 }
 

@@ -457,7 +457,8 @@ impl<'a> Selected<'a> {
     fn failure(&self, decision: Decision) -> Option<Failure<'a>> {
         let origin =
             self.origin.filter(|_| self.reason(decision) == DecisionReason::ConditionFailed)?;
-        Failure::find(origin, SubjectFacts::new(self.target, self.request.subject))
+        let org = self.target.action()?.facts.org;
+        Failure::find(org, origin, SubjectFacts::new(self.target, self.request.subject))
     }
 }
 

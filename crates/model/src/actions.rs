@@ -10,12 +10,16 @@ pub mod action_table_lint;
 #[doc(hidden)]
 pub mod alternatives;
 #[doc(hidden)]
+pub mod ceiling;
+#[doc(hidden)]
 pub mod condition;
 #[doc(hidden)]
 pub mod entity_action;
 pub mod held_rules;
 #[doc(hidden)]
 pub mod hours;
+#[doc(hidden)]
+pub mod local_limits;
 #[doc(hidden)]
 pub mod rule_lint;
 mod rule_tests;

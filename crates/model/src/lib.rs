@@ -42,8 +42,8 @@ mod workflow;
 
 #[doc(hidden)]
 pub use actions::{
-    access_rule, action_resource, action_table_lint, alternatives, condition, entity_action, hours,
-    rule_lint,
+    access_rule, action_resource, action_table_lint, alternatives, ceiling, condition,
+    entity_action, hours, local_limits, rule_lint,
 };
 pub use actions::{action_table, held_rules};
 pub use apis::{access, cell, path, platform, scopes};

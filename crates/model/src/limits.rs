@@ -391,11 +391,17 @@ pub const TEST_OPERANDS_MAX: usize = 32;
 // limits.md: policy
 pub const RULES_MAX: usize = 2_000;
 
-/// Maximum number of rules for one action.
+/// Maximum number of rules for one action, including those that are derived from local limits.
 ///
 /// A check may evaluate each of them.
 // limits.md: policy
 pub const ACTION_RULES_MAX: usize = 200;
+
+/// Maximum number of local limits of one rule, including those that others override.
+///
+/// Each change of the rule stores all of them again.
+// limits.md: policy
+pub const LOCAL_LIMITS_MAX: usize = 400;
 
 /// Maximum number of conditions in one rule.
 // limits.md: policy

@@ -262,6 +262,8 @@ codes! {
         HoursUnknown = "hours_unknown",
         IdTokenUsed = "id_token_used",
         IdempotencyKeyReused = "idempotency_key_reused",
+        LimitUnchanged = "limit_unchanged",
+        LimitUnlinked = "limit_unlinked",
         MayAssignInvalid = "may_assign_invalid",
         ReviewClosed = "review_closed",
         ReviewExists = "review_exists",

@@ -29,6 +29,9 @@ impl ClusterVersion {
     /// The state holds rules, opening hours, placed memberships and `may-assign`. Omitting all of
     /// them never widens access, on which older followers and exports rely.
     pub const V4: Self = Self(4);
+    /// Rules store their local limits. Decisions read only the ordinary rules that are derived from
+    /// them, so older followers and exports need nothing new.
+    pub const V5: Self = Self(5);
 }
 
 impl Default for ClusterVersion {
@@ -62,6 +65,8 @@ impl Feature {
     pub const AUDIT_RETENTION: Self = Self::v3("a retention period", "keep the whole audit log");
     pub const RULES: Self = Self::v4("a rule", "use an action table");
     pub const HOURS: Self = Self::v4("a place with opening hours", "omit them");
+    pub const LOCAL_LIMITS: Self = Self::v5("a local limit", "give the place its own rule");
+    pub const AMENDMENTS: Self = Self::v5("amending a rule", "replace its tests");
 
     pub const fn v2(name: &'static str, alternative: &'static str) -> Self {
         Self { version: ClusterVersion::V2, name, alternative }
@@ -73,6 +78,10 @@ impl Feature {
 
     pub const fn v4(name: &'static str, alternative: &'static str) -> Self {
         Self { version: ClusterVersion::V4, name, alternative }
+    }
+
+    pub const fn v5(name: &'static str, alternative: &'static str) -> Self {
+        Self { version: ClusterVersion::V5, name, alternative }
     }
 
     /// The first of the features that need the highest version.
@@ -105,7 +114,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     /// The range of this build.
-    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V4 };
+    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V5 };
     /// The range of a build that does not report one.
     pub const UNVERSIONED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V1 };
 

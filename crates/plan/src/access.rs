@@ -5,6 +5,7 @@ pub(crate) mod catalogue;
 pub(crate) mod controls;
 pub(crate) mod groups;
 pub(crate) mod hours;
+pub(crate) mod limits;
 pub(crate) mod platform;
 pub(crate) mod routes;
 pub(crate) mod rules;

@@ -19,7 +19,7 @@ use bailiwick_model::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
 };
 
-use super::access::action_tables;
+use super::access::{action_tables, limits};
 use super::draft::Draft;
 use super::identity::{directories, issuer_options};
 use super::invariants::Transition;
@@ -78,7 +78,8 @@ fn check_editable(
         let message = format!("`{target}` cannot have this attachment: {kind}");
         return Err(Rejection::new(RejectionCode::WrongKind, message));
     }
-    if kind.is_internal() {
+    // Limits have their own command, which keeps their derived rules.
+    if kind.is_internal() || kind == AttachmentKind::Limits {
         let message = format!("the {kind} of `{target}` cannot be edited");
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     }
@@ -255,6 +256,7 @@ fn attachment_warning(change: &Delta, removed: &BTreeSet<ObjectId>) -> Option<St
             | AttachmentKind::TemporaryPlaces
             | AttachmentKind::PlacedMemberships
             | AttachmentKind::MayAssign
+            | AttachmentKind::Limits
             | AttachmentKind::Directory
             | AttachmentKind::Link
             | AttachmentKind::Author
@@ -309,6 +311,7 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         AttachmentValue::PermissionSets(sets) => group_sets::validate(org, target, sets),
         AttachmentValue::PlacedMemberships(all) => placed_memberships::validate(org, target, all),
         AttachmentValue::MayAssign(targets) => may_assign::validate(org, target, targets),
+        AttachmentValue::Limits(all) => limits::validate(target, all),
         AttachmentValue::Labels(all) => labels::validate(target, all),
         AttachmentValue::TemporaryPlaces(all) => temporary_places::validate(org, target, all),
         AttachmentValue::ActionTable(table) => action_tables::validate(org, target, table),

@@ -44,7 +44,7 @@ pub(super) fn plan(
         Mutation::SignIn { org, request, session } => sign_ins::plan(draft, org, request, *session),
         Mutation::EraseUser { org, id } => erasure::plan(draft, org, id),
         Mutation::AssignGroupSets { org, request } => group_sets::assign(draft, org, request),
-        Mutation::Rule { org, id, request } => rules::plan(draft, org, id, request),
+        Mutation::Rule { org, id, request } => rules::plan(draft, org, id, request, origin),
         Mutation::Hours { org, place, request } => hours::plan(draft, org, place, request),
         Mutation::PlaceMembers { org, request } => placed_memberships::plan(draft, org, request),
         Mutation::MayAssign { org, request } => may_assign::plan(draft, org, request),

@@ -88,12 +88,26 @@ impl<'a> Draft<'a> {
                 return;
             }
 
-            let meta = object.meta_mut();
-            meta.updated_by = self.author.clone();
-            meta.updated_at = self.now;
-            meta.revision = self.revision;
+            self.stamp(&mut object);
         }
         self.changes.push(Delta { before, after: Some(object) });
+    }
+
+    /// Makes an object the first change, with only its `Meta` updated, unless it is changed anyway.
+    pub(super) fn touch(&mut self, id: &ObjectId) {
+        let is_changed = self.changes.iter().any(|change| change.id().as_ref() == Some(id));
+        let Some(before) = self.state.get(id).filter(|_| !is_changed) else { return };
+
+        let mut after = before.clone();
+        self.stamp(&mut after);
+        self.changes.insert(0, Delta { before: Some(before), after: Some(after) });
+    }
+
+    fn stamp(&self, object: &mut Stored) {
+        let meta = object.meta_mut();
+        meta.updated_by = self.author.clone();
+        meta.updated_at = self.now;
+        meta.revision = self.revision;
     }
 
     /// Adds or replaces an attachment. An internal one is left out if the cluster cannot store it.

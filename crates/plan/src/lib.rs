@@ -32,7 +32,7 @@ mod version_gate;
 mod warnings;
 mod workflow;
 
-use self::access::catalogue;
+use self::access::{catalogue, limits};
 use self::identity::{credential_terms, credentials, directories, issuer_options, sign_ins};
 use self::staff::{exclusions, placed_memberships, temporary_places};
 use self::workflow::{deferred, patch, proposals, schedules};
@@ -273,6 +273,11 @@ fn complete(
     if !matches!(mutation, Mutation::Basic(Command::Tick { .. })) {
         temporary_places::follow(draft)?;
         placed_memberships::follow(draft);
+    }
+
+    // A compound change is expanded as a whole, after its stored difference has been applied.
+    if !matches!(origin, Origin::Part) {
+        limits::follow(draft)?;
     }
 
     // Only the outermost plan fails pending work, since it has the changes of all nested ones.

@@ -10,11 +10,12 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::{Delta, Stored};
 
+use super::access::limits;
 use super::draft::Draft;
 use super::objects::{
     check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
 };
-use super::{invariants, time};
+use super::{invariants, org as org_of, time};
 
 /// Applies the changes that make an org what a policy file describes.
 pub(super) fn apply(
@@ -29,14 +30,18 @@ pub(super) fn apply(
             format!("a change belongs to an organisation other than `{org}`"),
         ));
     }
+
+    let current = org_of(draft.state, org)?;
+    let changes = &limits::files::as_written(current, changes)?;
     check_unchanged(
-        draft.state,
+        &draft.state.as_written(org),
         changes,
         "the policy has changed since the differences were computed: compute them again",
     )?;
 
     let created_tills = created_tills(changes);
     put(draft, changes, |removed| retires_id(removed, &created_tills));
+    limits::files::keep_derived(draft, current, changes)?;
     for store in stores_ending_break_glass(changes) {
         time::settle(draft, org, store);
     }

@@ -9,11 +9,12 @@ use std::sync::Arc;
 
 use bailiwick_decide::authority::out_of_reach;
 use bailiwick_model::command::Actor;
+use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::Delta;
 
-use super::access::{action_tables, groups, hours, rules};
+use super::access::{action_tables, groups, hours, limits, rules};
 use super::identity::{
     applications, directories, follower_keys, followers, issuer_options, issuers, sign_in_risks,
     sign_ins,
@@ -61,11 +62,13 @@ pub(super) fn deduplicated(mut warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
 }
 
 fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
+    let written = &written_changes(changes);
+
     let mut all = Vec::new();
     all.extend(sign_ins::warn_of_own_end(before, after, actor));
     all.extend(out_of_reach::warnings(before, changes, actor));
     all.extend(out_of_reach::warn_of_lost_places(before, changes, actor));
-    all.extend(periods::warnings(changes, after.clock));
+    all.extend(periods::warnings(written, after.clock));
     all.extend(applications::warn_of_no_access(after, changes));
     all.extend(applications::warn_of_ineffective_groups(after, changes));
     all.extend(issuers::warnings(changes));
@@ -78,13 +81,14 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(issuer_options::warnings(before, after, changes));
 
     let Some(org) = Transition::of_changes(before, after, changes) else { return all };
-    all.extend(periods::warn_of_utc_dates(org, changes));
+    all.extend(periods::warn_of_utc_dates(org, written));
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
     all.extend(groups::warn_of_stores_without_group(after, org.new, changes));
     all.extend(sets::no_effect::warnings(org.new, changes, after.clock));
-    all.extend(rules::widening::warnings(org, changes, actor));
-    all.extend(rules::warnings(org, changes, actor));
-    all.extend(hours::warnings(org, changes, actor));
+    all.extend(rules::widening::warnings(org, written, actor));
+    all.extend(rules::warnings(org, written, actor));
+    all.extend(limits::warnings::warnings(org, written));
+    all.extend(hours::warnings(org, written, actor));
     all.extend(may_assign::warnings(org.old, org.new, changes));
     all.extend(directories::warn_of_missing_external_ids(org, changes));
     all.extend(sign_in_risks::warnings(org, changes));

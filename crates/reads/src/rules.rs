@@ -4,14 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::is_out_of_reach;
 use bailiwick_policy::ids::{RuleId, UserId};
 use bailiwick_policy::model::access_rule::{AccessRule, RuleAction};
 use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::object::{Meta, Object};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::state::OrgState;
 use bailiwick_policy::stored::Stored;
-use bailiwick_rpc::api::{HoursFilter, ObjectRowsReply, RowsRequest, RuleFilter};
+use bailiwick_rpc::api::{HoursFilter, ObjectRowsReply, RowsReply, RowsRequest, RuleFilter};
 
 use crate::page::page_at;
 use crate::rows::Listing;
@@ -31,21 +33,51 @@ impl Read for RowsRequest<HoursFilter> {
 
 fn rules(snapshot: &Snapshot, request: RowsRequest<RuleFilter>) -> Result<ObjectRowsReply, Error> {
     let listing = Listing::new(snapshot, &request)?;
-    let RuleFilter { id, group, allow, user, place } = &request.filter;
+    let org = listing.org;
+    let RuleFilter { id, group, allow, user, place, as_written } = &request.filter;
     if let Some(place) = place {
         listing.require_place(place)?;
     }
     let held = user.as_ref().map(|user| held_rules(&listing, user)).transpose()?;
 
-    let rules = listing.org.rules.iter().filter(|rule| {
+    // A derived rule stands for the rule that has its limit.
+    let listed_id = |id: &RuleId| if *as_written { org.written_id(id).clone() } else { id.clone() };
+    let held = held.map(|held| BTreeSet::from_iter(held.into_iter().map(listed_id)));
+    let is_visible = |id: &RuleId| listing.sees(&AccessRule::object_id(listing.code(), id));
+    let id = id.as_ref().map(|id| if is_visible(id) { listed_id(id) } else { id.clone() });
+
+    let all: Vec<Arc<AccessRule>> = if *as_written {
+        org.written_rules().collect()
+    } else {
+        org.rules.iter().cloned().collect()
+    };
+    let rules = all.into_iter().filter(|rule| {
         id.as_ref().is_none_or(|id| *id == rule.id)
             && group.as_ref().is_none_or(|group| *group == rule.terms.group)
             && allow.as_ref().is_none_or(|text| names_action(text, &rule.terms.allow))
             && held.as_ref().is_none_or(|held| held.contains(&rule.id))
-            && place.as_ref().is_none_or(|place| applies_at(listing.org, rule, place))
-            && listing.sees(&AccessRule::object_id(&rule.org, &rule.id))
+            && place.as_ref().is_none_or(|place| applies_at(org, rule, place))
+            && is_visible(&rule.id)
     });
-    Ok(listing.page(rules, |rule| Stored::Rule(rule.clone()).into()))
+
+    // A rule and its limits count as one row, so that no page separates them.
+    let page = listing.page(rules, |rule| {
+        let limits = as_written.then(|| visible_limits(&listing, &rule)).flatten();
+        Vec::from_iter([Stored::Rule(rule)].into_iter().chain(limits).map(Object::from))
+    });
+    Ok(RowsReply::new(page.rows.concat(), page.next, page.revision))
+}
+
+/// The attachment with a rule's limits at the places in, around and across the caller's own.
+fn visible_limits(listing: &Listing<'_>, rule: &AccessRule) -> Option<Stored> {
+    let all = listing.org.local_limits(&rule.id)?;
+    let rights = listing.admin_rights().filter(|rights| !rights.reads_all());
+    let seen = all.filtered(|limit| {
+        let reach = Reach::of_places(std::slice::from_ref(&limit.place));
+        rights.as_ref().is_none_or(|rights| !is_out_of_reach(rights, &reach))
+    });
+
+    (!seen.limits.is_empty()).then(|| seen.into_stored(&rule.org, &rule.id, Meta::default()))
 }
 
 /// The rules that a user holds at some place, now or later.

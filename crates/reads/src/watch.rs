@@ -5,6 +5,7 @@ use bailiwick_policy::audit::who;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::subjects;
 use bailiwick_policy::report::history::audit_part;
@@ -79,7 +80,7 @@ pub fn scan_events(
 }
 
 fn event(row: &AuditRow, state: &State) -> Event {
-    let objects = subjects(row.changes.iter().filter_map(Delta::id));
+    let objects = subjects(written_changes(&row.changes).iter().filter_map(Delta::id));
     Event {
         revision: row.revision,
         at: row.at,

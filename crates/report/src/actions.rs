@@ -12,6 +12,7 @@ use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_decide::evaluate::people::named_place;
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::ids::{EntityId, ObjectId, ScopeId, Tick};
+use bailiwick_model::local_limits::Derivation;
 use bailiwick_model::object::{User, UserGroup};
 use bailiwick_model::place::{Bounds, Place, cover};
 use bailiwick_model::reach::Reach;
@@ -111,7 +112,7 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
             for rule in rules.filter(|rule| sees(AccessRule::object_id(code, &rule.id))) {
                 if rule.terms.bounds.hold(state.clock) {
                     rights.extend(rule_in_matrix(rule, &visible_places));
-                } else {
+                } else if org.derivation(rule).is_none() {
                     dormant_rules.push(rule.id.clone());
                 }
             }
@@ -159,6 +160,12 @@ fn rule_in_matrix(rule: &AccessRule, visible: &VisiblePlaces<'_>) -> Option<Acti
     let mut right = rule_right(visible.org, rule, &Reach::Everywhere, terms.bounds)?;
     right.at = if terms.at.is_empty() { vec![Place::Org] } else { visible.parts_of(&terms.at) };
     right.except = visible.parts_of(&terms.except);
+
+    // A derived rule also ends when the limits within its place change.
+    if let Some(Derivation { limit: Some(limit), general }) = visible.org.derivation(rule) {
+        let general = visible.org.rules.get(general.as_str())?;
+        right.bounds = scopes::tighter(limit.bounds, general.terms.bounds);
+    }
     Some(right)
 }
 
@@ -177,6 +184,7 @@ fn rule_right(
 
     let mut right = ActionRight::new(entity, action, written_tests(terms), limit, places);
     right.rule = Some(rule.id.clone());
+    right.limit_of = org.derived_from(rule.id.as_str()).cloned();
     right.bounds = bounds;
     Some(right)
 }

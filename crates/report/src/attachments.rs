@@ -22,7 +22,12 @@ pub fn kinds_of(object: &Stored) -> Vec<AttachmentKind> {
 }
 
 fn readable_kinds(target: &ObjectId) -> impl Iterator<Item = AttachmentKind> {
-    AttachmentKind::ALL.iter().copied().filter(|it| it.applies_to(target) && !it.is_internal())
+    AttachmentKind::ALL.iter().copied().filter(|it| it.applies_to(target) && is_listed(*it))
+}
+
+/// Limits are read with their rules, which shows each viewer those of their own places.
+fn is_listed(kind: AttachmentKind) -> bool {
+    !kind.is_internal() && kind != AttachmentKind::Limits
 }
 
 /// The IDs under which the attachments of an object are stored, whether or not it has any.
@@ -55,7 +60,7 @@ pub fn visible_attachments(
             Box::new(targets.flat_map(|target| org.attachments.by_target(target)))
         }
     };
-    let all = all.filter(|attachment| !attachment.value.kind().is_internal());
+    let all = all.filter(|attachment| is_listed(attachment.value.kind()));
     let all = all.filter(|attachment| kind.is_none_or(|kind| kind == attachment.value.kind()));
     let seen = all.filter(|attachment| {
         let id = if matches!(attachment.target, ObjectId::Org(_)) {
@@ -95,6 +100,7 @@ pub(super) fn describe_change(change: &Delta) -> Option<(&'static str, &'static 
         (AttachmentKind::TemporaryPlaces, _) => ("changed the temporary places of", ""),
         (AttachmentKind::PlacedMemberships, _) => ("changed the placed memberships of", ""),
         (AttachmentKind::MayAssign, _) => ("changed what", " may assign"),
+        (AttachmentKind::Limits, _) => ("changed the local limits of", ""),
         (AttachmentKind::Exclusions, _) => ("changed the exclusions of", ""),
         (AttachmentKind::Modules, _) => ("changed the custom modules of", ""),
         (AttachmentKind::Follower, _) => ("changed the follower settings of", ""),

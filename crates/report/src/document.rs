@@ -24,6 +24,7 @@ use crate::cancel;
 pub use attachments::*;
 use convert::*;
 pub use hours::HoursPart;
+pub use limits::LimitsPart;
 pub use parts::*;
 pub use rules::RulePart;
 
@@ -31,6 +32,7 @@ mod attachments;
 mod convert;
 mod hours;
 mod issuers;
+mod limits;
 mod memberships;
 mod objects;
 mod parts;
@@ -98,6 +100,7 @@ impl Document {
                 (one.id.clone(), user_group_part(org, one))
             }),
             rules: rules::rule_parts(org),
+            limits: limits::limits_parts(org),
             hours: hours::hours_parts(org),
             permission_sets: parts(org.sets.values(), |one| (one.id.clone(), set_part(one))),
             roles: parts(org.roles.values(), |one| (one.id.clone(), role_part(one))),
@@ -159,13 +162,15 @@ impl Document {
     /// Returns the changes that give an org the policy of this document. Their order allows cutting
     /// them into several entries. With `prune`, objects that the document doesn't have are removed,
     /// after all other changes, or just before the one that takes their name. That one fails if so
-    /// many objects still refer to the removed one that their changes come in later entries.
+    /// many objects still refer to the removed one that their changes come in later entries. Rules
+    /// are compared as they were written.
     pub fn changes(
         &self,
         state: &State,
         org: &OrgState,
         prune: bool,
     ) -> Result<Vec<Delta>, BadDocument> {
+        let state = &*state.as_written(&org.org.org);
         let mut made = Difference::new(state, &org.org.org);
         made.prunes = prune;
         self.put(org, &mut made)?;

@@ -11,7 +11,7 @@ use bailiwick_model::cell::Cell;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::report::explain::prose;
 pub use bailiwick_model::report::explain::{Explanation, Miss, Remedy, Step, Way};
-use bailiwick_model::request::{Decision, Obligations, Reason, Request, Verdict};
+use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Request, Verdict};
 use bailiwick_model::state::State;
 
 mod action;
@@ -49,7 +49,7 @@ fn explain_without_remedies(state: &State, request: &Request<'_>) -> Explanation
         subject: request.subject.to_string().into(),
         method: request.method().into(),
         path: request.path().into(),
-        asked: prose::asked(request.ask).into(),
+        asked: prose::asked(as_written(state, request)).into(),
         places: places.unwrap_or_default(),
         reason,
         would_deny,
@@ -67,6 +67,13 @@ fn explain_without_remedies(state: &State, request: &Request<'_>) -> Explanation
             ", or have the application authenticate with a token from an identity provider";
     }
     explanation
+}
+
+/// What a request asks for, naming a derived rule by the rule that has its limit.
+fn as_written<'a>(state: &'a State, request: &Request<'a>) -> Ask<'a> {
+    let Ask::Rule { rule } = request.ask else { return request.ask };
+    let general = state.orgs.get(request.org).and_then(|org| org.derived_from(rule));
+    general.map_or(request.ask, |general| Ask::Rule { rule: general.as_str() })
 }
 
 /// Converts the trace of an evaluation to steps that can be sent and shown.

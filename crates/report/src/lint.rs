@@ -183,6 +183,8 @@ codes! {
         LimitIneffective = "limit_ineffective",
         /// A rule expires, and leaves its group without one at a place that another rule excepts.
         LimitExpires = "limit_expires",
+        /// A rule stands for a local limit of another one, whose edits do not reach it.
+        LimitUnlinked = "limit_unlinked",
         /// A rule tests whether a store is open, but the store has no weekly hours.
         HoursMissing = "hours_missing",
         /// Opening hours overlap, or seem to be on the 12-hour clock.

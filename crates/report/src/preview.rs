@@ -11,7 +11,7 @@ use bailiwick_model::mutation::Mutation;
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::report::impact::Impact;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, RecordId};
+use bailiwick_model::stored::{AttachmentKind, Delta, RecordId};
 use bailiwick_plan::{Plan, plan, plan_outcome};
 
 use crate::cancel;
@@ -170,6 +170,9 @@ fn is_hidden(state: &State, viewer: Option<&Viewer>, id: &ObjectId) -> bool {
     match id.classify() {
         // An admin who closes a review also stores the items of users whom they do not see.
         IdKind::Record(RecordId::ReviewedUser(..)) => {
+            viewer.is_some_and(|viewer| !visible(viewer, state, id))
+        }
+        IdKind::Attachment(AttachmentKind::Limits, _) => {
             viewer.is_some_and(|viewer| !visible(viewer, state, id))
         }
         IdKind::Attachment(kind, _) => kind.is_internal(),

@@ -255,7 +255,7 @@ impl Builder<'_> {
                 Some(membership) => self.user_group_name(membership.group),
                 None => "owner".to_owned(),
             };
-            let through = format!("{holder} › rule {}", held.rule.id);
+            let through = format!("{holder} › rule {}", org.written_id(&held.rule.id));
             let sources = vec![self.source(through, &places, held.bounds)];
             let right =
                 Right { name: terms.allow.to_string(), note: written_tests(terms), sources };

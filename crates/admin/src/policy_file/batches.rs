@@ -10,8 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, UserId};
 use bailiwick_policy::impact::{Impact, impact};
+use bailiwick_policy::model::access_rule::AccessRule;
+use bailiwick_policy::model::local_limits::expand;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{User, UserType};
+use bailiwick_policy::object::{Meta, User, UserType};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_rpc::api::encode_command;
@@ -87,6 +89,7 @@ fn in_stages(changes: Vec<Delta>) -> Vec<Delta> {
         let is_final_removal = index >= removals_start;
         let is_last = match change.attachment_key() {
             Some((AttachmentKind::Exclusions, _)) => true,
+            Some((AttachmentKind::Limits, _)) => false,
             Some((_, target)) => is_final_removal && removed.contains(&target),
             // No user refers to these, and new members must not get a rule that is being removed.
             None if matches!(change.object(), Some(Stored::Rule(_) | Stored::Hours(_))) => false,
@@ -155,14 +158,17 @@ fn has_transient_access(state: &State, commands: &[Command]) -> bool {
         return false;
     }
 
-    let mut current = state.clone();
+    let before = expanded(state, &all);
+    let mut current = before.clone();
     let mut in_batches = 0;
+    let mut all_stored = Vec::new();
     for batch in &batches {
-        let next = applied(&current, batch);
-        in_batches += count_differences(&impact(&current, &next, batch));
+        let (next, stored) = applied(&current, batch);
+        in_batches += count_differences(&impact(&current, &next, &stored));
+        all_stored.extend(stored);
         current = next;
     }
-    in_batches > count_differences(&impact(state, &current, &all))
+    in_batches > count_differences(&impact(&before, &current, &all_stored))
 }
 
 /// New users get their final access at once, and a profile gives none. Leaving them out spares the
@@ -191,11 +197,39 @@ pub(super) fn changes_of(command: &Command) -> Vec<Delta> {
     }
 }
 
-/// The state after the changes, which are not validated.
-pub(super) fn applied(state: &State, changes: &[Delta]) -> State {
-    let mut after = state.clone();
-    changes.iter().for_each(|change| after.apply(change));
-    after
+/// The state after the changes, which are not validated, and the changes of its stored objects.
+pub(super) fn applied(state: &State, changes: &[Delta]) -> (State, Vec<Delta>) {
+    let Some(code) = changes.iter().find_map(Delta::org) else {
+        return (state.clone(), Vec::new());
+    };
+    let mut written = state.as_written(code).into_owned();
+    changes.iter().for_each(|change| written.apply(change));
+    let after = expanded(&written, changes);
+
+    let mut stored = changes.to_vec();
+    stored.retain(|change| !matches!(change.object(), Some(Stored::Rule(_))));
+    if let Some((old, new)) = state.orgs.get(code).zip(after.orgs.get(code)) {
+        let rules = new.rules.differing(&old.rules);
+        let ids = BTreeSet::from_iter(rules.map(|rule| AccessRule::object_id(code, &rule.id)));
+        stored.extend(ids.iter().map(|id| Delta { before: state.get(id), after: after.get(id) }));
+    }
+    (after, stored)
+}
+
+/// A state with the rules that the cluster would derive from the limits of the organisation that
+/// some changes concern. The cluster reports invalid limits when the file is applied.
+pub(super) fn expanded(state: &State, changes: &[Delta]) -> State {
+    let Some(code) = changes.iter().find_map(Delta::org) else { return state.clone() };
+    let written = state.as_written(code);
+
+    let mut result = State::clone(&written);
+    for (id, limits) in written.orgs.get(code).into_iter().flat_map(|org| org.all_local_limits()) {
+        let Some(org) = result.orgs.get(code) else { continue };
+        let limits = limits.filtered(|limit| limit.place.is_known(org));
+        let rewrites = expand(org, id, limits, state.clock, &Meta::default()).unwrap_or_default();
+        result.rewrite(&rewrites);
+    }
+    result
 }
 
 /// Cuts the changes into batches, in their order.
@@ -239,7 +273,8 @@ fn split_near(changes: &[Delta], index: usize) -> (&[Delta], &[Delta]) {
 }
 
 /// The changes of one user stay together. A removal stays with the change after it, which may reuse
-/// the removed object's name. Settings likewise stay with the options of their issuers.
+/// the removed object's name. Settings stay with the options of their issuers, and rules with their
+/// limits.
 fn can_split_at(changes: &[Delta], position: usize) -> bool {
     let Some([previous, next]) = changes.get(position.saturating_sub(1)..=position) else {
         return true;
@@ -248,5 +283,9 @@ fn can_split_at(changes: &[Delta], position: usize) -> bool {
         return user_of(previous) != user_of(next);
     }
     let may_pass_name = previous.after.is_none() && next.after.is_some();
-    !may_pass_name && !matches!(next.attachment_key(), Some((AttachmentKind::IssuerOptions, _)))
+    !may_pass_name
+        && !matches!(
+            next.attachment_key(),
+            Some((AttachmentKind::IssuerOptions | AttachmentKind::Limits, _))
+        )
 }

@@ -134,7 +134,10 @@ impl PolicyExport<'_> {
     fn omitted_if_empty(&self) -> impl Iterator<Item = &'static [&'static str]> {
         let is_older = self.state.cluster_version < ClusterVersion::V4;
         let newer = NEWER_FIELDS.into_iter().filter(move |_| is_older);
-        newer.chain((!self.has_people).then_some(&["users"][..]))
+        let lacks_limits = self.state.cluster_version < ClusterVersion::V5;
+        newer
+            .chain(lacks_limits.then_some(&["limits"][..]))
+            .chain((!self.has_people).then_some(&["users"][..]))
     }
 
     fn is_omitted(&self, path: &[&str], value: &str) -> bool {

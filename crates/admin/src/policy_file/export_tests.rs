@@ -276,7 +276,7 @@ fn applying_an_export_rolls_back_every_later_grant() {
             let rollback = plan(source, state, &org(), options).unwrap();
             let changes = Vec::from_iter(rollback.iter().flat_map(batches::changes_of));
 
-            let restored = batches::applied(state, &changes);
+            let (restored, _) = batches::applied(state, &changes);
             let [old, new, restored] = [&before, state, &restored].map(|it| grants(&it.orgs[ORG]));
             let differing = Vec::from_iter(restored.symmetric_difference(&old));
             assert!(differing.is_empty(), "seed {seed}, after {}: {differing:#?}", FILES[kind]);

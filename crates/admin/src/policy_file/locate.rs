@@ -28,6 +28,7 @@ pub fn locate_rejection(bytes: &[u8], rejection: &RejectionBody) -> Option<Strin
     let text = yaml::decode(bytes, Budget::LOCAL, KIND).ok()?;
     locate_row(&text, &rejection.message)
         .or_else(|| locate_in_object(&text, rejection))
+        .or_else(|| locate_limit(&text, &rejection.message))
         .or_else(|| locate_quoted(&text, &rejection.code, &rejection.message))
         .or_else(|| locate_section(&text, section_of_rule(&rejection.code)?))
 }
@@ -54,6 +55,21 @@ fn locate_in_object(text: &str, rejection: &RejectionBody) -> Option<String> {
     value.or(entry).or_else(|| locate_section(text, entries.first()?.first()?))
 }
 
+/// Finds the limits of the rule and the place that a message names.
+fn locate_limit(text: &str, message: &str) -> Option<String> {
+    let keys = ["limits", message.split('`').nth(1)?].map(str::to_owned);
+    let words = Vec::from_iter(message.split([' ', '`', ',']).map(|it| it.trim_end_matches(':')));
+
+    let mut found = None;
+    yaml::search(text, |node| {
+        let is_named = node.path.len() == 3 && node.key().is_some_and(|key| words.contains(&key));
+        if is_named && is_within(node, &keys) {
+            found.get_or_insert_with(|| place(node));
+        }
+    });
+    found
+}
+
 /// The paths under which a file describes an object.
 fn entries_of(kind: &str, id: &str) -> Vec<Vec<String>> {
     let path = |keys: &[&str]| keys.iter().map(ToString::to_string).collect();
@@ -63,6 +79,7 @@ fn entries_of(kind: &str, id: &str) -> Vec<Vec<String>> {
         ("hours", _) => {
             Vec::from_iter(id.rsplit_once(':').map(|(place, day)| path(&["hours", place, day])))
         }
+        ("rule", _) => vec![path(&["rules", id]), path(&["limits", id])],
         ("entity", _) => vec![path(&["entities", id]), path(&["action-tables", id])],
         _ => vec![path(&[&format!("{kind}s"), id])],
     }

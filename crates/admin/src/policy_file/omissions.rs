@@ -19,7 +19,12 @@ pub fn uncompared(source: &Source, state: &State, org: &OrgCode, prune: bool) ->
     inexpressible.extend(org.overrides.keys().map(|code| format!("break-glass at `store:{code}`")));
 
     let omitted = if prune { omitted_grants(&source.file, org) } else { Vec::new() };
+    let keeps_limits = prune && source.file.limits.is_none();
+    let limited = org.all_local_limits().filter(|_| keeps_limits);
+    let limited = Vec::from_iter(limited.map(|(id, _)| format!("`{id}`")));
+
     let warnings = [
+        warn("the file has no section `limits`, so these rules keep their local limits", &limited),
         warn(
             "a policy file cannot express temporary access, so it is not compared",
             &inexpressible,

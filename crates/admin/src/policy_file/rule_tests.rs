@@ -68,7 +68,7 @@ fn released_view(state: &State) -> State {
     let is_new =
         |object: &Stored| object.feature().is_some_and(|it| it.version > ClusterVersion::V3);
     let removal = |object| Delta { before: Some(object), after: None };
-    batches::applied(state, &Vec::from_iter(state.objects().filter(is_new).map(removal)))
+    batches::applied(state, &Vec::from_iter(state.objects().filter(is_new).map(removal))).0
 }
 
 #[test]

@@ -26,6 +26,10 @@ impl Source {
         self.file.lists_issuers()
     }
 
+    pub fn lists_limits(&self) -> bool {
+        self.file.limits.is_some()
+    }
+
     /// Fails if the file has a placeholder for which `is_meant` returns false.
     pub fn check_placeholders(
         &self,
@@ -115,6 +119,7 @@ fn merge(file: &mut PolicyFile, document: PolicyFile) -> Result<(), String> {
         access_controls,
         user_groups,
         rules,
+        limits,
         hours,
         permission_sets,
         roles,

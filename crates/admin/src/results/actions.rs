@@ -51,7 +51,7 @@ impl From<&ActionRight> for ConditionalAction {
             conditions: right.conditions.clone(),
             own_only: right.own_only,
             places: right.places.iter().map(ToString::to_string).collect(),
-            rule: right.rule.as_ref().map(ToString::to_string),
+            rule: right.written_rule().map(ToString::to_string),
             validity: right.bounds.into(),
         }
     }

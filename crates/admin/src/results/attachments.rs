@@ -18,6 +18,7 @@ use super::exclusions::ExclusionRecord;
 use super::followers::FollowerSettings;
 use super::memberships::PlacedMembershipRecord;
 use super::people::{SetAssignment, TemporaryPlaceRecord};
+use super::rules::LimitRecord;
 use crate::action_table::{format_row, format_tests};
 
 /// One field for each kind of attachment. A field is omitted if the kind doesn't apply, and is
@@ -71,6 +72,9 @@ pub struct AttachedFields {
     /// Set for a follower's key that was added or retired.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub follower_key: Option<Box<FollowerKey>>,
+    /// The local limits of a rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limits: Option<Vec<LimitRecord>>,
 }
 
 impl AttachedFields {
@@ -88,6 +92,7 @@ impl AttachedFields {
                 AttachmentKind::Labels => fields.labels = Some(Labels::new()),
                 AttachmentKind::Exclusions => fields.exclusions = Some(Vec::new()),
                 AttachmentKind::Modules => fields.modules = Some(CustomModules::new()),
+                AttachmentKind::Limits => fields.limits = Some(Vec::new()),
                 AttachmentKind::SignIn
                 | AttachmentKind::Follower
                 | AttachmentKind::FollowerKey
@@ -117,6 +122,7 @@ impl AttachedFields {
                 AttachmentValue::FollowerKey(it) => {
                     fields.follower_key = Some(Box::new(it.clone()))
                 }
+                AttachmentValue::Limits(all) => fields.limits = Some(LimitRecord::all(all)),
                 AttachmentValue::Modules(all) => fields.modules = Some(all.clone()),
                 AttachmentValue::Author(_)
                 | AttachmentValue::Intent(_)

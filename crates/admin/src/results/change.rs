@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
 use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
+use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::stored::Delta;
 use schemars::JsonSchema;
@@ -24,17 +25,37 @@ pub struct ChangeRecord {
     pub target: Option<String>,
     pub before: Option<ObjectRecord>,
     pub after: Option<ObjectRecord>,
+    #[serde(skip)]
+    delta: Delta,
 }
 
 impl From<&Change> for ChangeRecord {
     fn from(change: &Change) -> Self {
-        let change = Delta::from(change.clone());
+        Delta::from(change.clone()).into()
+    }
+}
+
+impl From<Delta> for ChangeRecord {
+    fn from(change: Delta) -> Self {
         Self {
             id: change.id().map(|id| id.to_string()),
             target: change.attachment_key().map(|(_, target)| target.to_string()),
             before: change.before.as_ref().map(Into::into),
             after: change.after.as_ref().map(Into::into),
+            delta: change,
         }
+    }
+}
+
+impl ChangeRecord {
+    /// The first of `total` changes as people see them, without what is derived from local limits.
+    /// Also returns the total without that.
+    pub fn written(changes: impl IntoIterator<Item: Into<Self>>, total: u64) -> (Vec<Self>, u64) {
+        let stored = Vec::from_iter(changes.into_iter().map(|change| change.into().delta));
+        let written = written_changes(&stored);
+
+        let total = total.saturating_sub((stored.len() - written.len()) as u64);
+        (written.iter().cloned().map(Self::from).collect(), total)
     }
 }
 

@@ -1,8 +1,12 @@
 //! Rules and opening hours.
 
+use std::sync::Arc;
+
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::model::hours::{Hours, Opening};
+use bailiwick_policy::model::local_limits::{LocalLimit, LocalLimits};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::ObjectRowsReply;
@@ -34,6 +38,26 @@ pub struct RuleRecord {
     pub except_places: Vec<String>,
     #[serde(flatten)]
     pub validity: Validity,
+    /// The local limits that the caller may see. A change of a rule does not repeat them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub limits: Vec<LimitRecord>,
+}
+
+/// A place's own highest amount under a rule.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+pub struct LimitRecord {
+    pub place: String,
+    /// The amount as an exact decimal number, such as `49.99`.
+    pub up_to: String,
+    #[serde(flatten)]
+    pub validity: Validity,
+}
+
+/// A rule as it was written, with the local limits that the caller may see.
+#[derive(Clone, Debug)]
+pub struct WrittenRule {
+    pub rule: Arc<AccessRule>,
+    pub limits: LocalLimits,
 }
 
 /// Opening hours, read at one revision.
@@ -57,11 +81,8 @@ pub struct HoursRecord {
 
 impl From<ObjectRowsReply> for RuleList {
     fn from(reply: ObjectRowsReply) -> Self {
-        let rules = reply.rows.into_iter().filter_map(|object| match Stored::from(object) {
-            Stored::Rule(rule) => Some(rule.as_ref().into()),
-            _newer => None,
-        });
-        Self { rules: rules.collect(), revision: reply.revision }
+        let rules = WrittenRule::all(reply.rows);
+        Self { rules: rules.iter().map(Into::into).collect(), revision: reply.revision }
     }
 }
 
@@ -86,7 +107,51 @@ impl From<&AccessRule> for RuleRecord {
             places: if terms.at.is_empty() { texts(&[Place::Org]) } else { texts(&terms.at) },
             except_places: texts(&terms.except),
             validity: terms.bounds.into(),
+            limits: Vec::new(),
         }
+    }
+}
+
+impl From<&WrittenRule> for RuleRecord {
+    fn from(WrittenRule { rule, limits }: &WrittenRule) -> Self {
+        Self { limits: LimitRecord::all(limits), ..rule.as_ref().into() }
+    }
+}
+
+impl From<&LocalLimit> for LimitRecord {
+    fn from(LocalLimit { place, bounds, amount }: &LocalLimit) -> Self {
+        Self { place: place.to_string(), up_to: amount.to_string(), validity: (*bounds).into() }
+    }
+}
+
+impl WrittenRule {
+    /// The rules in the rows of a reply.
+    pub fn all(rows: impl IntoIterator<Item = Object>) -> Vec<Self> {
+        let mut all: Vec<Self> = Vec::new();
+        for object in rows.into_iter().map(Stored::from) {
+            if let (Some((_, limits)), Some(last)) = (object.local_limits(), all.last_mut()) {
+                last.limits = limits.clone();
+            } else if let Stored::Rule(rule) = object {
+                all.push(Self { rule, limits: LocalLimits::default() });
+            }
+        }
+        all
+    }
+}
+
+impl LimitRecord {
+    pub fn all(limits: &LocalLimits) -> Vec<Self> {
+        limits.limits.iter().map(Into::into).collect()
+    }
+
+    /// Such as `up to 20 at store:york until 2027-03-01T00:00:00Z`.
+    pub fn describe(&self) -> String {
+        format!("up to {} at {}", self.up_to, self.extent())
+    }
+
+    /// The place and the period.
+    pub fn extent(&self) -> String {
+        with_period(self.place.clone(), self.validity)
     }
 }
 
@@ -110,7 +175,8 @@ impl RuleRecord {
         if !self.tests.is_empty() {
             parts.push(self.tests.join(" and "));
         }
-        parts.join(" if ")
+        let limits = self.limits.iter().map(|limit| format!("; {}", limit.describe()));
+        parts.join(" if ") + &limits.collect::<String>()
     }
 
     /// Where and when the rule applies: `org except zone:north until 2027-01-01T00:00:00Z`.
@@ -119,9 +185,7 @@ impl RuleRecord {
         if !self.except_places.is_empty() {
             parts.push(format!("except {}", self.except_places.join(", ")));
         }
-        parts.extend(self.validity.from.map(|from| format!("from {from}")));
-        parts.extend(self.validity.until.map(|until| format!("until {until}")));
-        parts.join(" ")
+        with_period(parts.join(" "), self.validity)
     }
 }
 
@@ -135,6 +199,13 @@ impl HoursRecord {
     pub fn describe(&self) -> String {
         if self.open.is_empty() { "closed".to_owned() } else { self.open.join("; ") }
     }
+}
+
+fn with_period(text: String, validity: Validity) -> String {
+    let mut parts = vec![text];
+    parts.extend(validity.from.map(|from| format!("from {from}")));
+    parts.extend(validity.until.map(|until| format!("until {until}")));
+    parts.join(" ")
 }
 
 fn texts(values: &[impl ToString]) -> Vec<String> {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use bailiwick_model::admin_module::AdminModule;
+use bailiwick_model::codec::IdKind;
 use bailiwick_model::ids::ObjectId;
 use bailiwick_model::not_found;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -94,6 +95,17 @@ fn only_drops_removed_groups(before: &State, after: &State, target: &ObjectId) -
     targets.filter(|it| new.user_groups.contains_key(*it)).eq(new.attachments.may_assign(group))
 }
 
+/// Whether the limits of a rule stay, except for those at places that are removed. `rules` checks
+/// what is derived from them.
+fn only_drops_removed_places(rights: &AdminRights<'_>, after: &State, target: &ObjectId) -> bool {
+    let IdKind::Rule(rule) = target.classify() else { return false };
+    let Some(new) = after.orgs.get(&rights.org.org.org) else { return false };
+
+    let [had, has] =
+        [rights.org, new].map(|org| org.local_limits(&rule).into_iter().flat_map(|it| &it.limits));
+    had.filter(|limit| limit.place.is_known(new)).eq(has)
+}
+
 /// Whether a user other than an owner may change an attachment. `delegation` then checks what an
 /// external ID gives access to.
 fn is_delegated(
@@ -112,6 +124,7 @@ fn is_delegated(
         // `group_sets` and `placed_memberships` have the rules for these.
         AttachmentKind::PermissionSets | AttachmentKind::PlacedMemberships => true,
         AttachmentKind::MayAssign => only_drops_removed_groups(rights.state, after, target),
+        AttachmentKind::Limits => only_drops_removed_places(rights, after, target),
         // These only accompany another change.
         AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions => true,
         AttachmentKind::TemporaryPlaces => temporary_places::may_change(rights, after, target),

@@ -173,7 +173,7 @@ impl<'a> PlaceLoss<'a> {
 
         for held in org.rules_of(user).filter(|held| held.member_at().is_none()) {
             if self.stops(&held.rule.terms.reach().places(org), held.bounds) {
-                rights.insert(format!("rule `{}`", held.rule.id));
+                rights.insert(format!("rule `{}`", org.written_id(&held.rule.id)));
             }
         }
         rights

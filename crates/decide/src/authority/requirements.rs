@@ -672,7 +672,7 @@ fn undo_attachment_requirements(attachment: &Attachment) -> Requirements<'_> {
     match (attachment.value.kind(), &attachment.target) {
         // A conflict in the undo would confirm a guess about one exclusion or module.
         (_, ObjectId::Org(_)) => Requirements::Owner,
-        (AttachmentKind::MayAssign, _) => Requirements::Owner,
+        (AttachmentKind::MayAssign | AttachmentKind::Limits, _) => Requirements::Owner,
         (AttachmentKind::PlacedMemberships, ObjectId::User(_, user)) => {
             Requirements::Manages(vec![user], Some(AdminModule::UserGroups))
         }

@@ -25,10 +25,14 @@ pub(super) fn check(
     new: &OrgState,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
+    let moved = Vec::from_iter(changes.iter().filter_map(moved_place));
+    if changes.iter().any(|change| change.object().and_then(Stored::local_limits).is_some()) {
+        let message = "the move changes where local limits apply: ask an owner to make the change";
+        Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(&moved)?;
+    }
     changes.iter().try_for_each(|change| check_follows_removal(rights, new, change))?;
 
     let old = rights.org;
-    let moved = Vec::from_iter(changes.iter().filter_map(moved_place));
     if moved.is_empty() && !changes.iter().any(|it| may_change_time_zone(old, new, it)) {
         return Ok(());
     }

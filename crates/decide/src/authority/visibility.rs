@@ -376,6 +376,8 @@ fn sees_encoded_id(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         IdKind::Attachment(AttachmentKind::Modules, _) => {
             rights.is_admin() || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
         }
+        // It names the limits of every place. A list of rules has those that the user sees.
+        IdKind::Attachment(AttachmentKind::Limits, _) => false,
         IdKind::Attachment(_, target) => sees(rights, &target),
         IdKind::Rule(id) => sees_rule(rights, &id),
         IdKind::Hours(place, _) => sees_hours(rights, &place),
@@ -396,7 +398,13 @@ fn sees_rule(rights: &AdminRights<'_>, id: &RuleId) -> bool {
 /// Whether a rule applies only at other people's places.
 #[doc(hidden)]
 pub fn is_elsewhere(rights: &AdminRights<'_>, rule: &AccessRule) -> bool {
-    let shared = rule.terms.reach().and(rights.org, &Reach::of_user(rights.user));
+    is_out_of_reach(rights, &rule.terms.reach())
+}
+
+/// Whether a user acts at none of some places.
+#[doc(hidden)]
+pub fn is_out_of_reach(rights: &AdminRights<'_>, reach: &Reach) -> bool {
+    let shared = reach.and(rights.org, &Reach::of_user(rights.user));
 
     !rights.reaches(&Place::Org) && shared.places(rights.org).is_empty()
 }

@@ -5,7 +5,9 @@ use std::fmt;
 use bailiwick_model::action_resource::failure_fragment;
 use bailiwick_model::alternatives::Origin;
 use bailiwick_model::condition::{Facts, PropertyType, Test, Value};
+use bailiwick_model::moment::moment;
 use bailiwick_model::name::abbreviate;
+use bailiwick_model::state::OrgState;
 use itertools::Itertools;
 
 use super::facts::{StoreFacts, SubjectFacts};
@@ -14,6 +16,7 @@ const NO_TIME_ZONE: &str = "the request names no store that has a time zone";
 
 /// The test that has caused a denial. It displays as a sentence that includes the request's values.
 pub(super) struct Failure<'a> {
+    org: &'a OrgState,
     origin: Origin<'a>,
     test: Test,
     facts: SubjectFacts<'a>,
@@ -22,7 +25,7 @@ pub(super) struct Failure<'a> {
 impl<'a> Failure<'a> {
     /// An exception or a selector comes first, because the other tests are then not meant for the
     /// request. Only the exception that applies is named, since the caller may not see the others.
-    pub fn find(origin: Origin<'a>, facts: SubjectFacts<'a>) -> Option<Self> {
+    pub fn find(org: &'a OrgState, origin: Origin<'a>, facts: SubjectFacts<'a>) -> Option<Self> {
         let test = if origin.excepts(&facts) {
             let mut places = origin.exceptions().chunks(1);
             let applying = places.find(|place| facts.is_outside(place) == Some(false));
@@ -31,13 +34,33 @@ impl<'a> Failure<'a> {
             let failed = origin.tests().filter(|test| !test.holds(&facts));
             failed.min_by_key(|test| !test.is_selector())?.clone()
         };
-        Some(Self { origin, test, facts })
+        Some(Self { org, origin, test, facts })
     }
 
     /// The rule and the test for logs, without the request's values.
     pub fn fragment(&self) -> String {
-        let rule = self.origin.rule().map(|rule| &rule.id);
+        let rule = self.origin.rule().map(|rule| self.org.written_id(&rule.id));
         failure_fragment(rule, &self.origin.as_written(&self.test))
+    }
+
+    /// What the test requires, and for the amount of a local limit, where and until when.
+    fn describe_requirement(&self) -> String {
+        let Some(rule) = self.origin.rule() else { return self.test.to_string() };
+        let written = format!("`{}`", self.origin.as_written(&self.test));
+        let has_lower_limits =
+            || self.org.local_limits(&rule.id).is_some_and(|it| !it.exceptions.is_empty());
+
+        match (&self.test, self.org.derivation(rule).and_then(|it| it.limit)) {
+            (Test::Outside(places), _) if places.is_empty() && has_lower_limits() => {
+                "a store, because some have lower limits".to_owned()
+            }
+            (Test::Outside(_), _) => "a store outside its exceptions".to_owned(),
+            (Test::Compare(_, _, amount), Some(limit)) if *amount == limit.amount => {
+                let until = limit.bounds.not_after.map(|end| format!(" until {}", moment(end)));
+                format!("{written} at {}{}", limit.place, until.unwrap_or_default())
+            }
+            _other => written,
+        }
     }
 
     /// What the request has instead of what the test requires.
@@ -81,12 +104,13 @@ impl<'a> Failure<'a> {
 
 impl fmt::Display for Failure<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let required = match (&self.test, self.origin) {
-            (Test::Outside(_), _) => "a store outside its exceptions".to_owned(),
-            (test, Origin::Rule(_)) => format!("`{}`", self.origin.as_written(test)),
-            (test, Origin::Row(..) | Origin::Standard(_)) => test.to_string(),
-        };
-        write!(f, "{} requires {required}, but {}", self.origin, self.describe_request())
+        let name = self.origin.name(self.org);
+        write!(
+            f,
+            "{name} requires {}, but {}",
+            self.describe_requirement(),
+            self.describe_request()
+        )
     }
 }
 

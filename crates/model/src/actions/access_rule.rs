@@ -7,13 +7,18 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::ceiling::Ceiling;
 use crate::command::Reference;
-use crate::condition::RuleTest;
+use crate::condition::{Decimal, RuleTest};
 use crate::ids::{OrgCode, RuleId, Tick, UserGroupId};
+use crate::local_limits::LimitCommand;
 use crate::name::abbreviate;
 use crate::object::Meta;
 use crate::place::{Bounds, Place};
 use crate::reach::Reach;
+
+/// The length of a generated ID, which leaves room for a number.
+const STEM_CHARS_MAX: usize = 44;
 
 /// A stored rule.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,6 +55,21 @@ pub enum RuleCommand {
     Remove,
     /// Like `Set`, but fails if the rule exists. For IDs that a client generates.
     Create(RuleTerms<Reference>),
+    /// Sets or removes a local limit.
+    Limit(LimitCommand),
+    Amend(Amendment),
+}
+
+/// Changes single tests of a rule, and keeps those that it has when the change takes effect.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Amendment {
+    /// The new highest amount.
+    pub up_to: Option<Decimal>,
+    pub add: Vec<RuleTest>,
+    pub remove: Vec<RuleTest>,
+    /// The fields that are replaced in the same change.
+    pub edit: RuleEdit,
 }
 
 /// Replaces the given fields of a rule.
@@ -93,10 +113,51 @@ impl RuleCommand {
     pub fn name(&self) -> &'static str {
         match self {
             Self::Set(_) | Self::Create(_) => "rule set",
-            Self::Edit(_) => "rule edit",
+            Self::Edit(_) | Self::Amend(_) => "rule edit",
+            Self::Limit(_) => "rule limit",
             Self::Remove => "rule remove",
         }
     }
+}
+
+impl Amendment {
+    /// The edit that amends a rule with these tests.
+    pub fn to_edit(&self, id: &RuleId, current: &[RuleTest]) -> Result<RuleEdit, String> {
+        if let Some(test) = self.remove.iter().find(|test| !current.contains(test)) {
+            return Err(format!(
+                "rule `{id}` has no test `{test}`: name one of its conditions as the rule shows it"
+            ));
+        }
+
+        let mut tests = current.to_vec();
+        tests.retain(|test| !self.remove.contains(test));
+        if let Some(amount) = self.up_to {
+            let ceiling = Ceiling::of(&tests).ok_or_else(|| {
+                format!(
+                    "rule `{id}` has no single highest amount: remove and add conditions instead"
+                )
+            })?;
+            tests = ceiling.tests_up_to(amount)?;
+        }
+
+        for test in &self.add {
+            if !tests.contains(test) {
+                tests.push(test.clone());
+            }
+        }
+        Ok(RuleEdit { tests: Some(tests), ..self.edit.clone() })
+    }
+}
+
+/// Makes an ID from some words. `None` if they have no ASCII letter or digit.
+pub fn unused_id(words: &str, is_taken: impl Fn(&RuleId) -> bool) -> Option<RuleId> {
+    let parts = words.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
+    let mut stem = Vec::from_iter(parts).join("-").to_ascii_lowercase();
+    stem.truncate(STEM_CHARS_MAX);
+
+    let numbered = (2_u32..).map(|number| format!("{stem}-{number}"));
+    let mut ids = [stem.clone()].into_iter().chain(numbered).map_while(|it| it.parse().ok());
+    ids.find(|id| !is_taken(id))
 }
 
 impl TimeLimit {

@@ -146,6 +146,15 @@ impl<'a> Origin<'a> {
         }
     }
 
+    /// Like `Display`, but names a derived rule by the rule that has its limit.
+    #[doc(hidden)]
+    pub fn name(self, org: &OrgState) -> String {
+        match self.rule() {
+            Some(rule) => format!("rule `{}`", org.written_id(&rule.id)),
+            None => self.to_string(),
+        }
+    }
+
     pub fn rule(self) -> Option<&'a AccessRule> {
         if let Self::Rule(rule) = self { Some(rule) } else { None }
     }

@@ -12,7 +12,9 @@ use crate::action_table::STAND_IN_PREFIX;
 use crate::action_table_lint::{RowFlaw, lacking_lower_limit};
 use crate::alternatives::Origin;
 use crate::condition::{Clause, Property, RuleTest, Source, Test};
-use crate::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
+use crate::ids::{ObjectId, OrgCode, RuleId, Tick, UserGroupId};
+use crate::local_limits::{LocalLimit, copies};
+use crate::moment::moment;
 use crate::place::{Bounds, Place};
 use crate::place_set::PlaceSet;
 use crate::right::scopes_for_all_instances;
@@ -30,6 +32,12 @@ pub enum RuleFlaw<'a> {
     /// At one of the rule's places, its group has an alternative that permits all that the rule
     /// does, and more.
     Ineffective { wider: Origin<'a>, place: Place, is_temporary: bool },
+    /// Another alternative permits more than one of the rule's local limits.
+    LimitExceeded { limit: &'a LocalLimit, wider: String },
+    /// The rule stands for these local limits of another one, whose edits do not reach it.
+    UnlinkedCopy { general: RuleId, limits: Vec<LocalLimit> },
+    /// Another rule fills one of this rule's exceptions, but has other conditions.
+    DriftedCopy(&'a RuleId),
     /// When the rule expires, it leaves its group without any limit at a place.
     LeavesGap(Gap<'a>),
     /// A test compares a property with a text that other tools use for the subject.
@@ -38,8 +46,14 @@ pub enum RuleFlaw<'a> {
     MisleadingProperty(&'a Property),
 }
 
+/// The flaws of a derived rule are those of the rule that has its limit.
 #[doc(hidden)]
-pub fn flaws<'a>(state: &State, org: &'a OrgState, rule: &'a AccessRule) -> Vec<RuleFlaw<'a>> {
+pub fn flaws<'a>(state: &'a State, org: &'a OrgState, rule: &'a AccessRule) -> Vec<RuleFlaw<'a>> {
+    if org.derived_from(rule.id.as_str()).is_some() {
+        let alternatives = without_exceptions(org, &rule.terms.allow);
+        return Vec::from_iter(Limit { state, org, rule }.find_wider(&alternatives));
+    }
+
     let gap = Gap::at_expiry(org, rule, state.clock).map(RuleFlaw::LeavesGap);
     if !has_time_left(rule.terms.bounds, state.clock) {
         return Vec::from_iter(gap);
@@ -47,18 +61,19 @@ pub fn flaws<'a>(state: &State, org: &'a OrgState, rule: &'a AccessRule) -> Vec<
 
     let alternatives = without_exceptions(org, &rule.terms.allow);
     let ineffective = Limit { state, org, rule }.find_wider(&alternatives);
-    flaws_of_tests(rule).into_iter().chain(ineffective).chain(gap).collect()
+    let of_copies = flaws_of_copies(org, rule, state.clock);
+    flaws_of_tests(rule).into_iter().chain(ineffective).chain(gap).chain(of_copies).collect()
 }
 
 /// Warns of the flaws of changed rules, and of the limits that a changed rule or table makes
-/// ineffective.
+/// ineffective. `changes` are in their written form.
 #[doc(hidden)]
 pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for ((code, action), changed) in changed_actions(after, changes) {
         let Some(org) = after.orgs.get(code) else { continue };
         let all = without_exceptions(org, &action);
-        let new = Vec::from_iter(all.iter().filter(|(it, _)| changed.includes(*it)).cloned());
+        let new = Vec::from_iter(all.iter().filter(|(it, _)| changed.includes(org, *it)).cloned());
 
         for rule in org.rules.of_action(&action.entity, &action.action) {
             let limit = Limit { state: after, org, rule };
@@ -68,7 +83,7 @@ pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
                 Vec::from_iter(limit.find_wider(&new))
             };
             for flaw in flaws {
-                warnings.push(format!("rule `{}` {flaw}", rule.id).into());
+                warnings.push(format!("rule `{}` {flaw}", org.written_id(&rule.id)).into());
             }
         }
     }
@@ -99,7 +114,7 @@ pub fn warn_of_controls(
         if let Some(flaw) = limit.find_wider(scoped)
             && earlier.find_wider(scoped).is_none()
         {
-            warnings.push(format!("rule `{}` {flaw}", rule.id).into());
+            warnings.push(format!("rule `{}` {flaw}", org.written_id(&rule.id)).into());
         }
     }
     warnings
@@ -127,8 +142,8 @@ struct Changed<'a> {
 }
 
 impl Changed<'_> {
-    fn includes(&self, origin: Origin<'_>) -> bool {
-        origin.rule().map_or(self.has_table, |rule| self.rules.contains(&rule.id))
+    fn includes(&self, org: &OrgState, origin: Origin<'_>) -> bool {
+        origin.rule().map_or(self.has_table, |rule| self.rules.contains(org.written_id(&rule.id)))
     }
 }
 
@@ -178,6 +193,18 @@ fn flaws_of_tests(rule: &AccessRule) -> Vec<RuleFlaw<'_>> {
     flaws
 }
 
+fn flaws_of_copies<'a>(org: &'a OrgState, rule: &AccessRule, now: Tick) -> Vec<RuleFlaw<'a>> {
+    let Some(written) = org.written_rule(&rule.id) else { return Vec::new() };
+    let drifted = copies::drifted_copies(org, &written, now);
+    let mut flaws = Vec::from_iter(drifted.into_iter().map(|it| RuleFlaw::DriftedCopy(&it.id)));
+
+    if let Some(general) = copies::original_of(org, &written, now) {
+        let limits = copies::limits_of(&written.terms, &general.terms);
+        flaws.push(RuleFlaw::UnlinkedCopy { general: general.id.clone(), limits });
+    }
+    flaws
+}
+
 fn is_authzen_path(Property { of, name }: &Property) -> bool {
     match of {
         Source::Resource => &**name == "id" || name.starts_with("properties."),
@@ -202,20 +229,36 @@ struct Limit<'a> {
     rule: &'a AccessRule,
 }
 
-impl Limit<'_> {
-    fn find_wider<'o>(&self, alternatives: &[(Origin<'o>, Clause)]) -> Option<RuleFlaw<'o>> {
-        let terms = &self.rule.terms;
-        if !has_time_left(terms.bounds, self.state.clock) {
+impl<'a> Limit<'a> {
+    fn find_wider(&self, alternatives: &[(Origin<'a>, Clause)]) -> Option<RuleFlaw<'a>> {
+        let Self { org, rule, .. } = *self;
+        if !has_time_left(rule.terms.bounds, self.state.clock) {
             return None;
         }
 
-        let own = terms.conditions();
-        alternatives.iter().find_map(|(origin, other)| {
-            let place = self.shared_place(*origin)?;
-            let is_wider = own.implies(other) && !other.implies(&own);
-            let is_temporary = terms.bounds.not_after.is_some();
-            is_wider.then_some(RuleFlaw::Ineffective { wider: *origin, place, is_temporary })
-        })
+        // The rules that are derived from one rule overlap on purpose.
+        let general = org.written_id(&rule.id);
+        let is_related = |origin: Origin<'_>| {
+            origin.rule().is_some_and(|other| org.written_id(&other.id) == general)
+        };
+
+        let own = rule.terms.conditions();
+        let (wider, place) = alternatives.iter().find_map(|(origin, other)| {
+            let place = (!is_related(*origin)).then(|| self.shared_place(*origin))??;
+            (own.implies(other) && !other.implies(&own)).then_some((*origin, place))
+        })?;
+
+        match org.derivation(rule) {
+            Some(derivation) => {
+                Some(RuleFlaw::LimitExceeded { limit: derivation.limit?, wider: wider.name(org) })
+            }
+            // A local limit of another rule raises this one on purpose.
+            None if wider.rule().is_some_and(|it| org.derivation(it).is_some()) => None,
+            None => {
+                let is_temporary = rule.terms.bounds.not_after.is_some();
+                Some(RuleFlaw::Ineffective { wider, place, is_temporary })
+            }
+        }
     }
 
     /// One of the rule's places at which its group also has another alternative.
@@ -239,10 +282,14 @@ impl Limit<'_> {
     }
 
     /// One of the rule's places that a grant covers until the rule expires. A grant for a part of
-    /// the place or of the period raises the limit on purpose.
+    /// the place or of the period raises the limit on purpose, unless that is a local limit.
     fn covered_place(&self, at: &[Place], except: &[Place], bounds: Bounds) -> Option<Place> {
         let own = &self.rule.terms;
-        if !lasts_for(bounds, own.bounds, self.state.clock) {
+        let clock = self.state.clock;
+        let is_local = self.org.derived_from(self.rule.id.as_str()).is_some();
+        let overlaps =
+            scopes::overlap(bounds, own.bounds).is_some_and(|it| has_time_left(it, clock));
+        if !(lasts_for(bounds, own.bounds, clock) || (is_local && overlaps)) {
             return None;
         }
 
@@ -262,6 +309,28 @@ impl fmt::Display for RuleFlaw<'_> {
                 return RowFlaw::LowerLimitMissing(property).fmt(f);
             }
             Self::LeavesGap(gap) => return gap.fmt(f),
+            Self::LimitExceeded { limit, wider } => {
+                return write!(
+                    f,
+                    "has a limit of {limit}, but {wider} permits more to the same group there: \
+                     narrow that too"
+                );
+            }
+            Self::UnlinkedCopy { general, limits } => {
+                let flags = limits.first().map(limit_flags).unwrap_or_default();
+                return write!(
+                    f,
+                    "is an unlinked copy of rule `{general}`, whose edits do not reach it: at \
+                     cluster version 5, convert it with `bailiwick rule limit {general}{flags}`"
+                );
+            }
+            Self::DriftedCopy(copy) => {
+                return write!(
+                    f,
+                    "excepts a place at which rule `{copy}` has other conditions: if that is meant \
+                     as a local limit, give it the same conditions, and then convert it"
+                );
+            }
             Self::MisleadingValue(test, word) => {
                 return write!(
                     f,
@@ -298,4 +367,12 @@ impl fmt::Display for RuleFlaw<'_> {
             Origin::Standard(_) => f.write_str("take the entity's scope from the group"),
         }
     }
+}
+
+/// The flags of `rule limit` that set a limit, each after a blank.
+fn limit_flags(LocalLimit { place, bounds, amount }: &LocalLimit) -> String {
+    let from = bounds.not_before.map(|start| format!(" --from {}", moment(start)));
+    let until = bounds.not_after.map(|end| format!(" --until {}", moment(end)));
+    let period: String = from.into_iter().chain(until).collect();
+    format!(" --place {place} --up-to {amount}{period}")
 }

@@ -201,6 +201,7 @@ fn parse_attachment(org: &OrgCode, kind: &str, target: &str) -> Option<IdKind> {
         ("org", id) if id == org.as_str() => ObjectId::Org(org.clone()),
         ("settings", id) if id == org.as_str() => ObjectId::Settings(org.clone()),
         ("proposal", id) => ObjectId::Proposal(org.clone(), id.parse().ok()?),
+        (RULE, id) => AccessRule::object_id(org, &id.parse().ok()?),
         _record => RecordId::parse(target)?.object_id(org),
     };
     kind.applies_to(&target).then_some(IdKind::Attachment(kind, target))

@@ -63,6 +63,13 @@ const OBJECTS: &[(&str, &str)] = &[
         r#"{"placed_memberships":[{"group":"g","place":"store:a","bounds":{"not_before":1,"not_after":9}}]}"#,
     ),
     ("attachment:may-assign:user-group:g", r#"{"may_assign":["h"]}"#),
+    (
+        "attachment:limits:rule:r",
+        concat!(
+            r#"{"limits":{"limits":[{"place":"store:s","bounds":{"not_before":null,"not_after":9},"#,
+            r#""amount":"19.99"}],"derived":["r-s"],"exceptions":["store:s"]}}"#
+        ),
+    ),
     ("attachment:modules:org:acme", r#"{"modules":{"Till/Drawer":"VE"}}"#),
     (
         "attachment:action-table:entity:pay",
@@ -187,6 +194,28 @@ const COMMANDS: &[(&str, &str)] = &[
         ),
     ),
     (EXTENDED, r#"{"rule":{"id":"r","request":"remove"}}"#),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"rule":{"id":"r","request":{"limit":{"set":{"place":"store:s","#,
+            r#""bounds":{"not_before":1,"not_after":null},"amount":"20"}}}}}"#
+        ),
+    ),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"rule":{"id":"r","request":{"limit":{"remove":{"place":"store:s","#,
+            r#""bounds":{"not_before":null,"not_after":null}}}}}}"#
+        ),
+    ),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"rule":{"id":"r","request":{"amend":{"up_to":"60","add":["store is open"],"#,
+            r#""remove":[],"edit":{"group":null,"allow":null,"tests":null,"at":null,"#,
+            r#""except":null,"from":null,"until":null}}}}}"#
+        ),
+    ),
     (EXTENDED, r#"{"hours":{"place":"org","request":{"set":{"weekly":[]}}}}"#),
     (EXTENDED, r#"{"hours":{"place":"org","request":{"remove":{"date":"2027-12-25"}}}}"#),
     (

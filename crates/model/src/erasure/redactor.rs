@@ -358,6 +358,7 @@ impl Redactor {
                 differences,
                 approver,
                 is_request: _,
+                rule: _,
             }) => {
                 let redact = |mut id| {
                     self.id(&mut id);
@@ -394,7 +395,8 @@ impl Redactor {
             | AttachmentValue::PermissionSets(_)
             | AttachmentValue::TemporaryPlaces(_)
             | AttachmentValue::PlacedMemberships(_)
-            | AttachmentValue::MayAssign(_) => {}
+            | AttachmentValue::MayAssign(_)
+            | AttachmentValue::Limits(_) => {}
         }
     }
 

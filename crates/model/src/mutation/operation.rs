@@ -327,21 +327,26 @@ impl From<Verb> for Edit {
 }
 
 fn rule<'a>(org: &'a OrgCode, request: &RuleCommand) -> Operation<'a> {
-    Operation {
+    let replacing = Operation {
         name: request.name(),
         org: Some(org),
         sender: Sender::Administrator,
-        urgency: match request {
-            RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => Urgency::Growth,
-            RuleCommand::Remove => Urgency::Urgent,
-        },
+        urgency: Urgency::Growth,
         approval: Approval::Required,
         nesting: Nesting::Compound,
-        edit: match request {
-            RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => Edit::Replacing,
-            RuleCommand::Remove => Edit::Exact,
-        },
+        edit: Edit::Replacing,
         feature: Some(Feature::RULES),
+    };
+    // A deferred compound change applies a stored difference, whereas an intent is planned afresh.
+    let intent = Operation { nesting: Nesting::Schedule, edit: Edit::Exact, ..replacing };
+
+    match request {
+        RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => replacing,
+        RuleCommand::Remove => {
+            Operation { urgency: Urgency::Urgent, edit: Edit::Exact, ..replacing }
+        }
+        RuleCommand::Limit(_) => Operation { feature: Some(Feature::LOCAL_LIMITS), ..intent },
+        RuleCommand::Amend(_) => Operation { feature: Some(Feature::AMENDMENTS), ..intent },
     }
 }
 
@@ -468,6 +473,7 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
             (AttachmentKind::TemporaryPlaces, _) => "user edit",
             (AttachmentKind::PlacedMemberships, _) => "user-group members",
             (AttachmentKind::MayAssign, _) => "user-group may-assign",
+            (AttachmentKind::Limits, _) => "rule limit",
             (
                 AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions,
                 _,

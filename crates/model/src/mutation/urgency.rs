@@ -159,6 +159,8 @@ fn of_value(org: &OrgState, target: &ObjectId, new: &AttachmentValue) -> Urgency
             urgent_if(new.iter().all(|(id, offered)| is_offered(org, id, *offered)), Growth)
         }
         (AttachmentValue::FollowerKey(key), _) if key.retired => Urgent,
+        // Like replacing a rule, this is how an amount is lowered.
+        (AttachmentValue::Limits(_), _) => Urgent,
         // A service account cannot approve.
         (AttachmentValue::ServiceAccount, _) => Urgent,
         (

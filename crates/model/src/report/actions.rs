@@ -30,6 +30,9 @@ pub struct ActionRight {
     pub places: Vec<Place>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<RuleId>,
+    /// The rule from whose local limits `rule` is derived. People know only this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit_of: Option<RuleId>,
     /// The period in which a rule is held. The periods of a row are those of its scopes.
     #[serde(default, skip_serializing_if = "Bounds::is_always")]
     pub bounds: Bounds,
@@ -113,6 +116,7 @@ impl ActionRight {
             own_only: false,
             places,
             rule: None,
+            limit_of: None,
             bounds: Bounds::ALWAYS,
             at: Vec::new(),
             except: Vec::new(),
@@ -125,6 +129,11 @@ impl ActionRight {
         let id = self.entity.as_str();
         let stood_in_for = id.strip_prefix(STAND_IN_PREFIX).filter(|_| self.rule.is_none());
         RuleAction { entity: stood_in_for.unwrap_or(id).into(), action: self.action.clone() }
+    }
+
+    /// The ID by which people know the rule.
+    pub fn written_rule(&self) -> Option<&RuleId> {
+        self.limit_of.as_ref().or(self.rule.as_ref())
     }
 
     /// The conditions as a person would say them.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use super::OrgState;
 use super::memberships::MembershipLookups;
 use super::put::{join, leave};
 use crate::action_table::Table;
@@ -13,6 +14,7 @@ use crate::ids::*;
 use crate::intent::Intent;
 use crate::issuer::OptionsByIssuer;
 use crate::labels::Labels;
+use crate::local_limits::LocalLimits;
 use crate::name::fold;
 use crate::object::SetGrant;
 use crate::place::Place;
@@ -43,6 +45,8 @@ pub struct Attachments {
     follower_keys: OrdMap<CredentialId, FollowerKey>,
     /// Derived: those keys by follower.
     keys_by_follower: OrdMap<CredentialId, OrdSet<CredentialId>>,
+    /// Derived: the local limits of each rule that has any.
+    local_limits: OrdMap<RuleId, Arc<LocalLimits>>,
     /// Derived.
     pub(super) memberships: MembershipLookups,
 }
@@ -304,6 +308,9 @@ impl Attachments {
             join(&mut self.keys_by_follower, &key.follower, id);
             self.follower_keys.insert(id.clone(), key.clone());
         }
+        if let Some((rule, limits)) = attachment.local_limits() {
+            self.local_limits.insert(rule, Arc::new(limits.clone()));
+        }
         self.memberships.add(&attachment);
         self.by_target.insert((target, kind), attachment);
     }
@@ -311,6 +318,9 @@ impl Attachments {
     pub(super) fn remove(&mut self, target: &ObjectId, kind: AttachmentKind) {
         let Some(old) = self.by_target.remove(&(target.clone(), kind)) else { return };
         self.memberships.remove(&old);
+        if let Some((rule, _)) = old.local_limits() {
+            self.local_limits.remove(&rule);
+        }
         if let (AttachmentKind::Labels, ObjectId::Store(_, store)) = (kind, target) {
             self.labelled.remove(store);
         }
@@ -367,6 +377,18 @@ impl Attachments {
         if linked.users.is_empty() && linked.groups.is_empty() {
             self.linked.remove(&link.directory);
         }
+    }
+}
+
+#[doc(hidden)]
+impl OrgState {
+    pub fn local_limits(&self, rule: &RuleId) -> Option<&LocalLimits> {
+        self.attachments.local_limits.get(rule).map(Arc::as_ref)
+    }
+
+    /// The rules that have local limits, with those limits.
+    pub fn all_local_limits(&self) -> impl Iterator<Item = (&RuleId, &LocalLimits)> {
+        self.attachments.local_limits.iter().map(|(rule, limits)| (rule, &**limits))
     }
 }
 

@@ -22,6 +22,7 @@ fn is_noted(object: &Stored) -> bool {
     named
         || both
         || !object.attached_grants().periods().is_empty()
+        || object.local_limits().is_some()
         || matches!(
             object,
             Stored::Override(_) | Stored::Credential(_) | Stored::Proposal(_) | Stored::Rule(_)
@@ -44,7 +45,10 @@ pub fn bounds_of(object: &Stored) -> Vec<Bounds> {
         Stored::Override(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
         Stored::Credential(o) => vec![o.bounds],
         Stored::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
-        Stored::Attachment(o) => o.grants().periods(),
+        Stored::Attachment(o) => match o.local_limits() {
+            Some((_, all)) => all.limits.iter().map(|limit| limit.bounds).collect(),
+            None => o.grants().periods(),
+        },
         Stored::Rule(o) => vec![o.terms.bounds],
         Stored::Cluster(_)
         | Stored::Org(_)

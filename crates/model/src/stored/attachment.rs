@@ -20,6 +20,7 @@ use crate::ids::{
 use crate::intent::Intent;
 use crate::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
 use crate::labels::{LabelEdits, Labels};
+use crate::local_limits::LocalLimits;
 use crate::memberships::PlacedMemberships;
 use crate::modules::CustomModules;
 use crate::object::{Meta, SetGrant};
@@ -85,6 +86,8 @@ pub enum AttachmentValue {
     MayAssign(BTreeSet<UserGroupId>),
     /// Makes a credential a further key of a follower, or retires a follower's key.
     FollowerKey(FollowerKey),
+    /// The local limits of a rule; never empty.
+    Limits(LocalLimits),
 }
 
 /// The kind of an attachment. An object has at most one attachment of each kind.
@@ -111,6 +114,7 @@ pub enum AttachmentKind {
     PlacedMemberships,
     MayAssign,
     FollowerKey,
+    Limits,
 }
 
 /// A requested change of an attachment.
@@ -207,6 +211,8 @@ impl Attachment {
                 | AttachmentValue::Link(_),
                 _,
             ) => Grants::Nothing,
+            // Decisions read the rules that are derived from these.
+            (AttachmentValue::Limits(_), _) => Grants::Nothing,
             (
                 AttachmentValue::ServiceAccount
                 | AttachmentValue::SearchRight
@@ -271,6 +277,7 @@ impl AttachmentValue {
             Self::PlacedMemberships(_) => AttachmentKind::PlacedMemberships,
             Self::MayAssign(_) => AttachmentKind::MayAssign,
             Self::FollowerKey(_) => AttachmentKind::FollowerKey,
+            Self::Limits(_) => AttachmentKind::Limits,
         }
     }
 
@@ -280,6 +287,7 @@ impl AttachmentValue {
             Self::ActionTable(table) if table.is_additive() => {
                 Feature::v3("an action table with conditions", "omit them")
             }
+            Self::Intent(intent) if intent.rule.is_some() => Feature::LOCAL_LIMITS,
             other => other.kind().feature(),
         }
     }
@@ -308,6 +316,7 @@ impl AttachmentKind {
         Self::PlacedMemberships,
         Self::MayAssign,
         Self::FollowerKey,
+        Self::Limits,
     ];
 
     /// Whether only planning writes this kind. No client can set, undo or read it.
@@ -330,7 +339,8 @@ impl AttachmentKind {
             | Self::FollowerKey
             | Self::Modules
             | Self::PlacedMemberships
-            | Self::MayAssign => false,
+            | Self::MayAssign
+            | Self::Limits => false,
         }
     }
 
@@ -357,6 +367,7 @@ impl AttachmentKind {
             Self::PlacedMemberships => "placed-memberships",
             Self::MayAssign => "may-assign",
             Self::FollowerKey => "follower-key",
+            Self::Limits => "limits",
         }
     }
 
@@ -379,6 +390,7 @@ impl AttachmentKind {
             Self::IssuerOptions => matches!(target, ObjectId::Settings(_)),
             Self::PermissionSets | Self::MayAssign => matches!(target, ObjectId::UserGroup(..)),
             Self::Labels => matches!(target, ObjectId::Store(..)),
+            Self::Limits => matches!(target.classify(), IdKind::Rule(_)),
             Self::Exclusions | Self::Modules => matches!(target, ObjectId::Org(_)),
             Self::Author => {
                 matches!(target, ObjectId::Credential(_))
@@ -411,6 +423,7 @@ impl AttachmentKind {
             Self::PlacedMemberships => Feature::v4("a membership at a place", "omit the place"),
             Self::MayAssign => Feature::v4("a user group with `may-assign`", "omit it"),
             Self::FollowerKey => Feature::v4("rotating a follower's key", "create a new follower"),
+            Self::Limits => Feature::LOCAL_LIMITS,
             Self::TemporaryPlaces => {
                 Feature::v2("widening a user's places", "edit the user's places")
             }
@@ -444,6 +457,7 @@ impl fmt::Display for AttachmentKind {
             Self::PlacedMemberships => "memberships at places",
             Self::MayAssign => "assignable groups",
             Self::FollowerKey => "follower key",
+            Self::Limits => "local limits",
         })
     }
 }

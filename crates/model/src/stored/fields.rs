@@ -7,9 +7,9 @@
 
 use crate::{
     access, access_rule, action_table, audit_retention, command, condition, directory, effects,
-    erasure, exclusion, follower, hours, intent, issuer, memberships, object, outcome, people,
-    permission, place, platform, proposal, provider_session, review, schedule, sign_in, stored,
-    temporary_places,
+    erasure, exclusion, follower, hours, intent, issuer, local_limits, memberships, object,
+    outcome, people, permission, place, platform, proposal, provider_session, review, schedule,
+    sign_in, stored, temporary_places,
 };
 
 macro_rules! structs {
@@ -144,7 +144,7 @@ enums! {
     stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
         TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_),
-        Follower(_), PlacedMemberships(_), MayAssign(_), FollowerKey(_) }
+        Follower(_), PlacedMemberships(_), MayAssign(_), FollowerKey(_), Limits(_) }
     action_table::PropertySource { Resource, Action }
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
@@ -166,7 +166,7 @@ structs! {
     action_table::Row { action, when, require, scopes }
     exclusion::Exclusion { permission_sets, user_groups, roles, overlapping_places_only }
     follower::Follower { place, offline_seconds, enforcement_points, org_wide_users, emails }
-    intent::Intent { references, objects, differences, approver, is_request }
+    intent::Intent { references, objects, differences, approver, is_request, rule }
     intent::ResolvedReference { kind, text, id }
     provider_session::ProviderSessions { by_credential, revoked, revoked_at }
     audit_retention::AuditRetention { value, meta }
@@ -181,7 +181,7 @@ enums! {
     intent::BundleKind { AccessGroup, AccessControl, UserGroup, PermissionSet, Role }
 }
 
-// Cluster version 4, with the last three kinds of attachment.
+// Cluster version 4, with the attachments from `PlacedMemberships` to `FollowerKey`.
 structs! {
     access_rule::AccessRule { org, id, terms, meta }
     access_rule::RuleTerms { group, allow, tests, at, except, bounds }
@@ -191,4 +191,11 @@ structs! {
 }
 enums! {
     hours::Opening { Weekly(_), Dated { date, windows } }
+}
+
+// Cluster version 5, with the attachment `Limits` and `Intent::rule`.
+structs! {
+    intent::IntendedRule { id, group, allow, property }
+    local_limits::LocalLimits { limits, derived, exceptions }
+    local_limits::LocalLimit { place, bounds, amount }
 }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{CredentialId, ObjectId};
+use crate::access_rule::RuleAction;
+use crate::condition::Property;
+use crate::ids::{CredentialId, ObjectId, RuleId, UserGroupId};
 use crate::stored::Delta;
 
 /// Stored beside a pending proposal or schedule, from cluster version 3 on.
@@ -26,6 +28,20 @@ pub struct Intent {
     /// Whether the proposer may not make the change, so that its approver makes it instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_request: bool,
+    /// The rule that a local limit or an amendment was meant for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rule: Option<IntendedRule>,
+}
+
+/// What a rule is about. A deferred limit or amendment survives every other change of its rule.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct IntendedRule {
+    pub id: RuleId,
+    pub group: UserGroupId,
+    pub allow: RuleAction,
+    /// The limited property, if the command has an amount.
+    pub property: Option<Property>,
 }
 
 /// An ID or a name in a command, with the ID of the object that it matched.

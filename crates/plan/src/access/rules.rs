@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::access_rule::{
-    AccessRule, RuleAction, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
+    AccessRule, Amendment, RuleAction, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
 };
 use bailiwick_model::command::{Actor, Reference};
 use bailiwick_model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
+use bailiwick_model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_model::outcome::{NewerCode, Rejection};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
@@ -19,7 +20,9 @@ use bailiwick_model::state::OrgState;
 use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::{not_found, rule_lint};
 
-pub(crate) use self::validation::{check, check_member_count, check_types, validate};
+pub(crate) use self::validation::{check, check_member_count, check_types, invalid, validate};
+use super::limits;
+use crate::Origin;
 use crate::draft::Draft;
 use crate::invariants::Transition;
 use crate::objects::list_items;
@@ -33,9 +36,14 @@ pub(crate) fn plan(
     code: &OrgCode,
     id: &RuleId,
     request: &RuleCommand,
+    origin: Origin<'_>,
 ) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
-    let old = org.rules.get(id.as_str()).map(|rule| &rule.terms);
+    if !matches!(request, RuleCommand::Limit(_)) {
+        limits::check_not_derived(org, id)?;
+    }
+    let old = org.written_rule(id);
+    let old = old.as_ref().map(|rule| &rule.terms);
 
     let mut terms = match (request, old) {
         (RuleCommand::Set(terms), _) | (RuleCommand::Create(terms), None) => resolve(org, terms)?,
@@ -44,13 +52,29 @@ pub(crate) fn plan(
             return Err(Rejection::new(NewerCode::RuleExists, message));
         }
         (RuleCommand::Edit(edit), Some(old)) => apply_edit(org, old, edit)?,
+        (RuleCommand::Amend(amendment), Some(old)) => amend(org, id, old, amendment)?,
+        // The lasting limit of the whole organisation is the rule's own amount.
+        (
+            RuleCommand::Limit(LimitCommand::Set(LocalLimit {
+                place: Place::Org,
+                bounds: Bounds::ALWAYS,
+                amount,
+            })),
+            Some(old),
+        ) if old.at.is_empty() => {
+            amend(org, id, old, &Amendment { up_to: Some(*amount), ..Amendment::default() })?
+        }
+        (RuleCommand::Limit(command), _) => return limits::plan(draft, org, id, command, origin),
         (RuleCommand::Remove, Some(_)) => {
             draft.remove(&AccessRule::object_id(code, id));
             return Ok(());
         }
-        (RuleCommand::Edit(_) | RuleCommand::Remove, None) => return Err(not_found::rule(id)),
+        (RuleCommand::Edit(_) | RuleCommand::Amend(_) | RuleCommand::Remove, None) => {
+            return Err(not_found::rule(id));
+        }
     };
 
+    limits::check_exceptions(org, id, &terms)?;
     users::check_places_known(org, &terms.at)?;
     terms.at = whole_or_sorted(&terms.at);
     terms.except.sort();
@@ -87,7 +111,7 @@ pub(crate) fn forget_place(draft: &mut Draft<'_>, org: &OrgState, place: &Place)
 
         if rule.terms.at.is_empty() && !old.terms.at.is_empty() {
             draft.remove(&AccessRule::object_id(&rule.org, &rule.id));
-            removed.insert(rule.id.to_string());
+            removed.extend(org.written_rule(&rule.id).map(|rule| rule.id.to_string()));
         } else {
             draft.put(rule.into());
         }
@@ -100,7 +124,7 @@ pub(crate) fn forget_group(draft: &mut Draft<'_>, org: &OrgState, group: &UserGr
     let mut removed = BTreeSet::new();
     for rule in org.rules.of_group(group) {
         draft.remove(&AccessRule::object_id(&rule.org, &rule.id));
-        removed.insert(rule.id.to_string());
+        removed.insert(org.written_id(&rule.id).to_string());
     }
     warn(draft, &format!("the rules of user group `{group}` are removed too"), &removed);
 }
@@ -130,14 +154,15 @@ pub(crate) fn list_rules(org: Transition<'_>, ids: &[&RuleId], actor: &Actor) ->
         viewer.as_ref().is_some_and(|it| visible(it, org.after, &id))
     };
     let seen = Vec::from_iter(ids.iter().copied().filter(is_visible));
+    let names = list_items(BTreeSet::from_iter(seen.iter().map(|id| org.new.written_id(id))));
 
     match (seen.len(), ids.len()) {
         (_, 0) => None,
         (0, _) => Some("rules that you cannot see".to_owned()),
         (some, all) if some < all => {
-            Some(format!("these rules: {}, and rules that you cannot see", list_items(seen)))
+            Some(format!("these rules: {names}, and rules that you cannot see"))
         }
-        _all => Some(format!("these rules: {}", list_items(seen))),
+        _all => Some(format!("these rules: {names}")),
     }
 }
 
@@ -153,6 +178,17 @@ fn resolve(org: &OrgState, terms: &RuleTerms<Reference>) -> Result<RuleTerms, Re
     let RuleTerms { group, allow, tests, at, except, bounds } = terms.clone();
     let group = user_groups::find(org, &group)?.id.clone();
     Ok(RuleTerms { group, allow, tests, at, except, bounds })
+}
+
+fn amend(
+    org: &OrgState,
+    id: &RuleId,
+    old: &RuleTerms,
+    amendment: &Amendment,
+) -> Result<RuleTerms, Rejection> {
+    let edit = (amendment.to_edit(id, &old.tests))
+        .map_err(|message| Rejection::new(NewerCode::RuleInvalid, message))?;
+    apply_edit(org, old, &edit)
 }
 
 fn apply_edit(org: &OrgState, old: &RuleTerms, edit: &RuleEdit) -> Result<RuleTerms, Rejection> {

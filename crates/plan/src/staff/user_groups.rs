@@ -479,7 +479,8 @@ pub(crate) fn check_unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejec
     Rejection::new(RejectionCode::UserGroupInUse, message).if_any(org.members_of(id))?;
 
     let message = format!("user group `{id}` has rules: remove them first, or force the removal");
-    let rules = org.rules.of_group(id).map(|rule| format!("rule:{}", rule.id));
+    let rules = org.rules.of_group(id).filter_map(|rule| org.written_rule(&rule.id));
+    let rules = rules.map(|rule| format!("rule:{}", rule.id));
     Rejection::new(RejectionCode::UserGroupInUse, message).if_any(rules)?;
 
     let message = format!(

@@ -19,6 +19,7 @@ use bailiwick_model::ids::{ObjectId, OrgCode, StoreCode};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::labels::{difference, edited};
 use bailiwick_model::limits::PROPOSAL_PLACES_MAX;
+use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::mutation::{Edit, Mutation};
 use bailiwick_model::object::{Meta, Proposal, Settings};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -63,7 +64,7 @@ pub(crate) fn attach(
     state: &State,
     proposal: Proposal,
     mutation: &Mutation,
-    changes: Vec<Delta>,
+    changes: &[Delta],
 ) -> Result<Proposal, Rejection> {
     if state.cluster_version < ClusterVersion::V2 || mutation.operation().edit == Edit::Exact {
         return Ok(proposal);
@@ -72,7 +73,10 @@ pub(crate) fn attach(
 }
 
 /// The part of some planned changes that is stored as their difference.
-pub(crate) fn storable(mut changes: Vec<Delta>) -> Result<Vec<Delta>, Rejection> {
+pub(crate) fn storable(changes: &[Delta]) -> Result<Vec<Delta>, Rejection> {
+    // The later plan expands the local limits that the rules have then.
+    let mut changes = written_changes(changes).into_owned();
+
     let places = places_rewritten(&changes);
     if places > PROPOSAL_PLACES_MAX {
         let message = format!(
@@ -148,8 +152,15 @@ fn merge_changes(
     source: Source,
 ) -> Result<(), Rejection> {
     let mut conflicts = Vec::new();
-    for replanned in draft.take_changes() {
+    for mut replanned in draft.take_changes() {
         let Some(id) = replanned.id() else { continue };
+        if let Some(Stored::Rule(stored)) = &mut replanned.before
+            && let Some(org) = draft.state.orgs.get(&stored.org)
+            && let Some(limits) = org.local_limits(&stored.id)
+        {
+            *stored = limits.written_rule(stored);
+        }
+
         let Ok(result) = merged_in_turn(draft, patches, source, &id, &replanned) else {
             conflicts.push(id);
             continue;

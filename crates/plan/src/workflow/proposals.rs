@@ -159,7 +159,7 @@ pub(crate) fn propose(
     check_quota(draft.state, state, &proposer, is_request)?;
 
     let intent = match &plan {
-        None => requests::intent(draft, &proposed.mutation),
+        None => requests::intent(draft, &proposer, &proposed.mutation)?,
         Some(plan) if plan.changes.is_empty() => {
             draft.warn("the change would have no effect, so no proposal was created");
             return Ok(());
@@ -184,7 +184,7 @@ pub(crate) fn propose(
     };
     if let Some(plan) = plan {
         draft.depend_on(plan.reads, plan.warnings);
-        proposal = patch::attach(draft.state, proposal, &proposed.mutation, plan.changes)?;
+        proposal = patch::attach(draft.state, proposal, &proposed.mutation, &plan.changes)?;
     }
 
     let id = Pending::Proposal(&proposal).id();

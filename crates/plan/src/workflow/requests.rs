@@ -3,7 +3,8 @@
 //! A request is not planned when it is submitted, so that its proposer learns nothing from it. It
 //! carries no authority: its approver makes the change, or proposes it where two people must agree.
 
-use bailiwick_model::access_rule::AccessRule;
+use bailiwick_decide::authority::visibility::Viewer;
+use bailiwick_model::access_rule::{AccessRule, RuleCommand, RuleEdit};
 use bailiwick_model::command::{Command, PutMode, UserRow, Verb};
 use bailiwick_model::hours::{Hours, HoursCommand};
 use bailiwick_model::ids::{OrgCode, UserId};
@@ -19,8 +20,9 @@ use bailiwick_model::version::ClusterVersion;
 
 use super::deferred::{self, Pending};
 use super::proposals;
-use crate::Plan;
+use crate::access::limits;
 use crate::draft::Draft;
+use crate::{Plan, org as org_of};
 
 /// Whether a proposal that is refused in this way becomes a request.
 pub(crate) fn is_possible(state: &State, proposed: &Deferred, refusal: &Rejection) -> bool {
@@ -90,6 +92,13 @@ pub(crate) fn check_current(
     requested: &Mutation,
 ) -> Result<(), Rejection> {
     let id = match requested {
+        // These replace no list, and other places' limits change the rule's revision.
+        Mutation::Rule { request: RuleCommand::Limit(_), .. } => return Ok(()),
+        Mutation::Rule { request: RuleCommand::Amend(amendment), .. }
+            if amendment.edit == RuleEdit::default() =>
+        {
+            return Ok(());
+        }
         Mutation::Rule { org, id, .. } => AccessRule::object_id(org, id),
         Mutation::Hours { org, place, request: HoursCommand::Set(opening) } => {
             Hours::object_id(org, place, opening.date())
@@ -139,12 +148,20 @@ fn has_place(state: &State, org: &OrgCode, user: &UserId, place: &Place) -> bool
 }
 
 /// The intent of a new request.
-pub(crate) fn intent(draft: &mut Draft<'_>, requested: &Mutation) -> Intent {
+pub(crate) fn intent(
+    draft: &mut Draft<'_>,
+    author: &Viewer,
+    requested: &Mutation,
+) -> Result<Intent, Rejection> {
     draft.warn(
         "you may not make this change, so the proposal is a request: it is checked only when \
          someone who may make the change approves it",
     );
-    Intent { is_request: true, ..deferred::intent(draft.state, requested, &Plan::default()) }
+    if let Mutation::Rule { org, id, request: RuleCommand::Limit(command) } = requested {
+        limits::requests::describe(draft, author, org_of(draft.state, org)?, id, command)?;
+    }
+
+    Ok(Intent { is_request: true, ..deferred::intent(draft.state, requested, &Plan::default()) })
 }
 
 /// Makes or proposes a requested change, as its approver.

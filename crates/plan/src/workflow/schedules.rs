@@ -14,6 +14,7 @@ use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, TEXT_CHARS_MAX,
 };
+use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::{
     Deferred, Edit, Mutation, Nesting, Operation, Submission, Urgency,
@@ -196,14 +197,14 @@ fn intended_differences(
         return Ok(Vec::new());
     }
 
-    let mut differences = vec![patch::storable(plan.changes.clone())?];
+    let mut differences = vec![patch::storable(&plan.changes)?];
     if let Cow::Owned(later) = after_earlier_schedules(draft, org, due)
         && let Ok(Plan { mut changes, .. }) = outcome(&later, scheduled, due, proposed)
     {
         // The first difference already covers the objects that no earlier schedule changes.
         changes.retain(|change| change.id().is_some_and(|id| state.get(&id) != change.before));
-        warn_of_reversal(draft, scheduled, &changes);
-        differences.push(patch::storable(changes)?);
+        warn_of_reversal(draft, scheduled, &written_changes(&changes));
+        differences.push(patch::storable(&changes)?);
 
         let origin = Origin::Scheduled(&differences, patch::Source::of(proposed));
         warn_of_conflict(draft, &later, scheduled, due, origin);

@@ -10,6 +10,7 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{AuditRow, Rejection, RejectionCode};
 use bailiwick_model::stored::{Delta, Stored};
 
+use crate::access::limits;
 use crate::draft::Draft;
 use crate::identity::credentials::is_open_invitation;
 use crate::objects::{
@@ -174,6 +175,9 @@ pub(crate) fn revert(
          changes first"
     );
     check_unchanged(draft.state, changes, &conflict_message)?;
+    if let Some(current) = draft.state.orgs.get(&org) {
+        limits::files::check_undo(current, changes)?;
+    }
 
     // A removed user still appears in the audit log as an actor, so nobody else may get that id.
     // Ids of other objects can be used again.

@@ -1,5 +1,7 @@
 //! Searches the audit log, one page at a time.
 
+use std::borrow::Cow;
+
 use bailiwick_pdp::Error;
 use bailiwick_policy::audit::credentials_of;
 use bailiwick_policy::authority::visibility::Viewer;
@@ -7,6 +9,7 @@ use bailiwick_policy::codec;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
+use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::name::fold;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::attachment_ids;
@@ -130,7 +133,11 @@ impl Search {
         });
         let row = if let Some(org) = &self.org { restrict_to_org(row, org) } else { Some(row) };
         let row = row.and_then(|row| audit_part(viewer, state, row)).or(bare)?;
-        let own = row.changes.iter().filter(|change| self.is_relevant(change));
+
+        // A client could not tell the derived rules among the few changes that a page lists.
+        let shown =
+            if self.is_feed { Cow::from(&row.changes) } else { written_changes(&row.changes) };
+        let own = shown.iter().filter(|change| self.is_relevant(change));
         let mut listed: Vec<Delta> = own.take(PAGE_CHANGES).cloned().collect();
         for change in &row.changes {
             let found = history.map(|history| history.events(&row, change)).unwrap_or_default();
@@ -147,7 +154,9 @@ impl Search {
                 || row.changes.iter().any(|change| refers_to(change, &self.text))
                 || events.iter().any(|event| fold(&event.text).contains(&self.text)));
         truncate_events(&mut events, row.revision);
-        is_match.then_some(Found { row, listed, events })
+
+        let changes = is_match.then(|| shown.into_owned())?;
+        Some(Found { row: AuditRow { changes, ..row }, listed, events })
     }
 
     /// Whether a change is about the requested object, or no object was requested.

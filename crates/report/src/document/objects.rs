@@ -27,7 +27,7 @@ impl Document {
 
         // A new rule must not apply under the old hours.
         self.put_hours(to)?;
-        self.put_rules(to)?;
+        self.put_rules(org, to)?;
 
         self.put_users(org, to)?;
         self.put_applications(to)?;

@@ -21,7 +21,7 @@ use bailiwick_model::place::{Bounds, Place};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{ActionTablePart, BadDocument, HoursPart, RulePart, bad};
+use super::{ActionTablePart, BadDocument, HoursPart, LimitsPart, RulePart, bad};
 
 /// A part of a document.
 pub trait Part: Clone {
@@ -204,6 +204,8 @@ parts! {
         user_groups: BTreeMap<UserGroupId, UserGroupPart>,
         /// `None` removes a rule.
         rules: BTreeMap<RuleId, Option<RulePart>>,
+        /// The local limits of rules.
+        limits: BTreeMap<RuleId, BTreeMap<Place, LimitsPart>>,
         hours: BTreeMap<Place, HoursPart>,
         /// The actions of the sub-modules that the org defines.
         modules: BTreeMap<ModuleId, Actions>,

@@ -68,23 +68,41 @@ impl From<RulePart> for RuleTerms {
 }
 
 impl Document {
-    pub(super) fn put_rules(&self, to: &mut Difference<'_>) -> Result<(), BadDocument> {
+    /// Each rule is followed by its limits, so that one batch can have both. The limits of a rule
+    /// that is removed go with it.
+    pub(super) fn put_rules(
+        &self,
+        org: &OrgState,
+        to: &mut Difference<'_>,
+    ) -> Result<(), BadDocument> {
         for (id, part) in &self.rules {
-            let org = to.code.clone();
+            let code = to.code.clone();
             let Some(part) = part else {
-                to.remove(AccessRule::object_id(&org, id));
+                to.remove(AccessRule::object_id(&code, id));
                 continue;
             };
 
             let terms = part.clone().into();
-            to.put_object(AccessRule { org, id: id.clone(), terms, meta: Meta::default() }.into())?;
+            let rule = AccessRule { org: code, id: id.clone(), terms, meta: Meta::default() };
+            to.put_object(rule.into())?;
+            self.put_limits(org, id, to)?;
+        }
+
+        for id in self.limits.keys().filter(|id| !self.rules.contains_key(*id)) {
+            if org.written_rule(id).is_none() {
+                let cause = "rule not found: list it under `rules`, or delete its limits";
+                return Err(bad(format!("limits.{id}"), cause));
+            }
+            if !to.prunes {
+                self.put_limits(org, id, to)?;
+            }
         }
         Ok(())
     }
 }
 
 pub(super) fn rule_parts(org: &OrgState) -> BTreeMap<RuleId, Option<RulePart>> {
-    org.rules.iter().map(|rule| (rule.id.clone(), Some(rule.terms.clone().into()))).collect()
+    org.written_rules().map(|rule| (rule.id.clone(), Some(rule.terms.clone().into()))).collect()
 }
 
 /// Reads a list that limits a rule. A key without a value is refused, because a file that was cut

@@ -6,7 +6,7 @@ use bailiwick_decide::target::{Asked, Selected};
 use bailiwick_model::alternatives::Origin;
 use bailiwick_model::report::explain::Explanation;
 use bailiwick_model::request::{Ask, Request, Verdict};
-use bailiwick_model::state::State;
+use bailiwick_model::state::{OrgState, State};
 use itertools::Itertools;
 
 use super::{explain, explain_without_remedies, remedy, rule};
@@ -32,7 +32,9 @@ pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_
         explanation.sentence =
             format!("entity `{entity}` has no action `{action}` for this request");
     } else if decision.verdict() == Verdict::Permit {
-        explanation.sentence.extend(selected.origin.and_then(met_tests));
+        let org = state.orgs.get(selected.request.org);
+        let met = org.zip(selected.origin).and_then(|(org, origin)| met_tests(org, origin));
+        explanation.sentence.extend(met);
     }
     explanation
 }
@@ -58,11 +60,11 @@ fn explain_alternatives(state: &State, selected: &Selected<'_>) -> Explanation {
 }
 
 /// The end of a permit's sentence, which lists the tests that the request has passed.
-fn met_tests(origin: Origin<'_>) -> Option<String> {
+fn met_tests(org: &OrgState, origin: Origin<'_>) -> Option<String> {
     let tests = match origin {
         Origin::Row(_, row) => row.require.iter().join(" and "),
         Origin::Rule(rule) => rule.terms.tests.iter().join(" and "),
         Origin::Standard(_) => return None,
     };
-    (!tests.is_empty()).then(|| format!("; the request meets {origin}: {tests}"))
+    (!tests.is_empty()).then(|| format!("; the request meets {}: {tests}", origin.name(org)))
 }

@@ -1,7 +1,7 @@
 //! Says why a subject does not hold a rule, and which membership would grant it.
 
 use bailiwick_decide::evaluate::people::named_place;
-use bailiwick_model::ids::UserGroupId;
+use bailiwick_model::ids::{RuleId, UserGroupId};
 use bailiwick_model::memberships::{PlaceMembers, Placement};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{User, UserGroup};
@@ -18,7 +18,9 @@ use super::remedy::Fix;
 /// not name the rule's user group, which the reader may not see.
 pub fn denial(state: &State, request: &Request<'_>, reason: Reason) -> Option<String> {
     let Ask::Rule { rule } = request.ask else { return None };
-    let bounds = state.orgs.get(request.org)?.rules.get(rule)?.terms.bounds;
+    let org = state.orgs.get(request.org)?;
+    let rule = org.derived_from(rule).map_or(rule, RuleId::as_str);
+    let bounds = org.rules.get(rule)?.terms.bounds;
     let subject = request.subject;
 
     if reason == Reason::OutOfScope && request.context.place.is_none() {

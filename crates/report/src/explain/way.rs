@@ -17,9 +17,12 @@ pub(super) fn describe(org: &OrgState, attempt: &Attempt<'_>) -> Way {
         Basis::Rule(held) => {
             let group = held.membership.map(|it| format!("user-group:{}", it.group));
             let through = vec![group.as_deref().unwrap_or("owner").into()];
-            (format!("rule:{}", held.rule.id), through, held.rule.terms.at.as_slice())
+            let id = org.written_id(&held.rule.id);
+            (format!("rule:{id}"), through, held.rule.terms.at.as_slice())
         }
-        Basis::RuleNotHeld(rule) => (format!("rule:{}", rule.id), Vec::new(), &[][..]),
+        Basis::RuleNotHeld(rule) => {
+            (format!("rule:{}", org.written_id(&rule.id)), Vec::new(), &[][..])
+        }
         Basis::EveryScope(scopes, each) => {
             let through = each
                 .iter()

@@ -223,7 +223,7 @@ impl<'a> Describer<'a> {
 
     /// A rule and its user group. An owner needs no membership.
     fn rule(&self, held: &HeldRule<'_>) -> Vec<Source> {
-        let id = held.rule.id.to_string();
+        let id = self.org.written_id(&held.rule.id).to_string();
         let holder = match held.membership {
             Some(membership) => self.user_group(membership.group),
             None => unnamed("owner"),

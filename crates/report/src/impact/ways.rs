@@ -177,7 +177,9 @@ impl<'a> Ways<'a> {
     ) -> Option<Entitlement> {
         let clause = self.clause(way)?;
         let (tests, origin) = match self.rule(way) {
-            Some(rule) => (written_tests(&rule.terms), format!(" (rule {})", rule.id)),
+            Some(rule) => {
+                (written_tests(&rule.terms), format!(" (rule {})", self.org.written_id(&rule.id)))
+            }
             None => (clause.to_string(), String::new()),
         };
 

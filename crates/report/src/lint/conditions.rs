@@ -74,15 +74,24 @@ pub(super) fn flawed_rules(state: &State, org: &OrgState) -> Vec<Finding> {
         for flaw in rule_lint::flaws(state, org, rule) {
             let code = match flaw {
                 RuleFlaw::LowerLimitMissing(_) => NewerLintCode::LowerLimitMissing,
-                RuleFlaw::Ineffective { .. } => NewerLintCode::LimitIneffective,
+                RuleFlaw::Ineffective { .. } | RuleFlaw::LimitExceeded { .. } => {
+                    NewerLintCode::LimitIneffective
+                }
+                RuleFlaw::UnlinkedCopy { .. } | RuleFlaw::DriftedCopy(_) => {
+                    NewerLintCode::LimitUnlinked
+                }
                 RuleFlaw::LeavesGap(_) => NewerLintCode::LimitExpires,
                 RuleFlaw::MisleadingValue(..) | RuleFlaw::MisleadingProperty(_) => {
                     NewerLintCode::TestMisleading
                 }
             };
-            found.push(code.at(format!("rule:{}", rule.id), format!("the rule {flaw}")));
+            let id = org.written_id(&rule.id);
+            found.push(code.at(format!("rule:{id}"), format!("the rule {flaw}")));
         }
     }
+
+    // One limit can have several derived rules.
+    found.dedup();
     found
 }
 

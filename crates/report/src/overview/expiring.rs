@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
 use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::local_limits::{Derivation, LocalLimit};
 use bailiwick_model::object::{Credential, CredentialKind, User};
 use bailiwick_model::place::Bounds;
 pub use bailiwick_model::report::overview::Expiry;
@@ -98,8 +99,18 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
         Stored::Rule(rule) => {
             let terms = &rule.terms;
             let holder = ObjectId::UserGroup(rule.org.clone(), terms.group.clone());
-            let what = names.at(format!("rule {} for {}", rule.id, terms.allow), &terms.at);
-            Some((holder, names.user_group(terms.group.as_str()), vec![(terms.bounds, what)]))
+            let (bounds, what) = match names.org.derivation(rule) {
+                Some(Derivation { general, limit }) => {
+                    let LocalLimit { bounds, amount, .. } = limit?;
+                    (*bounds, format!("the limit of {amount} of rule {general}"))
+                }
+                None => (terms.bounds, format!("rule {} for {}", rule.id, terms.allow)),
+            };
+
+            // Of the rules that are derived from one limit, only the last ends with it.
+            let what = names.at(what, &terms.at);
+            (bounds.not_after == terms.bounds.not_after)
+                .then(|| (holder, names.user_group(terms.group.as_str()), vec![(bounds, what)]))
         }
         Stored::Application(application) => {
             let roles = application

@@ -6,6 +6,7 @@ use bailiwick_decide::authority::visibility::{Sight, Viewer};
 use bailiwick_model::codec::IdKind;
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::memberships::PlacedMemberships;
 use bailiwick_model::mutation::EntryKind;
 use bailiwick_model::object::{Credential, Org, Store, User};
@@ -31,7 +32,8 @@ pub fn summarize_change(
     org: &OrgCode,
     row: AuditRow,
 ) -> Option<ChangeSummary> {
-    let row = audit_part(viewer, state, row)?;
+    let mut row = audit_part(viewer, state, row)?;
+    row.changes = written_changes(&row.changes).into_owned();
     let sight = Sight::new(state, viewer);
     let names = Names::new(&sight, org)?;
     let changes = main_changes(&row);
@@ -67,6 +69,7 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
     let is_removal = row.changes.iter().any(removes_group_or_place);
     let rank = |change: &Delta| match change.object() {
         Some(Stored::Rule(_) | Stored::Hours(_)) if is_removal => 2,
+        Some(object) if is_removal && object.local_limits().is_some() => 2,
         Some(Stored::Org(_)) if change.before.is_none() => 0,
         Some(Stored::Attachment(_)) if is_main_attachment(change) => 1,
         Some(Stored::Override(_)) => 0,
@@ -154,7 +157,9 @@ fn describe_changes(changes: &[&Delta], at: Tick, names: &Names<'_>) -> Option<S
 }
 
 fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
-    if let Some(phrase) = placement_phrase(change, at, names) {
+    if let Some(phrase) =
+        placement_phrase(change, at, names).or_else(|| limit_phrase(change, at, names))
+    {
         return phrase;
     }
     if let Some((before, after)) = describe_change(change) {
@@ -266,6 +271,17 @@ fn placement_phrase(change: &Delta, at: Tick, names: &Names<'_>) -> Option<Phras
     };
 
     grant_phrase(only_of(new, old), only_of(old, new), at)
+}
+
+/// Returns `None` unless the change sets one local limit.
+fn limit_phrase(change: &Delta, at: Tick, names: &Names<'_>) -> Option<Phrase> {
+    let (_, new) = change.after.as_ref()?.local_limits()?;
+    let old = change.before.as_ref().and_then(Stored::local_limits);
+    let added = new.limits.iter().filter(|it| old.iter().all(|(_, old)| !old.limits.contains(it)));
+    let [limit] = Vec::from_iter(added)[..] else { return None };
+
+    let amount = names.at(format!(" to {}", limit.amount), std::slice::from_ref(&limit.place));
+    Some(Phrase("limited".to_owned(), amount + &duration(limit.bounds, at)))
 }
 
 fn grant_phrase(

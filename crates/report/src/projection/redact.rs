@@ -53,6 +53,7 @@ pub(super) fn is_sent(object: &Stored) -> bool {
         | AttachmentKind::ProviderSessions
         | AttachmentKind::Exclusions
         | AttachmentKind::MayAssign
+        | AttachmentKind::Limits
         | AttachmentKind::Follower
         | AttachmentKind::FollowerKey => false,
     }

@@ -41,6 +41,7 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             }
             AttachmentValue::Exclusions(_)
             | AttachmentValue::Modules(_)
+            | AttachmentValue::Limits(_)
             | AttachmentValue::Author(_)
             | AttachmentValue::Intent(_)
             | AttachmentValue::ProviderSessions(_) => {
@@ -77,6 +78,7 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentKind::IssuerOptions => "clear the options of all issuers".to_owned(),
             AttachmentKind::Exclusions
             | AttachmentKind::Modules
+            | AttachmentKind::Limits
             | AttachmentKind::Follower
             | AttachmentKind::FollowerKey
             | AttachmentKind::Author

@@ -1,10 +1,11 @@
 //! Words the changes of rules, opening hours, placed memberships and `may-assign` as instructions.
 
-use bailiwick_model::access_rule::{RuleCommand, RuleEdit, RuleTerms, TimeLimit};
+use bailiwick_model::access_rule::{Amendment, RuleCommand, RuleEdit, RuleTerms, TimeLimit};
 use bailiwick_model::command::{Reference, Verb};
 use bailiwick_model::condition::{Date, RuleTest};
 use bailiwick_model::hours::{HoursCommand, Opening};
 use bailiwick_model::ids::RuleId;
+use bailiwick_model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_model::memberships::{EditMayAssign, PlaceMembers, Placement};
 use bailiwick_model::place::{Bounds, Place};
 use itertools::Itertools;
@@ -20,6 +21,17 @@ impl Writer<'_> {
             RuleCommand::Edit(edit) if *edit == RuleEdit::default() => format!("edit rule {id}"),
             RuleCommand::Edit(edit) => format!("make rule {id} apply{}", self.rule_edit(edit)),
             RuleCommand::Remove => format!("delete rule {id}"),
+            RuleCommand::Amend(amendment) => {
+                format!("make rule {id} {}", self.amendment(amendment))
+            }
+            RuleCommand::Limit(LimitCommand::Set(LocalLimit { place, bounds, amount })) => {
+                let place = self.place(place);
+                format!("limit rule {id} to {amount} at {place}{}", self.period(*bounds))
+            }
+            RuleCommand::Limit(LimitCommand::Remove { place, bounds }) => {
+                let place = self.place(place);
+                format!("remove the limits of rule {id} at {place}{}", self.period(*bounds))
+            }
         }
     }
 
@@ -74,6 +86,17 @@ impl Writer<'_> {
             [self.places(at), self.exceptions(except), self.period(*bounds), conditions(tests)];
 
         format!("allow {allow} for {}{}", self.name(Kind::UserGroup, group), limits.concat())
+    }
+
+    /// Completes "make rule ID".
+    fn amendment(&self, Amendment { up_to, add, remove, edit }: &Amendment) -> String {
+        let mut parts = Vec::from_iter(up_to.map(|amount| format!("permit up to {amount}")));
+        parts.extend(add.iter().map(|test| format!("require {test}")));
+        parts.extend(remove.iter().map(|test| format!("no longer require {test}")));
+        if *edit != RuleEdit::default() {
+            parts.push(format!("apply{}", self.rule_edit(edit)));
+        }
+        parts.join(", and ")
     }
 
     /// The new value of each given field, after a blank. A lifted limit is stated too.

@@ -51,6 +51,10 @@ pub struct RuleFilter {
     pub user: Option<UserId>,
     /// The rules that apply somewhere within this place.
     pub place: Option<Place>,
+    /// Requests the rules as they were written, each followed by the attachment with the local
+    /// limits that the caller may see. Otherwise the rules are those that decide.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub as_written: bool,
 }
 
 /// Selects opening hours. The weekly hours of a place precede its dates.
@@ -103,6 +107,13 @@ pub struct MayAssignFilter {
 pub struct MayAssignRow {
     pub group: UserGroupId,
     pub targets: Vec<UserGroupId>,
+}
+
+impl RuleFilter {
+    /// Selects all rules as they were written.
+    pub fn written() -> Self {
+        Self { as_written: true, ..Self::default() }
+    }
 }
 
 impl<Filter> RowsRequest<Filter> {

@@ -16,6 +16,7 @@ const FEATURES: &[(ClusterVersion, &str)] = &[
     (ClusterVersion::V3, "the provider session of a revoked sign-in cannot start another one"),
     (ClusterVersion::V3, "the ID of an erased user cannot be reused"),
     (ClusterVersion::V4, "rules, opening hours, memberships at places and `may-assign`"),
+    (ClusterVersion::V5, "a rule stores its local limits, so edits and schedules keep them"),
 ];
 
 /// Plans an upgrade to the newest version that every member confirms, but not beyond `up_to`.

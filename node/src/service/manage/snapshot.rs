@@ -74,12 +74,18 @@ impl Snapshot {
         list::item(&self.state, &self.viewer, id).map(|item| self.with_attachments(item))
     }
 
-    /// A rule or opening hours, which have no [`Entry`].
+    /// A rule as it was written, or opening hours. Neither has an [`Entry`].
     pub fn stored(&self, id: &ObjectId) -> Option<Stored> {
         let is_in_org = self.org.is_none() || id.org() == self.org.as_ref();
         let is_visible = is_in_org && visible(&self.viewer, &self.state, id);
-        let object = self.state.get(id).filter(|_| is_visible)?;
-        matches!(object, Stored::Rule(_) | Stored::Hours(_)).then_some(object)
+
+        match self.state.get(id).filter(|_| is_visible)? {
+            Stored::Rule(rule) => {
+                self.state.orgs.get(&rule.org)?.written_rule(&rule.id).map(Stored::Rule)
+            }
+            hours @ Stored::Hours(_) => Some(hours),
+            _other => None,
+        }
     }
 
     /// The visible users with a membership of a group at any place.
@@ -116,7 +122,9 @@ impl Snapshot {
     /// of a change's `reads`. What is absent has revision 0.
     pub fn versions(&self, id: &ObjectId) -> Vec<(ObjectId, Revision)> {
         let is_visible = visible(&self.viewer, &self.state, id);
-        let kinds = AttachmentKind::ALL.iter().filter(|kind| kind.applies_to(id));
+        // A rule's limits are a resource of their own.
+        let kinds = AttachmentKind::ALL.iter();
+        let kinds = kinds.filter(|kind| kind.applies_to(id) && **kind != AttachmentKind::Limits);
         let attachments = kinds.filter_map(|kind| Some(kind.id(self.org_of(id)?, id)));
         let with_revision = |id: ObjectId| {
             let object = self.state.get(&id).filter(|_| is_visible);

@@ -6,6 +6,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use super::parse::as_text;
+
 /// The most digits after the point.
 const DIGITS: usize = 18;
 const ONE: i128 = 10_i128.pow(DIGITS as u32);
@@ -92,6 +94,12 @@ impl FromStr for Decimal {
     fn from_str(text: &str) -> Result<Self, ()> {
         text.parse::<Number>()?.to_decimal().ok_or(())
     }
+}
+
+as_text!(Decimal, "a number such as 50 or 49.99", to_string, parse_constant);
+
+fn parse_constant(text: &str) -> Result<Decimal, &'static str> {
+    text.parse().map_err(|()| "expected a number such as 50 or 49.99, without a currency")
 }
 
 impl FromStr for Number {

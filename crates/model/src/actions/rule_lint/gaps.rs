@@ -70,7 +70,7 @@ impl<'a> Gap<'a> {
 
         for &wider in &in_force {
             for place in filled_places(org, local, &wider.terms) {
-                if !in_force.iter().any(|rule| applies_at(org, &rule.terms, place)) {
+                if !in_force.iter().any(|rule| rule.terms.applies_at(org, place)) {
                     return Some(Self { wider, place: place.clone(), expiry: None });
                 }
             }
@@ -86,15 +86,11 @@ fn filled_places<'a>(org: &OrgState, local: &'a RuleTerms, wider: &'a RuleTerms)
     }
 
     let is_filled = |place: &&Place| {
-        applies_at(org, local, place)
+        local.applies_at(org, place)
             && wider.reach().covers(org, place)
             && cover(&wider.except, org, place)
     };
     local.at.iter().chain(&wider.except).filter(is_filled).collect()
-}
-
-fn applies_at(org: &OrgState, terms: &RuleTerms, place: &Place) -> bool {
-    (terms.at.is_empty() || cover(&terms.at, org, place)) && !cover(&terms.except, org, place)
 }
 
 /// Completes a sentence that starts with the local rule.

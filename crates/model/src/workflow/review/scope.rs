@@ -247,7 +247,7 @@ impl<'a> ReviewScope<'a> {
         for rule in org.rules.of_group(&group.id) {
             content = digest(&(content, &rule.terms));
             if has_time_left(rule.terms.bounds, state.clock) {
-                gives.push(describe_rule(rule));
+                gives.push(describe_rule(org, rule));
             }
         }
         for target in org.attachments.may_assign(&group.id) {
@@ -322,7 +322,7 @@ fn limited(name: &str, places: &[Place], bounds: Bounds) -> String {
     words.join(" ").trim_start().to_owned()
 }
 
-fn describe_rule(AccessRule { id, terms, .. }: &AccessRule) -> String {
+fn describe_rule(org: &OrgState, AccessRule { id, terms, .. }: &AccessRule) -> String {
     let mut words = vec![limited(&terms.allow.to_string(), &terms.at, terms.bounds)];
     if !terms.except.is_empty() {
         words.push(limited("except", &terms.except, Bounds::ALWAYS));
@@ -331,7 +331,7 @@ fn describe_rule(AccessRule { id, terms, .. }: &AccessRule) -> String {
         words.push(format!("if {}", terms.tests.iter().join(" and ")));
     }
 
-    format!("{} (rule {id})", words.join(" "))
+    format!("{} (rule {})", words.join(" "), org.written_id(id))
 }
 
 fn shortened(text: &str) -> Arc<str> {

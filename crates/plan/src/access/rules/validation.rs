@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use bailiwick_model::access_rule::{AccessRule, RuleAction, RuleTerms};
 use bailiwick_model::action_table::STAND_IN_PREFIX;
-use bailiwick_model::ids::{EntityId, ObjectId};
+use bailiwick_model::ids::{EntityId, ObjectId, RuleId};
 use bailiwick_model::limits::{
     ACTION_RULES_MAX, MEMBER_RULES_MAX, RULE_PLACES_MAX, RULE_TESTS_MAX, RULES_MAX,
 };
@@ -32,7 +32,7 @@ pub(crate) fn validate(org: Transition<'_>, rule: &AccessRule) -> Result<(), Rej
     check_names(&terms.allow)
         .and_then(|()| check_places(terms))
         .and_then(|()| terms.check_tests())
-        .map_err(|fault| invalid(rule, fault))?;
+        .map_err(|fault| invalid(org.new.written_id(&rule.id), fault))?;
 
     if !org.new.user_groups.contains_key(&terms.group) {
         return Err(not_found::user_group(terms.group.as_str()));
@@ -63,7 +63,8 @@ pub(crate) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
 pub(crate) fn check_types(org: &OrgState, changes: &[Delta]) -> Result<(), Rejection> {
     let by_action = BTreeMap::from_iter(written(changes).map(|rule| (&rule.terms.allow, rule)));
     for (action, rule) in by_action {
-        org.check_property_types(action).map_err(|fault| invalid(rule, fault))?;
+        let id = org.written_id(&rule.id);
+        org.check_property_types(action).map_err(|fault| invalid(id, fault))?;
     }
     Ok(())
 }
@@ -77,7 +78,8 @@ pub(crate) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
 
     let message = format!(
         "the members of all user groups would hold {held} rules in total, but the maximum is \
-         {MEMBER_RULES_MAX}: combine the rules that differ only in their places"
+         {MEMBER_RULES_MAX}: combine the rules that differ only in their places, or have fewer \
+         local limits, each of which counts as a rule"
     );
     Err(Rejection::new(RejectionCode::TooMany, message))
 }
@@ -89,7 +91,21 @@ fn count_held(org: &OrgState) -> usize {
 fn check_sizes(org: &OrgState, rule: &AccessRule) -> Result<(), Rejection> {
     let RuleTerms { allow, tests, at, except, .. } = &rule.terms;
     let of_action = org.rules.of_action(&allow.entity, &allow.action).count();
-    let combine = "remove expired rules, or combine those that differ only in their places";
+    let id = org.written_id(&rule.id);
+    if of_action > ACTION_RULES_MAX
+        && let Some(all) = org.local_limits(id)
+    {
+        let message = format!(
+            "rule `{id}` cannot have {} local limits: `{allow}` would need {of_action} rules, but \
+             the maximum is {ACTION_RULES_MAX}, and each limit takes one, or up to three if it has \
+             a start or an end; remove a limit, or give one limit to a zone or a concept",
+            all.limits.len()
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+
+    let combine = "remove expired rules or local limits, or combine the rules that differ only in \
+                   their places";
 
     let sizes = [
         (org.rules.len(), RULES_MAX, "rules in the organisation", combine),
@@ -100,9 +116,8 @@ fn check_sizes(org: &OrgState, rule: &AccessRule) -> Result<(), Rejection> {
     for (count, maximum, items, remedy) in sizes {
         if count > maximum {
             let message = format!(
-                "invalid rule `{}`: there would be {count} {items}, but the maximum is {maximum}; \
-                 {remedy}",
-                rule.id
+                "invalid rule `{id}`: there would be {count} {items}, but the maximum is \
+                 {maximum}; {remedy}"
             );
             return Err(Rejection::new(RejectionCode::TooMany, message));
         }
@@ -162,7 +177,7 @@ fn check_no_imitation(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reje
                 abbreviate(action),
                 abbreviate(original)
             );
-            return Err(invalid(rule, fault));
+            return Err(invalid(org.new.written_id(&rule.id), fault));
         }
     }
     Ok(())
@@ -183,6 +198,6 @@ fn check_table(org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
     Ok(())
 }
 
-fn invalid(rule: &AccessRule, fault: impl Display) -> Rejection {
-    Rejection::new(NewerCode::RuleInvalid, format!("invalid rule `{}`: {fault}", rule.id))
+pub(crate) fn invalid(id: &RuleId, fault: impl Display) -> Rejection {
+    Rejection::new(NewerCode::RuleInvalid, format!("invalid rule `{id}`: {fault}"))
 }

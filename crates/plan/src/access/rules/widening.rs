@@ -10,6 +10,7 @@ use bailiwick_model::command::Actor;
 use bailiwick_model::condition::{Clause, Comparison, Test};
 use bailiwick_model::ids::{RuleId, Tick};
 use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::local_limits::LocalLimits;
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
@@ -47,8 +48,11 @@ fn warn_of_rule(org: &OrgState, old: &RuleTerms, rule: &AccessRule) -> Vec<Strin
     let (left, widened): (Vec<_>, Vec<_>) = (old.at.iter())
         .filter(|it| new.at.is_empty() || (it.is_known(org) && !new.at.contains(it)))
         .partition(|it| !new.at.is_empty() && !covered.covers(it));
+    // A converted copy keeps the amount at its place.
+    let limited = org.local_limits(&rule.id).map(LocalLimits::places).unwrap_or_default();
     let excepted = PlaceSet::new(org, &new.except);
     let exceptions = old.except.iter().filter(|it| it.is_known(org) && !excepted.covers(it));
+    let exceptions = exceptions.filter(|it| !limited.contains(it));
 
     let losses = [
         ("no longer requires", list_items(tests)),

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use bailiwick_model::condition::Date;
 use bailiwick_model::ids::Tick;
 use bailiwick_model::moment::moment;
-use bailiwick_model::place::Place;
+use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::OrgState;
 use bailiwick_model::stored::{Delta, Stored};
 
-use super::held::periods_of;
+use super::held::{Held, periods_of};
 use crate::invariants::Transition;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -49,11 +49,11 @@ pub(crate) fn warn_of_utc_dates(org: Transition<'_>, changes: &[Delta]) -> Vec<A
 /// The future midnights at which a change makes access start or end, with their places.
 fn new_utc_dates(org: Transition<'_>, change: &Delta) -> Vec<(Edge, Tick, Place)> {
     let Some(object) = &change.after else { return Vec::new() };
-    let had = change.before.as_ref().map(periods_of).unwrap_or_default();
+    let had = change.before.as_ref().map(with_limits).unwrap_or_default();
     let is_new = |at: Tick| had.iter().all(|(_, old)| old.moments().all(|it| it != at));
 
     let mut dates = Vec::new();
-    for (held, period) in periods_of(object) {
+    for (held, period) in with_limits(object) {
         for (edge, at) in [(Edge::Start, period.not_before), (Edge::End, period.not_after)] {
             let Some(at) = at else { continue };
             if !at.0.is_multiple_of(DAY_MS) || at <= org.after.clock || !is_new(at) {
@@ -70,6 +70,13 @@ fn new_utc_dates(org: Transition<'_>, change: &Delta) -> Vec<(Edge, Tick, Place)
         }
     }
     dates
+}
+
+/// The periods of what an object holds, or of its local limits.
+fn with_limits(object: &Stored) -> BTreeSet<(Held<'_>, Bounds)> {
+    let Some((_, all)) = object.local_limits() else { return periods_of(object) };
+    let held = |place| Held { kind: "limit", id: "", place: Some(place) };
+    all.limits.iter().map(|limit| (held(&limit.place), limit.bounds)).collect()
 }
 
 fn time_zones_in<'a>(org: &'a OrgState, place: &Place) -> BTreeSet<&'a str> {

@@ -95,7 +95,7 @@ fn warn_of_group_rights(
     from: &UserGroupId,
     to: &UserGroupId,
 ) {
-    let rules = org.rules.of_group(from).map(|rule| rule.id.to_string()).collect();
+    let rules = org.rules.of_group(from).map(|rule| org.written_id(&rule.id).to_string()).collect();
     let message =
         format!("these rules stay with user group `{from}`, so its former members lose them");
     temporary_places::warn(draft, &message, &rules);

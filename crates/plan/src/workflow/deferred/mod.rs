@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use bailiwick_decide::authority::visibility::{Viewer, takes_part};
-use bailiwick_model::codec;
+use bailiwick_model::codec::{self, IdKind};
 use bailiwick_model::command::{Actor, Command};
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RequestId, Tick};
 use bailiwick_model::intent::Intent;
@@ -139,6 +139,10 @@ impl<'a> Pending<'a> {
         }
     }
 
+    pub(crate) fn mutation(self) -> Mutation {
+        Mutation::from(self.command())
+    }
+
     fn command(self) -> &'a Command {
         match self {
             Self::Proposal(proposal) => proposal.requested(),
@@ -218,12 +222,21 @@ fn replanning_cost(state: &State, work: Pending<'_>) -> usize {
 /// The intent of a mutation that is being submitted, given its plan.
 pub(crate) fn intent(state: &State, mutation: &Mutation, plan: &Plan) -> Intent {
     let objects = plan.reads.iter().map(|(id, _)| id.clone().subject());
+    let objects =
+        objects.filter(|id| plan.after.iter().chain([state]).all(|it| !is_derived(it, id)));
     Intent {
         references: references::resolve(state, mutation),
+        rule: references::intended_rule(state, mutation),
         // The ID of a new credential can name its user, and an erasure would not find it.
         objects: objects.filter(|id| !matches!(id, ObjectId::Credential(_))).collect(),
         ..Intent::default()
     }
+}
+
+fn is_derived(state: &State, id: &ObjectId) -> bool {
+    let IdKind::Rule(rule) = id.classify() else { return false };
+    let org = id.org().and_then(|org| state.orgs.get(org));
+    org.is_some_and(|org| org.derived_from(rule.as_str()).is_some())
 }
 
 /// The intent that some changes record, with the ID of its proposal or schedule.

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_model::access_rule::RuleCommand;
+use bailiwick_model::ceiling::Ceiling;
 use bailiwick_model::command::{Assign, Command, GroupRef, Reference};
-use bailiwick_model::intent::{BundleKind, Intent, ResolvedReference};
+use bailiwick_model::intent::{BundleKind, IntendedRule, Intent, ResolvedReference};
+use bailiwick_model::local_limits::{LimitCommand, copies};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::abbreviate;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -30,6 +32,29 @@ pub(super) fn resolve(state: &State, mutation: &Mutation) -> BTreeSet<ResolvedRe
     of_mutation(mutation).into_iter().filter_map(resolved).collect()
 }
 
+/// The rule that a local limit or an amendment is meant for, if the mutation is one.
+pub(super) fn intended_rule(state: &State, mutation: &Mutation) -> Option<IntendedRule> {
+    let (rule, has_amount) = match mutation {
+        Mutation::Schedule { scheduled, .. } => return intended_rule(state, &scheduled.mutation),
+        Mutation::Rule { org, id, request: RuleCommand::Limit(command) } => {
+            let rule = copies::general_rule(state.orgs.get(org)?, id, state.clock)?;
+            (rule, matches!(command, LimitCommand::Set(_)))
+        }
+        Mutation::Rule { org, id, request: RuleCommand::Amend(amendment) } => {
+            (state.orgs.get(org)?.written_rule(id)?, amendment.up_to.is_some())
+        }
+        _other => return None,
+    };
+
+    let ceiling = Ceiling::of(&rule.terms.tests).filter(|_| has_amount);
+    Some(IntendedRule {
+        id: rule.id.clone(),
+        group: rule.terms.group.clone(),
+        allow: rule.terms.allow.clone(),
+        property: ceiling.map(|ceiling| ceiling.property),
+    })
+}
+
 /// Rejects a mutation if a reference matches another object than it did. Planning reports one that
 /// no longer matches any.
 pub(super) fn check_unchanged(
@@ -37,6 +62,17 @@ pub(super) fn check_unchanged(
     mutation: &Mutation,
     intent: &Intent,
 ) -> Result<(), Rejection> {
+    if let Some(rule) = intended_rule(state, mutation)
+        && intent.rule.as_ref() != Some(&rule)
+    {
+        let message = format!(
+            "rule `{}` has another user group, action or limited property than when the change was \
+             submitted: submit it again",
+            rule.id
+        );
+        return Err(Rejection::new(RejectionCode::Conflict, message));
+    }
+
     let current = resolve(state, mutation);
     let Some(moved) = current.difference(&intent.references).next() else { return Ok(()) };
 
@@ -90,7 +126,8 @@ fn of_mutation(mutation: &Mutation) -> References {
         Mutation::Rule { request, .. } => match request {
             RuleCommand::Set(terms) | RuleCommand::Create(terms) => user_groups([&terms.group]),
             RuleCommand::Edit(edit) => user_groups(&edit.group),
-            RuleCommand::Remove => References::new(),
+            RuleCommand::Amend(amendment) => user_groups(&amendment.edit.group),
+            RuleCommand::Remove | RuleCommand::Limit(_) => References::new(),
         },
         Mutation::PlaceMembers { request, .. } => user_groups([&request.group]),
         Mutation::MayAssign { request, .. } => {

@@ -4,11 +4,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::access_rule::{AccessRule, RuleCommand};
 use bailiwick_model::command::Command;
 use bailiwick_model::hours::{Hours, HoursCommand};
 use bailiwick_model::ids::{ObjectId, StoreCode, UserId};
 use bailiwick_model::intent::BundleKind;
+use bailiwick_model::local_limits::copies;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::reassignment::Reassignment;
 use bailiwick_model::state::{OrgState, State};
@@ -47,6 +48,10 @@ impl Finder<'_> {
             }
             Mutation::Widen { org, request } => self.of_command(&request.assignment(org)),
             Mutation::Reassign { request, .. } => self.of_reassignment(request),
+            Mutation::Rule { org, id, request: RuleCommand::Limit(_) } => {
+                let general = copies::general_rule(self.org, id, self.state.clock);
+                vec![AccessRule::object_id(org, general.as_ref().map_or(id, |rule| &rule.id))]
+            }
             Mutation::Rule { org, id, .. } => vec![AccessRule::object_id(org, id)],
             Mutation::Hours { org, place, request } => {
                 let date = match request {

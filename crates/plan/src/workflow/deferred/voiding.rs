@@ -148,7 +148,7 @@ fn is_voided(work: Pending<'_>, before: &State, after: &State, actor: &Actor, no
 /// Whether a change takes away something that a request names. Its actor may be unable to grant the
 /// request, and planning it with other rights could reveal hidden objects.
 fn loses_premise(request: Pending<'_>, before: &State, after: &State) -> bool {
-    let mutation = Mutation::from(request.command());
+    let mutation = request.mutation();
     references::is_any_lost(request, before, after)
         || requests::loses_origin(&mutation, before, after)
 }

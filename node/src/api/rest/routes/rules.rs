@@ -157,6 +157,7 @@ async fn list(
         allow: query.allow,
         user: query.user.map(|user| user.0),
         place: query.place.map(|place| place.0),
+        as_written: false,
     };
     let reply = call.service().read(call.caller(), paging.request(&call, filter, at)).await?;
     Ok(Paging::reply(&call, reply, |object| view(object.into())))

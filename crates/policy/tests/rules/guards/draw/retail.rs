@@ -6,8 +6,10 @@ use bailiwick_fixtures::schedules::HOUR;
 use bailiwick_fixtures::world::{by, id, put_stores, user_id};
 use bailiwick_fixtures::{ac, chain};
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
-use bailiwick_policy::model::access_rule::{RuleEdit, RuleTerms};
+use bailiwick_policy::model::access_rule::{Amendment, RuleCommand, RuleEdit, RuleTerms};
+use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::model::memberships::PlacedMembership;
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use super::{Draw, Sent};
@@ -37,8 +39,9 @@ impl Draw<'_> {
 
     pub(super) fn rule(&mut self) -> Command {
         let name = pick(self.rng, &RULES);
-        match self.rng.below(8) {
+        match self.rng.below(12) {
             0 => chain::remove_rule(name),
+            8..=11 => self.limit(name),
             1 | 2 => chain::rule_except(name, &[pick(self.rng, &PLACES[1..])]),
             3 => {
                 let group = Some(self.staff_group().into());
@@ -52,6 +55,21 @@ impl Draw<'_> {
                 chain::set_rule(name, terms)
             }
         }
+    }
+
+    /// A local limit, its removal, or another amount for the rule itself.
+    fn limit(&mut self, name: &str) -> Command {
+        let place = id(pick(self.rng, &PLACES[1..]));
+        let amount = pick(self.rng, &["20", "50", "500"]).parse().expect("an amount");
+        let request = match self.rng.below(6) {
+            0 => RuleCommand::Amend(Amendment { up_to: Some(amount), ..Amendment::default() }),
+            1 => RuleCommand::Limit(LimitCommand::Remove { place, bounds: Bounds::ALWAYS }),
+            _ => {
+                let limit = LocalLimit { place, bounds: self.period(), amount };
+                RuleCommand::Limit(LimitCommand::Set(limit))
+            }
+        };
+        chain::rule_command(name, request)
     }
 
     /// The questions are asked on the afternoon of this date, in London.

@@ -1,0 +1,91 @@
+//! Local limits in the changes of policy files and of undos.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bailiwick_model::access_rule::AccessRule;
+use bailiwick_model::ids::RuleId;
+use bailiwick_model::local_limits::LocalLimits;
+use bailiwick_model::not_found;
+use bailiwick_model::outcome::Rejection;
+use bailiwick_model::state::OrgState;
+use bailiwick_model::stored::{Delta, Stored};
+
+use super::check_not_derived;
+use crate::draft::Draft;
+
+/// Returns the changes of a file with their rules as written. A released client compares its file
+/// with the stored rules, so its changes can have derived exceptions.
+pub(crate) fn as_written(org: &OrgState, changes: &[Delta]) -> Result<Vec<Delta>, Rejection> {
+    let mut changes = changes.to_vec();
+    for change in &mut changes {
+        let Some(Stored::Rule(rule)) = change.object().cloned() else { continue };
+        check_not_derived(org, &rule.id)?;
+
+        if let (Some(limits), Some(Stored::Rule(before))) =
+            (org.local_limits(&rule.id), &change.before)
+            && before.terms.except.iter().any(|place| limits.exceptions.contains(place))
+        {
+            for side in [&mut change.before, &mut change.after] {
+                if let Some(Stored::Rule(rule)) = side {
+                    *rule = limits.written_rule(rule);
+                }
+            }
+        }
+    }
+    Ok(changes)
+}
+
+/// Completes the attachments after a file's changes were put, since a file says nothing of what is
+/// derived. A rule that the file sets has no derived exceptions any more.
+pub(crate) fn keep_derived(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    changes: &[Delta],
+) -> Result<(), Rejection> {
+    let rules = changed_rules(changes);
+    let mut all: BTreeMap<RuleId, LocalLimits> = BTreeMap::new();
+    for id in &rules {
+        all.extend(org.local_limits(id).map(|limits| ((*id).clone(), limits.clone())));
+    }
+    for change in changes {
+        let Some((id, _)) = change.object().and_then(Stored::local_limits) else { continue };
+        if !rules.contains(&id) && org.written_rule(&id).is_none() {
+            return Err(not_found::rule(&id));
+        }
+
+        let listed = change.after.as_ref().and_then(Stored::local_limits);
+        let limits = listed.map(|(_, listed)| listed.limits.clone()).unwrap_or_default();
+        let stored = org.local_limits(&id).cloned().unwrap_or_default();
+        all.insert(id, LocalLimits { limits, ..stored });
+    }
+
+    let code = &org.org.org;
+    let mut rewrites = BTreeMap::new();
+    for (id, mut limits) in all {
+        if rules.contains(&id) {
+            limits.exceptions.clear();
+        }
+        let attachment = limits.into_stored(code, &id, draft.new_meta());
+        rewrites.insert(attachment.id(), Some(attachment));
+    }
+    draft.rewrite(rewrites);
+    Ok(())
+}
+
+/// Refuses an undo that changes a derived rule without its limits. The rule was a copy then.
+pub(crate) fn check_undo(org: &OrgState, changes: &[Delta]) -> Result<(), Rejection> {
+    let limited = changes.iter().filter_map(|change| change.object()?.local_limits());
+    let limited = BTreeSet::from_iter(limited.map(|(id, _)| id));
+
+    let mut rules = changed_rules(changes);
+    rules.retain(|id| !limited.contains(org.written_id(id)));
+    rules.into_iter().try_for_each(|id| check_not_derived(org, id))
+}
+
+fn changed_rules(changes: &[Delta]) -> BTreeSet<&RuleId> {
+    let rules = changes.iter().filter_map(|change| match change.object()? {
+        Stored::Rule(rule) => Some(&**rule),
+        _other => None,
+    });
+    rules.map(|AccessRule { id, .. }| id).collect()
+}
