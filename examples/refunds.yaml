@@ -20,12 +20,6 @@ rules:
     group: cashiers
     allow: refund/issue
     if: [resource.currency = GBP, resource.amount in 0..50, creator != subject, store is open]
-    except: ["zone:north"]
-  north-refund:
-    group: cashiers
-    allow: refund/issue
-    if: [resource.currency = GBP, resource.amount in 0..30, creator != subject, store is open]
-    at: ["zone:north"]
   euro-refund:
     group: cashiers
     allow: refund/issue
@@ -48,6 +42,9 @@ rules:
     allow: refund/view
     if: [resource.amount in 0..500]
     at: ["store:dover"]
+limits:
+  till-refund:
+    "zone:north": [{ up-to: 30 }]
 users:
   owner: { name: Owner, type: owner }
   cashier:

@@ -56,8 +56,11 @@ pub(crate) async fn export(
     let file = new_file::named(file);
     let org = context.org().await?;
     let (mut state, revision) = read_state(context, &org).await?;
-    if versions::has_version(context, ClusterVersion::V4).await? {
-        state.cluster_version = ClusterVersion::V4;
+    for version in [ClusterVersion::V5, ClusterVersion::V4] {
+        if versions::has_version(context, version).await? {
+            state.cluster_version = version;
+            break;
+        }
     }
 
     let who = context.api.call(WhoAmIRequest::new()).await?;
@@ -260,6 +263,10 @@ pub(crate) async fn plan(
     if file.lists_issuers() && versions::has_version_2(context).await? {
         state.cluster_version = ClusterVersion::V2;
     }
+    // A limit that has expired is not stored, although the file may still list it.
+    if file.lists_limits() {
+        state.tick = context.now().await?;
+    }
     let uncompared = policy_file::uncompared(&file, &state, &org, options.prune);
     let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
     require_support(context, &commands).await?;
@@ -334,7 +341,7 @@ async fn read_state(context: &Context<'_>, code: &OrgCode) -> Result<(State, Rev
         state.put(&attachment.into());
     }
 
-    let rules = rows::read_at_revision(context.api, code, RuleFilter::default(), revision).await?;
+    let rules = rows::read_at_revision(context.api, code, RuleFilter::written(), revision).await?;
     let hours = rows::read_at_revision(context.api, code, HoursFilter::All, revision).await?;
     for object in rules.rows.into_iter().chain(hours.rows) {
         state.put(&object.into());

@@ -45,7 +45,7 @@ mod tests;
 use bailiwick_admin::parse;
 use bailiwick_admin::time;
 
-pub use self::commands::{limits, schedules};
+pub use self::commands::schedules;
 pub use self::context::list_all;
 pub use self::context::{attachments, built_ins, group_sets, machine, rows, versions};
 pub use self::files::import;

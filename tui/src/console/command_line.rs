@@ -23,6 +23,7 @@ use crate::cli::exit::Exit;
 use crate::cli::invocation::{Invocation, Parsed};
 use crate::cli::periods::has_times;
 pub(crate) use crate::cli::quoted;
+use crate::console::screens::rules::staging::is_intent;
 use crate::sentence;
 use crate::show::object_of;
 
@@ -196,7 +197,8 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
     let now = Tick(model.wall_ms);
     // The operator saw the record as it was when the form was opened.
     let mut baseline = Baseline::default();
-    for form in form.iter() {
+    let overwrites = !commands.iter().all(|command| is_intent(&command.into()));
+    for form in form.iter().filter(|_| overwrites) {
         let about = form.about.clone().and_then(object_of);
         about.into_iter().chain(form.seen.clone()).for_each(|object| baseline.record(object));
     }

@@ -40,40 +40,26 @@ Examples:
     Edit(EditRule),
     /// Give one place its own highest amount, and keep the rule's other conditions
     ///
-    /// The place gets its own rule. If the amount is lower, it is also excepted from the wider one,
-    /// and --until schedules the removal of both. That schedule fails if the wider rule is
-    /// edited first, and the lower limit stays: repeat the command to schedule it again.
-    #[command(
-        after_help = "Example:\n  bailiwick --dev rule limit desk-refund --place store:north-7 --up-to 20"
-    )]
-    Limit {
-        /// ID of the rule that has the general limit
-        id: RuleId,
-        /// Place: zone:CODE, concept:CODE or store:CODE
-        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-        place: Place,
-        /// Highest amount at that place
-        #[arg(long, value_name = "AMOUNT", value_parser = parse_amount)]
-        up_to: Decimal,
-        /// Start of a higher limit: a day, a day with a time, or a duration from now
-        #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
-        from: Option<TimeSpec>,
-        /// End of the limit, in the same formats as --from; a date includes that whole day
-        #[arg(long, value_name = "TIME", value_parser = parse_until)]
-        until: Option<TimeSpec>,
-    },
-    /// List rules, including those that have expired or start later
+    /// A store's own limit wins, and otherwise that of the nearest zone or concept. A limit with an
+    /// end overrides the place's lasting one. Later edits of the rule apply at the place too.
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev rule limit desk-refund --place store:north-7 --up-to 20
+  bailiwick --dev rule limit desk-refund --place zone:north --up-to 120 --from 7d --until 14d
+  bailiwick --dev rule limit desk-refund --place store:north-7 --remove")]
+    Limit(LimitRule),
+    /// List rules with their local limits, including those that have expired or start later
     #[command(
         after_help = "Example:\n  bailiwick --dev rule list --allow refund --place store:north-7"
     )]
     List(ListRules),
-    /// Show a rule
+    /// Show a rule with its local limits
     #[command(after_help = "Example:\n  bailiwick --dev rule show desk-refund")]
     Show {
         /// Rule ID
         id: RuleId,
     },
-    /// Remove a rule
+    /// Remove a rule with its local limits
     #[command(after_help = "Example:\n  bailiwick --dev rule remove desk-refund --dry-run")]
     Remove {
         /// Rule ID
@@ -152,6 +138,28 @@ pub struct EditRule {
     /// Remove the expiry
     #[arg(long, conflicts_with = "until")]
     pub no_until: bool,
+}
+
+/// Arguments of `rule limit`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct LimitRule {
+    /// ID of the rule that has the general limit
+    pub id: RuleId,
+    /// Place: zone:CODE, concept:CODE or store:CODE
+    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+    pub place: Place,
+    /// Highest amount at that place
+    #[arg(long, value_name = "AMOUNT", value_parser = parse_amount, required_unless_present = "remove")]
+    pub up_to: Option<Decimal>,
+    /// Remove the place's limits, or only those with the given --from and --until
+    #[arg(long, conflicts_with = "up_to")]
+    pub remove: bool,
+    /// Start of the limit: a day, a day with a time, or a duration from now
+    #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
+    pub from: Option<TimeSpec>,
+    /// End of the limit, in the same formats as --from; a date includes that whole day
+    #[arg(long, value_name = "TIME", value_parser = parse_until)]
+    pub until: Option<TimeSpec>,
 }
 
 /// Arguments of `rule list`.

@@ -181,7 +181,7 @@ async fn show(context: &Context<'_>, name: &str) -> Result<ItemView, CliError> {
     let placed = rows::read_at_revision(context.api, &org, filter, view.at_revision).await?;
     let placed_members = placed.rows.into_iter().map(Into::into).collect();
 
-    let filter = RuleFilter { group: Some(group), ..RuleFilter::default() };
+    let filter = RuleFilter { group: Some(group), ..RuleFilter::written() };
     let rules = rules::related(context, filter, view.at_revision).await?;
     Ok(ItemView { related: Some(Related::Members { members, placed_members, rules }), ..view })
 }

@@ -17,7 +17,6 @@ pub mod followers;
 pub mod groups;
 pub mod hours;
 pub mod issuers;
-pub mod limits;
 mod may_assign;
 pub mod orgs;
 pub mod places;

@@ -56,7 +56,7 @@ async fn cancel(context: &Context<'_>, id: ScheduleId) -> Result<Command, CliErr
     Ok(ScheduleCommand::Cancel { id }.into_command(&context.org().await?))
 }
 
-async fn read(
+pub(super) async fn read(
     context: &Context<'_>,
     id: Option<ScheduleId>,
 ) -> Result<ScheduleObjectsReply, CliError> {

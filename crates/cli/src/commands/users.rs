@@ -266,7 +266,7 @@ fn concerned(users: &str, places: &[Place]) -> Result<Concerned, CliError> {
 
 /// Reads a user with the permission sets and the rules of their groups.
 async fn show(context: &Context<'_>, id: &str) -> Result<ItemView, CliError> {
-    let filter = RuleFilter { user: Some(user_id(id)?), ..RuleFilter::default() };
+    let filter = RuleFilter { user: Some(user_id(id)?), ..RuleFilter::written() };
     let id = object_id(context, id).await?;
     let view = read::show(context, id.clone()).await?;
     let org = context.org().await?;

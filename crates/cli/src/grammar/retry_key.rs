@@ -279,8 +279,9 @@ fn rule(verb: &RuleVerb) -> Option<String> {
             let record = with_flag(record, "up_to", &up_to.map(|amount| amount.to_string()));
             with_list(with_list(record, "add_if", add_if), "remove_if", remove_if)
         }
-        RuleVerb::Limit { id, place, up_to, from, until } => {
-            let record = record!("Limit", "id": id, "place": place, "up_to": up_to.to_string());
+        RuleVerb::Limit(LimitRule { id, place, up_to, remove: _, from, until }) => {
+            let up_to = up_to.map_or_else(|| "remove".to_owned(), |amount| amount.to_string());
+            let record = record!("Limit", "id": id, "place": place, "up_to": up_to);
             with_flag(with_flag(record, "from", from), "until", until)
         }
         // The command does not depend on the time or on the current state.

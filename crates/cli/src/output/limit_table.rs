@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::condition::{Clause, RuleTest, split_tests};
 use bailiwick_policy::ids::EntityId;
+use bailiwick_policy::model::ceiling::Ceiling;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, GroupActions, LimitPlace};
 
@@ -64,6 +65,15 @@ pub fn applies_at(right: &ActionRight, place: &LimitPlace) -> bool {
 /// Parses tests that are joined with `and`.
 pub fn parse_tests(conditions: &str) -> Result<Vec<RuleTest>, String> {
     split_tests(conditions).into_iter().map(str::parse).collect()
+}
+
+/// Returns `None` unless the right has exactly one upper bound, and a rule could express it.
+pub fn ceiling(right: &ActionRight) -> Option<Ceiling> {
+    if right.own_only || right.is_first_match {
+        return None;
+    }
+
+    Ceiling::of(&parse_tests(&right.conditions).ok()?)
 }
 
 /// The requests that a right permits. `None` if no rule could express its tests.

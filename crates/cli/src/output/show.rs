@@ -208,6 +208,7 @@ fn phrase(fields: &Map<String, Value>) -> Option<String> {
         }
     };
     add(" ", "actions");
+    add(" up to ", "up_to");
     add(" · ", "name");
     add(" at ", "places");
     if named_by != "place" {
@@ -247,7 +248,8 @@ pub fn changes_lines(
     total: u64,
     lines_max: usize,
 ) -> Vec<String> {
-    let (mut lines, mut rest) = (Vec::new(), total);
+    let (changes, mut rest) = ChangeRecord::written(changes, total);
+    let mut lines = Vec::new();
     for change in changes {
         if lines.len() >= lines_max {
             break;
@@ -263,12 +265,12 @@ pub fn changes_lines(
 /// differences.
 pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
     let change = change.into();
+    if let Some(lines) = rules::limit_lines(&change).or_else(|| rules::change_lines(&change)) {
+        return lines;
+    }
     if let Some(target) = &change.target {
         let lines = attachment_differences(&change).into_iter().map(|line| format!("    {line}"));
         return std::iter::once(format!("~ {target}")).chain(lines).collect();
-    }
-    if let Some(lines) = rules::change_lines(&change) {
-        return lines;
     }
     let id = change.id.unwrap_or_default();
     match (&change.before, &change.after) {

@@ -76,7 +76,7 @@ fn deed(asked: &Asked) -> String {
 }
 
 fn describe_right(right: &ActionRight) -> String {
-    let mut text = match &right.rule {
+    let mut text = match right.written_rule() {
         Some(rule) => format!("rule {rule}"),
         None => format!("row {} of {}", right.row, right.entity),
     };

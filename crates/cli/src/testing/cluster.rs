@@ -200,7 +200,7 @@ pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeRep
     fake.ensure_upgraded()?;
     let report = report(fake);
     let from = fake.cluster_version.get();
-    let to = ClusterVersion::V4;
+    let to = VersionRange::SUPPORTED.max;
     if from == to {
         return Ok(UpgradeReply { from, to, report, ..UpgradeReply::default() });
     }

@@ -22,9 +22,10 @@ use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Secret;
-use bailiwick_policy::outcome::{AuditRow, Outcome, RejectionCode};
+use bailiwick_policy::outcome::{AuditRow, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::fleet::Contacts;
+use bailiwick_policy::schedule::{Failure, ScheduleId};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_reads::outcome::to_reply;
 use bailiwick_reads::preview::preview_digest;
@@ -154,7 +155,7 @@ impl Fake {
             mute: Shared::default(),
             faults: Shared::default(),
             members: Shared::default(),
-            cluster_version: Shared::new(ClusterVersion::V4),
+            cluster_version: Shared::new(VersionRange::SUPPORTED.max),
             old_builds: Shared::default(),
             upgrades: Shared::default(),
             breaks: Shared::default(),
@@ -201,7 +202,16 @@ impl Fake {
         };
         *fake.state.borrow_mut() = self.state.borrow().clone();
         *fake.rows.borrow_mut() = self.rows.borrow().clone();
+        fake.cluster_version.set(self.cluster_version.get());
         fake
+    }
+
+    /// Sets the version of the state. Below version 4 the nodes report the newest one, so that
+    /// their own rejections are tested.
+    pub fn set_version(&self, version: ClusterVersion) {
+        self.state.borrow_mut().cluster_version = version;
+        let is_reported = version >= ClusterVersion::V4;
+        self.cluster_version.set(if is_reported { version } else { VersionRange::SUPPORTED.max });
     }
 
     /// The same cluster, called with another credential.
@@ -284,6 +294,31 @@ impl Fake {
     pub fn apply_time_limits(&self) {
         let command = Command::Tick { to: Tick(self.now) };
         self.execute(Actor::System, self.new_request_id(), command, Vec::new(), None);
+    }
+
+    /// Runs the next schedule if it is due, as a leader does. Returns its ID and its rejection.
+    pub fn run_due_schedule(&self) -> Option<(ScheduleId, Option<Rejection>)> {
+        let state = self.state.borrow().clone();
+        let (org, schedule) = state.next_schedule().filter(|(_, it)| it.due <= Tick(self.now))?;
+        let (org, id) = (org.clone(), schedule.id);
+        let submit = |mutation: Mutation| {
+            self.execute(
+                Actor::System,
+                self.new_request_id(),
+                mutation.into_command(),
+                Vec::new(),
+                None,
+            )
+        };
+
+        let Outcome::Rejected(rejection) = submit(Mutation::RunSchedule { org: org.clone(), id })
+        else {
+            return Some((id, None));
+        };
+        let failure =
+            Failure { code: rejection.code_name().into(), message: rejection.message.clone() };
+        submit(Mutation::FailSchedule { org, id, failure });
+        Some((id, Some(rejection)))
     }
 
     /// Ids of the writes that arrived.

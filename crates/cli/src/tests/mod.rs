@@ -115,7 +115,7 @@ impl Fake {
     /// Like [`Fake::acme`], at a cluster version.
     fn acme_at(version: ClusterVersion) -> Self {
         let fake = Self::acme();
-        fake.state.borrow_mut().cluster_version = version;
+        fake.set_version(version);
         fake
     }
 }

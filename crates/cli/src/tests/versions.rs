@@ -32,7 +32,7 @@ fn the_status_follows_a_rolling_upgrade() {
 
     fake.old_builds.set(vec![3]);
     let mixed = "cluster version: 1\n\
-        build 0.1.4, commit 5e1f07c3, supports versions 1 to 4: nodes 1, 2\n\
+        build 0.1.4, commit 5e1f07c3, supports versions 1 to 5: nodes 1, 2\n\
         older build, commit unknown, supports version 1: node 3\nmixed builds";
     assert!(status().contains(mixed), "{}", status());
 
@@ -44,7 +44,7 @@ fn the_status_follows_a_rolling_upgrade() {
     assert!(status().contains("upgrade due: run `bailiwick cluster upgrade`"));
 
     done(&fake, "cluster upgrade --yes");
-    assert!(status().contains("cluster version: 4\n") && !status().contains("upgrade"));
+    assert!(status().contains("cluster version: 5\n") && !status().contains("upgrade"));
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn the_json_status_has_the_build_of_each_node() {
     let build = |at| {
         ["build", "commit", "versions"].map(|key| field(&status, &format!("/nodes/{at}/{key}")))
     };
-    assert_eq!(build(0), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
+    assert_eq!(build(0), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 5})]);
     assert_eq!(build(1), [json!("0.1.4"), Value::Null, json!({"min": 1, "max": 1})]);
     assert_eq!(build(2), [Value::Null, Value::Null, Value::Null]);
 
@@ -77,7 +77,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
     ] {
         let text = done(&fake, line).stdout;
         for part in [
-            "1 → 4",
+            "1 → 5",
             "node 3: build 0.1.4, commit 5e1f07c3",
             "membership changes",
             "bailiwick cluster backup",
@@ -103,16 +103,16 @@ fn an_upgrade_needs_confirmation() {
     assert!(cancelled.exit == Exit::Failed && cancelled.stderr.contains("cluster backup"));
     assert_eq!(fake.cluster_version.get(), ClusterVersion::V1);
 
-    let confirmed = bailiwick_typing(&fake, "cluster upgrade", || Ok("4\n".to_owned()));
+    let confirmed = bailiwick_typing(&fake, "cluster upgrade", || Ok("5\n".to_owned()));
     assert!(
-        confirmed.stdout.starts_with("raised the cluster version from 1 to 4"),
+        confirmed.stdout.starts_with("raised the cluster version from 1 to 5"),
         "{confirmed:?}"
     );
     let sent = fake.upgrades.borrow().last().cloned().expect("a request");
-    assert_eq!((sent.dry_run, sent.up_to), (false, Some(ClusterVersion::V4)));
+    assert_eq!((sent.dry_run, sent.up_to), (false, Some(ClusterVersion::V5)));
 
     let again = bailiwick_typing(&fake, "cluster upgrade", || unreachable!("nothing to confirm"));
-    assert!(again.exit == Exit::Done && again.stdout.contains("already at version 4"), "{again:?}");
+    assert!(again.exit == Exit::Done && again.stdout.contains("already at version 5"), "{again:?}");
     assert_eq!(done(&fake, "cluster upgrade --yes --json").field("outcome"), "unchanged");
 }
 
@@ -137,8 +137,8 @@ fn an_entry_without_changes_reads_well() {
     let fake = upgradable();
     assert_eq!(done(&fake, "cluster upgrade --yes --reason rolled --json").field("revision"), "2");
     let list = done(&fake, "audit list").stdout;
-    assert!(list.contains("cluster upgrade to version 4") && list.contains("rolled"), "{list}");
+    assert!(list.contains("cluster upgrade to version 5") && list.contains("rolled"), "{list}");
     assert!(done(&fake, "audit show 2").stdout.ends_with("changes   0\n"));
     let event = done(&fake, "watch --from 1 --count 1").stdout;
-    assert_eq!(event, "2  operator  cluster upgrade to version 4  “rolled”\n");
+    assert_eq!(event, "2  operator  cluster upgrade to version 5  “rolled”\n");
 }

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use bailiwick_admin::schedule::local_time;
 use bailiwick_policy::command::{Assign, Command};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::model::access_rule::{RuleCommand, TimeLimit};
+use bailiwick_policy::model::access_rule::{Amendment, RuleCommand, TimeLimit};
+use bailiwick_policy::model::local_limits::LimitCommand;
 use bailiwick_policy::model::memberships::Placement;
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::mutation::Mutation;
@@ -56,9 +57,16 @@ fn times(commands: &[Command]) -> BTreeSet<(Tick, &'static str)> {
         if let Mutation::Review { request: ReviewCommand::Create { due, .. }, .. } = &mutation {
             times.extend(due.map(|at| (at, "the review is due")));
         }
+
+        let (starts, ends) = match &mutation {
+            Mutation::Rule { request: RuleCommand::Limit(_), .. } => {
+                ("the limit starts", "the limit ends")
+            }
+            _other => ("access starts", "access ends"),
+        };
         for Bounds { not_before, not_after } in bounds(&mutation) {
-            times.extend(not_before.map(|at| (at, "access starts")));
-            times.extend(not_after.map(|at| (at, "access ends")));
+            times.extend(not_before.map(|at| (at, starts)));
+            times.extend(not_after.map(|at| (at, ends)));
         }
     }
     times
@@ -97,7 +105,13 @@ fn bounds(mutation: &Mutation) -> Vec<Bounds> {
         Mutation::Rule {
             request: RuleCommand::Set(terms) | RuleCommand::Create(terms), ..
         } => vec![terms.bounds],
-        Mutation::Rule { request: RuleCommand::Edit(edit), .. } => vec![Bounds {
+        Mutation::Rule { request: RuleCommand::Limit(LimitCommand::Set(limit)), .. } => {
+            vec![limit.bounds]
+        }
+        Mutation::Rule {
+            request: RuleCommand::Edit(edit) | RuleCommand::Amend(Amendment { edit, .. }),
+            ..
+        } => vec![Bounds {
             not_before: edit.from.and_then(TimeLimit::tick),
             not_after: edit.until.and_then(TimeLimit::tick),
         }],

@@ -76,16 +76,16 @@ impl PreviewResult {
             return text
                 .note(format!("at revision {revision}, the change would be {}", rejection(body)));
         }
-        let total = counted(reply.changes_total, "change");
-        text.line(format!("preview at revision {revision}: {total}"));
+        let (changes, total) = ChangeRecord::written(&reply.changes, reply.changes_total);
+        text.line(format!("preview at revision {revision}: {}", counted(total, "change")));
         if is_impact_first {
             self.write_impact(text);
-            text.lines((reply.changes_total > 0).then(|| "changes:".to_owned()));
+            text.lines((total > 0).then(|| "changes:".to_owned()));
         }
-        text.lines(reply.changes.iter().take(CHANGES_SHOWN_MAX).flat_map(show::change_lines));
-        let shown = reply.changes.len().min(CHANGES_SHOWN_MAX) as u64;
-        if reply.changes_total > shown {
-            text.line(format!("and {} more", reply.changes_total - shown));
+        let shown = changes.len().min(CHANGES_SHOWN_MAX) as u64;
+        text.lines(changes.into_iter().take(CHANGES_SHOWN_MAX).flat_map(show::change_lines));
+        if total > shown {
+            text.line(format!("and {} more", total - shown));
         }
         if !is_impact_first {
             self.write_impact(text);

@@ -32,6 +32,7 @@ fn remedy(code: &str) -> Option<&'static str> {
             "set a default access group, such as with `bailiwick access-group default set POS`",
         ),
         "group_unknown" => Some("see `bailiwick access-group list`"),
+        "limit_unchanged" => Some("`bailiwick rule show RULE` lists a rule's limits"),
         "org_unknown" => Some("see `bailiwick org list`"),
         "zone_unknown" => Some("see `bailiwick zone list`"),
         "concept_unknown" => Some("see `bailiwick concept list`"),

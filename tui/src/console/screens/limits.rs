@@ -12,7 +12,6 @@ use bailiwick_rpc::call::ActionMatrixRequest;
 pub use self::forms::new_rule;
 use super::prelude::*;
 use super::{matrices, rules, who_can};
-use crate::cli::limits::Ceiling;
 use crate::console::effect::Effects;
 use crate::console::places;
 use crate::console::widgets::grid::{Extent, Point, Viewport};
@@ -83,8 +82,14 @@ const KEYS: &[Binding] = &[
         forms::edit_conditions,
     )
     .when(is_editable),
-    Binding::change("remove", "d", "Delete", "Delete the rule, wherever it applies", forms::remove)
-        .when(is_rule),
+    Binding::change(
+        "remove",
+        "d",
+        "Delete",
+        "Delete the local limit, or else the whole rule",
+        forms::remove,
+    )
+    .when(is_rule),
     Binding::new("export", "X", "Save", "Save all limits to a CSV file", forms::export).rowless(),
     matrices::MORE,
 ];
@@ -179,7 +184,9 @@ fn is_editable(model: &Model) -> Result<(), &'static str> {
 
 fn has_amount(model: &Model) -> Result<(), &'static str> {
     let right = selected(model).ok_or(NOT_GRANTED)?.right;
-    Ceiling::of(&right).map(drop).ok_or("this limit has no highest amount: edit its conditions")
+    limit_table::ceiling(&right)
+        .map(drop)
+        .ok_or("this limit has no highest amount: edit its conditions")
 }
 
 fn is_rule(model: &Model) -> Result<(), &'static str> {

@@ -3,14 +3,15 @@
 pub mod forms;
 pub mod staging;
 
+use bailiwick_admin::results::rules::WrittenRule;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::condition::RuleTest;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::access_rule::{AccessRule, RuleAction};
+use bailiwick_policy::model::local_limits::LocalLimit;
 use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::limit::Limit;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{RowsRequest, RuleFilter};
 
 use super::prelude::*;
@@ -48,7 +49,7 @@ pub static SCREEN: Screen = Screen {
     focus: |model| Focus::Rows(rows(model).len()),
     copied: |model| current(model).map(|rule| rule.id.to_string()),
     prose: |model| {
-        all(model).iter().map(|rule| (describe(model, rule), model.theme.text)).collect()
+        written(model).iter().map(|rule| (describe(model, rule), model.theme.text)).collect()
     },
     draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["rule", "list"])),
@@ -56,39 +57,42 @@ pub static SCREEN: Screen = Screen {
 };
 
 pub fn query(model: &Model) -> Query {
-    let request = RowsRequest::new(model.org.clone(), RuleFilter::default(), model.at());
+    let request = RowsRequest::new(model.org.clone(), RuleFilter::written(), model.at());
 
     Query::read(RULES, Read::Rules(request), Fresh::OnChange)
 }
 
-/// The rules that have been read.
-pub fn all(model: &Model) -> Vec<Arc<AccessRule>> {
+/// The rules that have been read, with their local limits.
+pub fn written(model: &Model) -> Vec<WrittenRule> {
     let Some((_, Response::Rules(reply))) = model.requests.reply(RULES) else { return Vec::new() };
-    let as_rule = |object| if let Stored::Rule(rule) = object { Some(rule) } else { None };
+    WrittenRule::all(reply.rows.iter().cloned())
+}
 
-    reply.rows.iter().cloned().map(Stored::from).filter_map(as_rule).collect()
+/// Like [`written`], without the limits.
+pub fn all(model: &Model) -> Vec<Arc<AccessRule>> {
+    written(model).into_iter().map(|written| written.rule).collect()
 }
 
 pub fn limit_of(tests: &[RuleTest]) -> Limit {
     Limit::of_tests(tests.iter().flat_map(RuleTest::lowered))
 }
 
-fn rows(model: &Model) -> Vec<Arc<AccessRule>> {
+fn rows(model: &Model) -> Vec<WrittenRule> {
     let filter = search_form(model.filter_text(View::Rules));
-    let passes = |rule: &Arc<AccessRule>| {
+    let passes = |rule: &WrittenRule| {
         let text = [texts(model, rule).join(" "), describe(model, rule)].join(" ");
         has_words(&text, &filter)
     };
 
-    let mut rules = all(model);
+    let mut rules = written(model);
     rules.retain(|rule| filter.is_empty() || passes(rule));
     // The palette leads here with an ID, which may be a part of others.
-    rules.sort_by_key(|rule| rule.id.as_str() != filter);
+    rules.sort_by_key(|written| written.rule.id.as_str() != filter);
     rules
 }
 
 fn current(model: &Model) -> Option<Arc<AccessRule>> {
-    rows(model).into_iter().nth(model.cursor(View::Rules).at)
+    rows(model).into_iter().nth(model.cursor(View::Rules).at).map(|written| written.rule)
 }
 
 fn has_current(model: &Model) -> Result<(), &'static str> {
@@ -116,15 +120,19 @@ fn remove(model: &mut Model, _: &mut Effects) {
 }
 
 /// The texts of a rule's cells.
-fn texts(model: &Model, rule: &AccessRule) -> [String; 6] {
+fn texts(model: &Model, WrittenRule { rule, limits }: &WrittenRule) -> [String; 6] {
     let terms = &rule.terms;
+    let local = match limits.limits.len() {
+        0 => String::new(),
+        count => format!(", {count} local"),
+    };
 
     [
         rule.id.to_string(),
         names::in_cell(model, &format!("user-group:{}", terms.group)),
         terms.allow.to_string(),
         limit_of(&terms.tests).to_string(),
-        names::in_cell(model, &extent(rule)),
+        names::in_cell(model, &extent(rule)) + &local,
         styled::period(model.wall_ms, terms.bounds),
     ]
 }
@@ -137,7 +145,7 @@ fn extent(rule: &AccessRule) -> String {
     if terms.except.is_empty() { at } else { format!("{at} except {}", list(&terms.except)) }
 }
 
-fn describe(model: &Model, rule: &AccessRule) -> String {
+fn describe(model: &Model, WrittenRule { rule, limits }: &WrittenRule) -> String {
     let terms = &rule.terms;
     let RuleAction { entity, action } = &terms.allow;
 
@@ -147,6 +155,10 @@ fn describe(model: &Model, rule: &AccessRule) -> String {
         extent(rule),
         styled::period(model.wall_ms, terms.bounds),
     ];
+    for LocalLimit { place, bounds, amount } in &limits.limits {
+        let period = styled::period(model.wall_ms, *bounds);
+        parts.push(format!("up to {amount} at {place} {period}").trim_end().to_owned());
+    }
     parts.retain(|part| !part.is_empty());
     parts.join(" · ")
 }
@@ -165,10 +177,13 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let [list, below] = Layout::vertical(heights).areas(area);
     let note = format!("{} of {}", cursor.at + 1, rows.len());
     let table = Table { note, ..Table::new(SCREEN.title, COLUMNS, true) };
-    table.rows(canvas, list, &rows, Some(cursor), |_, rule| {
-        let style =
-            if rule.terms.bounds.hold(Tick(model.wall_ms)) { theme.text } else { theme.dim };
-        Vec::from(texts(model, rule).map(|text| Cell::new(text, style))).into()
+    table.rows(canvas, list, &rows, Some(cursor), |_, written| {
+        let style = if written.rule.terms.bounds.hold(Tick(model.wall_ms)) {
+            theme.text
+        } else {
+            theme.dim
+        };
+        Vec::from(texts(model, written).map(|text| Cell::new(text, style))).into()
     });
 
     let below = padded(below, 2);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_admin::results::change::ChangeRecord;
 use bailiwick_policy::access::{Class, Levels};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::entitlements::What;
@@ -376,7 +377,8 @@ fn grouped_changes(reply: &PreviewReply) -> Vec<String> {
         differences: Vec<String>,
     }
     let mut groups: Vec<Group> = Vec::new();
-    for change in &reply.changes {
+    let (changes, _) = ChangeRecord::written(&reply.changes, reply.changes_total);
+    for change in changes {
         let mut lines = change_lines(change).into_iter();
         let Some(first) = lines.next() else { continue };
         let (sign, object) = first.split_once(' ').unwrap_or(("~", &first));

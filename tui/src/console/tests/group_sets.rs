@@ -46,7 +46,7 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
 #[test]
 fn cards_show_rules_and_placed_memberships() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V4;
+    world.set_version(ClusterVersion::V5);
     let mut driver = Driver::over(world);
     for line in [
         "user-group create Cover",

@@ -17,7 +17,7 @@ pub(super) fn shop() -> Driver {
 
 pub(super) fn with_policy(version: ClusterVersion, policy: &[u8]) -> Driver {
     let world = Driver::settled().world.copy();
-    world.state.borrow_mut().cluster_version = version;
+    world.set_version(version);
     let file = load(policy, Budget::LOCAL).unwrap();
     let commands = plan(file, &world.state.borrow(), &id(ORG), ApplyOptions::default()).unwrap();
     commands.into_iter().for_each(|command| world.given(command));
@@ -63,14 +63,14 @@ fn a_row_of_a_table_can_be_raised_for_a_zone_but_not_lowered() {
 #[test]
 fn each_place_shows_the_limits_that_apply_there() {
     let mut driver =
-        with_policy(ClusterVersion::V4, include_bytes!("../../../../examples/refunds.yaml"));
+        with_policy(ClusterVersion::V5, include_bytes!("../../../../examples/refunds.yaml"));
     driver.press("5 tab");
     assert_shows(
         &driver,
         &[
             "Coast │ up to 60 EUR (up to 500) or │ (up to 50 GBP) ·",
             "North │ up to 30 GBP (up to 500) Override refund",
-            "Rule till-refund · everywhere except North",
+            "Rule till-refund · everywhere",
         ],
         &[],
     );

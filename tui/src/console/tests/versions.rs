@@ -19,12 +19,12 @@ fn the_cluster_screen_follows_a_rolling_upgrade() {
         assert_shows(driver.press("V"), &["install the new build on every node first"]);
 
         driver.world.old_builds.set(Vec::new());
-        assert_shows(driver.seconds(6), &["upgrade due", "5e1f07c3", "versions 1 to 4"]);
-        assert_shows(driver.press("V"), &["cluster version: 1 → 4", "cluster backup"]);
+        assert_shows(driver.seconds(6), &["upgrade due", "5e1f07c3", "versions 1 to 5"]);
+        assert_shows(driver.press("V"), &["cluster version: 1 → 5", "cluster backup"]);
         assert_eq!(driver.world.cluster_version.get(), ClusterVersion::V1);
 
-        assert_shows(driver.type_text("4").press("enter"), &["the upgrade finished"]);
-        assert_shows(driver.seconds(1), &["cluster version 4"]);
+        assert_shows(driver.type_text("5").press("enter"), &["the upgrade finished"]);
+        assert_shows(driver.seconds(1), &["cluster version 5"]);
         assert_shows(driver.press("V"), &["at the newest version"]);
         assert!(!driver.screen().contains("upgrade due"), "{}", driver.screen());
     }

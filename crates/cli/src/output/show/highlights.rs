@@ -4,8 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::codec;
+use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::impact::among;
 use bailiwick_policy::model::access_rule::RuleTerms;
+use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::report::limit::Limit;
 use bailiwick_policy::stored::{Attachment, AttachmentValue, Delta, Stored};
 use bailiwick_rpc::api::PreviewReply;
@@ -16,7 +18,7 @@ const LINES_MAX: usize = 4;
 /// Each line starts with `~`, `-` or `+`.
 pub fn highlights(reply: &PreviewReply) -> Vec<String> {
     let changes = codec::deltas(&reply.changes);
-    let mut lines = Vec::from_iter(changes.iter().flat_map(limit_lines));
+    let mut lines = Vec::from_iter(written_changes(&changes).iter().flat_map(limit_lines));
     // The users in a part of the changes would be miscounted.
     if reply.changes_total <= changes.len() as u64 {
         lines.extend(assignment_lines(&changes));
@@ -31,6 +33,10 @@ pub fn highlights(reply: &PreviewReply) -> Vec<String> {
 }
 
 fn limit_lines(change: &Delta) -> Vec<String> {
+    if let Some((rule, _)) = change.object().and_then(Stored::local_limits) {
+        return local_limit_lines(&rule, change);
+    }
+
     match (&change.before, &change.after) {
         (Some(Stored::Rule(old)), Some(Stored::Rule(new))) => {
             let change = describe_change(&limit_of(&old.terms), &limit_of(&new.terms));
@@ -45,6 +51,17 @@ fn limit_lines(change: &Delta) -> Vec<String> {
         (Some(Stored::Attachment(old)), Some(Stored::Attachment(new))) => row_lines(old, new),
         _ => Vec::new(),
     }
+}
+
+fn local_limit_lines(rule: &RuleId, change: &Delta) -> Vec<String> {
+    let [before, after] = [&change.before, &change.after].map(|side| {
+        let all = side.as_ref().and_then(Stored::local_limits);
+        all.map(|(_, all)| all.limits.clone()).unwrap_or_default()
+    });
+
+    let removed = before.difference(&after).map(|limit| format!("- rule {rule}: up to {limit}"));
+    let added = after.difference(&before).map(|limit| format!("+ rule {rule}: up to {limit}"));
+    removed.chain(added).collect()
 }
 
 fn limit_of(terms: &RuleTerms) -> Limit {

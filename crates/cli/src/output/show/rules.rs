@@ -2,7 +2,8 @@
 
 use bailiwick_admin::results::change::ChangeRecord;
 use bailiwick_admin::results::item::Related;
-use bailiwick_admin::results::object::ObjectFields;
+use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
+use bailiwick_admin::results::rules::LimitRecord;
 use serde_json::Value;
 
 pub(super) const HOURS: &str = "hours";
@@ -42,6 +43,26 @@ pub(super) fn change_lines(change: &ChangeRecord) -> Option<Vec<String>> {
         ],
         (None, None) => return None,
     })
+}
+
+/// Lists the local limits that a change removes from a rule, and those that it adds.
+pub(super) fn limit_lines(change: &ChangeRecord) -> Option<Vec<String>> {
+    let before = limits_of(change.before.as_ref());
+    let after = limits_of(change.after.as_ref());
+    before.or(after)?;
+
+    let mut lines = vec![format!("~ {}", change.target.as_ref()?)];
+    for (sign, own, other) in [("-", before, after), ("+", after, before)] {
+        let differing =
+            own.into_iter().flatten().filter(|it| !other.unwrap_or_default().contains(it));
+        lines.extend(differing.map(|limit| format!("    {sign} {}", limit.describe())));
+    }
+    Some(lines)
+}
+
+fn limits_of(record: Option<&ObjectRecord>) -> Option<&[LimitRecord]> {
+    let ObjectFields::Attachment(fields) = &record?.fields else { return None };
+    fields.limits.as_deref()
 }
 
 fn describe(fields: &ObjectFields) -> Option<String> {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use bailiwick_admin::export::rows_to_csv;
 use bailiwick_admin::results::actions::GroupActionReport;
+use bailiwick_policy::impact::among;
 use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use serde::Serialize;
@@ -81,7 +82,10 @@ fn matrix_row(line: Line) -> Vec<String> {
 fn limit_rows(group: &GroupActions) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     for right in &group.rights {
-        let origin = match &right.rule {
+        let origin = match right.written_rule() {
+            Some(rule) if right.limit_of.is_some() => {
+                format!("{rule} at {}", among(&right.at, right.at.len() as u64))
+            }
             Some(rule) => rule.to_string(),
             None => format!("table row {}", right.row),
         };

@@ -2,6 +2,7 @@
 
 pub(crate) mod conditions;
 pub(crate) mod hours;
+mod limits;
 pub(crate) mod rule_edits;
 pub(crate) mod rule_files;
 pub(crate) mod rule_reports;

@@ -1,4 +1,4 @@
-//! Changes of one limit or one test of a rule.
+//! Changes of one limit or one test of a rule at cluster version 4, where the client plans them.
 
 use bailiwick_policy::schedule::ScheduleId;
 

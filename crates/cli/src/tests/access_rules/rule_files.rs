@@ -10,7 +10,7 @@ const POLICY: &str = include_str!("../../../../../examples/refunds.yaml");
 const SHEET: &str = "code,name,hours.weekly\ndeal,Deal,Mon-Fri 09:00-17:00\n";
 
 fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme_at(ClusterVersion::V5);
     done(&fake, &format!("apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }
@@ -87,9 +87,9 @@ fn an_export_of_users_reports_a_loan_without_making_it_an_ordinary_membership() 
 fn an_older_cluster_gets_no_part_of_such_a_file() {
     let fake = Fake::acme_at(ClusterVersion::V3);
     let revision = fake.revision();
-    for (command, content) in [("apply", POLICY), ("import stores", SHEET)] {
+    for (command, content, version) in [("apply", POLICY, 5), ("import stores", SHEET, 4)] {
         let seen = run(&fake, &format!("{command} {} --yes", file(&fake, "input", content)));
-        assert_has(&seen.stderr, "requires cluster version 4");
+        assert_has(&seen.stderr, &format!("requires cluster version {version}"));
     }
     assert_eq!(fake.revision(), revision);
 }

@@ -10,6 +10,7 @@ use super::{MATRIX, Selection, matrix, selected, viewport};
 use crate::console::abilities;
 use crate::console::screens::prelude::*;
 use crate::console::screens::records::styled::padded;
+use crate::console::screens::rules;
 use crate::console::widgets::canvas::width;
 use crate::console::widgets::grid::{
     ColumnHeader, Extent, Geometry, Grid, GridCell, Point, RowHeader, RowKind, Source, Viewport,
@@ -102,19 +103,30 @@ fn detail_lines(model: &Model, matrix: &ActionMatrix) -> Vec<TextLine> {
 /// Names the rule or the row behind a cell, with its places and its end.
 fn origin(model: &Model, matrix: &ActionMatrix, selection: &Selection) -> String {
     let right = &selection.right;
-    let source = match &right.rule {
+    let source = match right.written_rule() {
+        Some(rule) if right.limit_of.is_some() => format!("Local limit of rule {rule}"),
         Some(rule) => format!("Rule {rule}"),
         None => describe_row(matrix, selection),
     };
 
     let mut text = format!("{source} · {}", place_names(matrix, granted_at(right)));
-    if !right.except.is_empty() {
-        text += &format!(" except {}", place_names(matrix, &right.except));
+    let except = written_exceptions(model, right);
+    if !except.is_empty() {
+        text += &format!(" except {}", place_names(matrix, &except));
     }
     if let Some(end) = right.bounds.not_after {
         text += &format!(" · until {}", describe_end(end, Tick(model.wall_ms)));
     }
     text
+}
+
+/// The exceptions of a right, without the places that it excepts only for their lower limits.
+fn written_exceptions(model: &Model, right: &ActionRight) -> Vec<Place> {
+    let written = rules::written(model);
+    let rule = written.iter().find(|it| Some(&it.rule.id) == right.written_rule());
+    let limited = rule.map(|it| it.limits.places()).unwrap_or_default();
+
+    right.except.iter().filter(|place| !limited.contains(place)).cloned().collect()
 }
 
 /// Names a row of an action table, and the other groups that an edit of it would affect.

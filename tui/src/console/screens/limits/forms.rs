@@ -1,21 +1,19 @@
 //! The dialogs that change a limit.
 
-use bailiwick_policy::condition::split_tests;
-use bailiwick_policy::ids::Tick;
+use bailiwick_policy::condition::{Decimal, split_tests};
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::actions::{ActionRight, LimitPlace};
 
 use super::{MATRIX, Selection, matrix, selected};
 use crate::cli::args::{ActionsVerb, AnyMatrix, EntityVerb, parse_amount};
-use crate::cli::limits::{self, Ceiling};
 use crate::console::effect::Effects;
 use crate::console::places;
 use crate::console::screens::prelude::*;
 use crate::console::screens::rules;
 use crate::console::screens::rules::forms::{FROM, UNTIL, UP_TO};
-use crate::console::screens::rules::staging::{check_not_pending, pending_rules, seen, stage};
-use crate::limit_table::granted_at;
+use crate::console::screens::rules::staging::{check_not_pending, seen};
+use crate::limit_table::{applies_at, ceiling, granted_at};
 
 /// The fields over which the tests of a table's row are spread.
 const ROW_LINES: usize = 4;
@@ -40,7 +38,7 @@ pub(super) fn edit(model: &mut Model, fx: &mut Effects) {
     let right = &selection.right;
     let is_own_row = right.rule.is_none() && granted_at(right).contains(&selection.place.place);
 
-    if is_own_row || Ceiling::of(right).is_none() {
+    if is_own_row || ceiling(right).is_none() {
         edit_conditions(model, fx);
     } else {
         ask_amount(model, selection);
@@ -68,8 +66,11 @@ pub(super) fn edit_conditions(model: &mut Model, _: &mut Effects) {
 }
 
 pub(super) fn remove(model: &mut Model, _: &mut Effects) {
-    if let Some(Selection { right, .. }) = selected(model) {
-        with_rule(model, &right, rules::forms::remove);
+    let Some(Selection { right, .. }) = selected(model) else { return };
+
+    match (&right.limit_of, right.at.as_slice()) {
+        (Some(rule), [place]) => rules::forms::remove_limit(model, rule, place, right.bounds),
+        _other => with_rule(model, &right, rules::forms::remove),
     }
 }
 
@@ -84,14 +85,14 @@ pub(super) fn export(model: &mut Model, _: &mut Effects) {
 }
 
 fn with_rule(model: &mut Model, right: &ActionRight, open: fn(&mut Model, &AccessRule)) {
-    match rules::all(model).iter().find(|rule| Some(&rule.id) == right.rule.as_ref()) {
+    match rules::all(model).iter().find(|rule| Some(&rule.id) == right.written_rule()) {
         Some(rule) => open(model, rule),
         None => model.notify(Tone::Warn, "the rules are still loading: try again"),
     }
 }
 
 fn ask_amount(model: &mut Model, selection: Selection) {
-    let amount = Ceiling::of(&selection.right).map(|it| it.amount.to_string()).unwrap_or_default();
+    let amount = ceiling(&selection.right).map(|it| it.amount.to_string()).unwrap_or_default();
     let note = "Other conditions stay, as do the limits of places within this one.";
     let mut lines = vec![(UP_TO, amount.as_str())];
     if selection.right.rule.is_some() {
@@ -107,34 +108,83 @@ fn ask_amount(model: &mut Model, selection: Selection) {
 
 fn submit_amount(model: &mut Model, form: &Form, selection: &Selection) -> Result<(), String> {
     let amount = form.entry_for(UP_TO).parse_required(parse_amount)?;
-    let Selection { group, right, place, .. } = selection;
+    let Selection { right, place, .. } = selection;
+    let Some(rule) = right.written_rule() else { return raise_row(model, form, selection, amount) };
+    check_not_pending(model, rule, Some(form))?;
 
-    // The form would undo what someone else has changed since it was opened.
-    let matrix = matrix(model, MATRIX).ok_or("the rules are still loading: try again")?;
-    if !matrix.groups.iter().any(|it| it.id == *group && it.rights.contains(right)) {
-        return Err("this limit has changed since you opened the form: press esc to see it".into());
-    }
-
-    let cell = limits::Selection { group, right, place };
-    let mut change = limits::plan(matrix, &cell, amount, pending_rules(model, Some(form)))?;
-    if change.before > Some(amount) {
-        let now = Tick(model.wall_ms);
-        change.rules.extend(limits::except_from_later(&rules::all(model), &cell, amount, now));
-    }
-
-    // Only the command knows the time zones of the stores.
+    let is_whole_rule = right.limit_of.is_none()
+        && right.at == std::slice::from_ref(&place.place)
+        && !has_wider_rule(model, selection);
     let period = Vec::from_iter([FROM, UNTIL].into_iter().filter_map(|field| form.flag(field)));
-    if let Some(rule) = right.rule.as_ref().filter(|_| !period.is_empty()) {
-        change.rules.iter().try_for_each(|(id, _)| check_not_pending(model, id, Some(form)))?;
 
-        let mut words = ["rule", "limit", rule.as_str()].map(str::to_owned).to_vec();
-        words.extend([format!("--place={}", place.place), format!("--up-to={amount}")]);
-        return command_line::ask_in_words(model, [words, period].concat(), form);
+    let mut words = if is_whole_rule && period.is_empty() {
+        ["rule", "edit", rule.as_str()].map(str::to_owned).to_vec()
+    } else {
+        let place = format!("--place={}", place.place);
+        ["rule", "limit", rule.as_str(), &place].map(str::to_owned).to_vec()
+    };
+    words.push(format!("--up-to={amount}"));
+    ask_for_amount(model, form, [words, period].concat(), selection, amount)
+}
+
+/// Whether another rule of the group is granted around the selected place, so that the selected
+/// rule may be an unlinked copy of it.
+fn has_wider_rule(model: &Model, Selection { group, right, place, .. }: &Selection) -> bool {
+    let groups = matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups);
+    let mut rights = groups.filter(|it| it.id == *group).flat_map(|it| &it.rights);
+
+    rights.any(|other| {
+        other.rule.is_some()
+            && other.rule_action() == right.rule_action()
+            && other.at != right.at
+            && place.is_in(&other.at)
+    })
+}
+
+/// A row of an action table has no exceptions, so a place can only get a rule with a higher amount.
+fn raise_row(
+    model: &mut Model,
+    form: &Form,
+    selection: &Selection,
+    amount: Decimal,
+) -> Result<(), String> {
+    let Selection { group, right, place, .. } = selection;
+    let ceiling = ceiling(right).ok_or("this limit has no highest amount")?;
+    if amount <= ceiling.amount {
+        return Err("a row of an action table permits more, and cannot except a place: lower the \
+                    row itself, then raise the limit at the other places"
+            .to_owned());
     }
 
-    let before = change.before.map(|before| format!("{before} → ")).unwrap_or_default();
-    let title = format!("{}: up to {before}{amount}", selection.describe());
-    stage(model, title, change.rules, Some(form))
+    let words = format!("{} {group} {}", place.place.code(), right.entity);
+    let id = rules::forms::new_id(model, form, &words)?;
+    let mut words = ["rule", "create", id.as_str()].map(str::to_owned).to_vec();
+    words.push(format!("--group={group}"));
+    words.push(format!("--allow={}", right.rule_action()));
+    words.push(format!("--place={}", place.place));
+    words.extend(ceiling.tests_up_to(amount)?.iter().map(|test| format!("--if={test}")));
+    ask_for_amount(model, form, words, selection, amount)
+}
+
+/// Stages a command under a title with the old and the new amount.
+fn ask_for_amount(
+    model: &mut Model,
+    form: &Form,
+    words: Vec<String>,
+    selection: &Selection,
+    amount: Decimal,
+) -> Result<(), String> {
+    command_line::ask_in_words(model, words, form)?;
+
+    // With a period, the command's own sentence says more. A picked place may have another amount.
+    let has_period = [FROM, UNTIL].into_iter().any(|field| form.flag(field).is_some());
+    let before =
+        ceiling(&selection.right).filter(|_| applies_at(&selection.right, &selection.place));
+    let before = before.map(|it| format!("{} → ", it.amount)).unwrap_or_default();
+    if let Some(asked) = model.asked.get_mut(&QueryKey::Words).filter(|_| !has_period) {
+        asked.title.get_or_insert(format!("{}: up to {before}{amount}", selection.describe()));
+    }
+    Ok(())
 }
 
 fn edit_row(model: &mut Model, right: &ActionRight) {

@@ -1,7 +1,6 @@
 //! The first rules and placed members of the selected user group, which its row does not have.
 
-use bailiwick_admin::results::rules::RuleRecord;
-use bailiwick_policy::stored::Stored;
+use bailiwick_admin::results::rules::{RuleRecord, WrittenRule};
 use bailiwick_rpc::api::{ApiError, PlacedMemberFilter, RowsRequest, RuleFilter};
 
 use super::card::Card;
@@ -16,7 +15,7 @@ const ROWS_MAX: usize = 20;
 pub(super) fn queries(model: &Model) -> Vec<Query> {
     let Some(Item::UserGroup { group, .. }) = record(model) else { return Vec::new() };
     let group = Some(group.id.clone());
-    let rules = RuleFilter { group: group.clone(), ..RuleFilter::default() };
+    let rules = RuleFilter { group: group.clone(), ..RuleFilter::written() };
     let members = PlacedMemberFilter { group, ..PlacedMemberFilter::default() };
 
     vec![
@@ -34,10 +33,8 @@ pub(super) fn add_rules(card: &mut Card<'_>, model: &Model) {
     add_failure(card, model, RULES);
     let Some(Response::Rules(reply)) = response(model, RULES) else { return };
 
-    for object in &reply.rows {
-        if let Stored::Rule(rule) = Stored::from(object.clone()) {
-            card.fact(rule.id.as_str(), RuleRecord::from(&*rule).describe());
-        }
+    for written in WrittenRule::all(reply.rows.iter().cloned()) {
+        card.fact(written.rule.id.as_str(), RuleRecord::from(&written).describe());
     }
     if reply.next.is_some() {
         card.styled("", "and more: run `rule list`", model.theme.dim);

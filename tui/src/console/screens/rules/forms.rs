@@ -1,15 +1,16 @@
 //! The dialogs that create, edit and delete a rule.
 
 use bailiwick_policy::condition::RuleTest;
-use bailiwick_policy::ids::Tick;
-use bailiwick_policy::model::access_rule::{AccessRule, RuleAction, RuleCommand};
+use bailiwick_policy::ids::{RuleId, Tick};
+use bailiwick_policy::model::access_rule::{AccessRule, RuleAction, unused_id};
+use bailiwick_policy::model::ceiling::Ceiling;
 use bailiwick_policy::moment::moment;
-use bailiwick_policy::place::Place;
+use bailiwick_policy::place::{Bounds, Place};
 
-use super::staging::{check_not_pending, pending_rules, seen, stage};
+use super::staging::{check_not_pending, pending_rules, seen, stage_removal};
 use super::{all, limit_of};
 use crate::cli::args::parse_amount;
-use crate::cli::limits::{self, Ceiling};
+use crate::cli::invocation::{Invocation, Parsed};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::limit_table::parse_tests;
@@ -39,16 +40,6 @@ const EXCEPT: FormField = FormField::new(
 .extra();
 pub const FROM: FormField = fields::FROM;
 pub const UNTIL: FormField = fields::UNTIL.extra();
-
-const RESTORE: &str = "general limit";
-const AFTERWARDS: FormField = FormField::choice(
-    "Afterwards",
-    "A wider rule excepts this place.",
-    &[
-        (RESTORE, "the exception is removed too"),
-        ("nothing", "the group can no longer do it there"),
-    ],
-);
 
 pub fn create(model: &mut Model) {
     let lines = [GROUP, ALLOW, UP_TO, TESTS, AT, EXCEPT, FROM, UNTIL].map(|field| (field, ""));
@@ -81,38 +72,54 @@ pub fn edit(model: &mut Model, rule: &AccessRule) {
     Form { only_changed: true, seen: seen(model), ..form }.open(model);
 }
 
-/// Stages the removal of a rule. For a local limit, it first asks what applies afterwards.
+/// Stages the removal of a rule. An unlinked copy that fills an exception goes with that exception.
 pub fn remove(model: &mut Model, rule: &AccessRule) {
-    let limit = limit_of(&rule.terms.tests);
-    let title = format!("delete rule {} of user-group:{}: {limit}", rule.id, rule.terms.group);
-    let removal = (rule.id.clone(), RuleCommand::Remove);
-
-    let own = Ceiling::of_tests(rule.terms.tests.clone());
-    let Some((own, general)) = own.zip(limits::restore(rule, &all(model))) else {
-        if let Err(error) = stage(model, title, vec![removal], None) {
-            model.notify(Tone::Warn, error);
-        }
-        return;
+    let terms = &rule.terms;
+    let is_filled = |other: &Arc<AccessRule>| {
+        let ceilings = Ceiling::of(&other.terms.tests).zip(Ceiling::of(&terms.tests));
+        (&other.terms.group, &other.terms.allow) == (&terms.group, &terms.allow)
+            && terms.at.iter().all(|place| other.terms.except.contains(place))
+            && ceilings.is_some_and(|(wider, own)| own.is_variant_of(&wider))
     };
+    if let [place] = terms.at.as_slice()
+        && all(model).iter().any(is_filled)
+    {
+        return remove_limit(model, &rule.id, place, terms.bounds);
+    }
 
-    let restored = general.amount.map_or_else(|| "the wider limit".to_owned(), |it| it.to_string());
-    let restoring = format!("delete rule {}: up to {} → {restored}", rule.id, own.amount);
-    let before = seen(model);
-    let submit = move |model: &mut Model, form: &Form, _: &mut Effects| {
-        let choices = one_of([(RESTORE, true), ("nothing", false)]);
-        if seen(model) != before {
-            return Err("the rules have changed: press esc, and delete the rule again".to_owned());
-        }
+    let limit = limit_of(&terms.tests);
+    let title = format!("delete rule {} of user-group:{}: {limit}", rule.id, terms.group);
+    if let Err(error) = stage_removal(model, title, &rule.id) {
+        model.notify(Tone::Warn, error);
+    }
+}
 
-        if form.entry_for(AFTERWARDS).parse_required(choices)? {
-            let rules = [general.rules.clone(), vec![removal.clone()]].concat();
-            stage(model, restoring.clone(), rules, Some(form))
-        } else {
-            stage(model, title.clone(), vec![removal.clone()], Some(form))
-        }
-    };
-    Form::new(format!("Delete rule {}", rule.id), "", &[(AFTERWARDS, RESTORE)], submit)
-        .reopen(model);
+/// Stages the removal of a place's limit. Without an end, that of all its limits.
+pub fn remove_limit(model: &mut Model, rule: &RuleId, place: &Place, bounds: Bounds) {
+    let mut words = ["rule", "limit", rule.as_str(), "--remove"].map(str::to_owned).to_vec();
+    words.push(format!("--place={place}"));
+
+    // The right also ends with its rule, and such an end selects no limit.
+    let general = all(model).into_iter().find(|it| it.id == *rule);
+    let end = bounds
+        .not_after
+        .filter(|end| general.is_none_or(|it| it.terms.bounds.not_after != Some(*end)));
+    words.extend(end.map(|end| format!("--until={}", moment(end))));
+
+    match (check_not_pending(model, rule, None), Invocation::parse(words)) {
+        (Err(error), _) => model.notify(Tone::Warn, error),
+        (Ok(()), Ok(Parsed::Command(command))) => command_line::ask(model, command, None, None),
+        (Ok(()), _unparsed) => {}
+    }
+}
+
+/// Makes the ID of a new rule. The cluster refuses the rule if someone takes the ID meanwhile.
+pub fn new_id(model: &Model, form: &Form, words: &str) -> Result<RuleId, String> {
+    let mut taken = pending_rules(model, Some(form));
+    taken.extend(all(model).iter().map(|rule| rule.id.clone()));
+
+    unused_id(words, |id| taken.contains(id))
+        .ok_or_else(|| "Action: the type of resource needs ASCII letters or digits".to_owned())
 }
 
 fn submit_new(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
@@ -121,13 +128,10 @@ fn submit_new(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Str
     let range = form.entry_for(UP_TO).parse(parse_range)?;
     let tests = form.entry_for(TESTS).parse(parse_tests)?.unwrap_or_default();
 
-    let mut taken = pending_rules(model, Some(form));
-    taken.extend(all(model).iter().map(|rule| rule.id.clone()));
-
     // The place keeps the ID apart from those of other places' rules, which may be hidden.
     let places = form.entry_for(AT).parse_list(parse_place)?;
     let place = places.first().filter(|it| **it != Place::Org).map_or("", Place::code);
-    let id = limits::unused_id(&taken, &format!("{place} {group} {allow}"))?;
+    let id = new_id(model, form, &format!("{place} {group} {allow}"))?;
 
     let mut words = ["rule", "create", id.as_str()].map(str::to_owned).to_vec();
     words.push(format!("--allow={allow}"));

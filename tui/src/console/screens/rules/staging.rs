@@ -8,28 +8,25 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::stored::Stored;
 
 use super::all;
-use crate::cli::limits::combine;
 use crate::console::screens::prelude::*;
 
-/// Stages the commands as one change, which `form` can reopen.
-pub fn stage(
-    model: &mut Model,
-    title: String,
-    rules: Vec<(RuleId, RuleCommand)>,
-    form: Option<&Form>,
-) -> Result<(), String> {
+pub fn stage_removal(model: &mut Model, title: String, id: &RuleId) -> Result<(), String> {
     let org = model.org.clone().ok_or("no organisation selected")?;
-    rules.iter().try_for_each(|(id, _)| check_not_pending(model, id, form))?;
+    check_not_pending(model, id, None)?;
 
-    let mut staged = Staged::new(title, combine(&org, rules));
+    let removal = Mutation::Rule { org, id: id.clone(), request: RuleCommand::Remove };
+    let mut staged = Staged::new(title, removal.into_command());
     seen(model).into_iter().for_each(|rule| staged.baseline.record(rule));
-    if let Some(form) = form {
-        pipeline::remove_corrected(model, form);
-    }
-
-    let ids = pipeline::stage(model, [staged]);
-    model.forms.extend(ids.into_iter().zip(form.cloned().map(Box::new)));
+    pipeline::stage(model, [staged]);
     Ok(())
+}
+
+/// Whether the node plans a change from the rule as it is then, so that it overwrites nothing.
+pub fn is_intent(mutation: &Mutation) -> bool {
+    matches!(
+        mutation,
+        Mutation::Rule { request: RuleCommand::Limit(_) | RuleCommand::Amend(_), .. }
+    )
 }
 
 /// The rules as the user sees them, by which a preview notices edits by others.
@@ -45,7 +42,7 @@ pub fn check_not_pending(model: &Model, id: &RuleId, form: Option<&Form>) -> Res
     Ok(())
 }
 
-/// The rules of the pending changes, apart from the change that a form replaces.
+/// The rules that pending changes replace, apart from the change that a form corrects.
 pub fn pending_rules(model: &Model, form: Option<&Form>) -> BTreeSet<RuleId> {
     let replaced = form.and_then(|form| form.corrects);
     let others = model.stage.edits.iter().filter(|staged| Some(staged.id) != replaced);
@@ -54,6 +51,7 @@ pub fn pending_rules(model: &Model, form: Option<&Form>) -> BTreeSet<RuleId> {
     let mut rules = BTreeSet::new();
     while let Some(mutation) = mutations.pop() {
         match mutation {
+            intent if is_intent(&intent) => {}
             Mutation::Compound { parts, .. } => mutations.extend(parts),
             Mutation::Rule { id, .. } => {
                 rules.insert(id);

@@ -21,7 +21,7 @@ const DAY_MS: u64 = 86_400_000;
 
 fn with_policy(policy: &[u8]) -> Fake {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V4;
+    world.set_version(ClusterVersion::V5);
     let file = load(policy, Budget::LOCAL).unwrap();
     let commands = plan(file, &world.state.borrow(), &id(ORG), ApplyOptions::default()).unwrap();
     commands.into_iter().for_each(|command| world.given(command));

@@ -41,7 +41,7 @@ fn run(world: &Fake, line: &str) -> Exit {
 /// but may assign both groups. Ines is the owner.
 fn signed_in(user: &str) -> Driver {
     let world = retailer();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V4;
+    world.set_version(ClusterVersion::V5);
     for line in [
         "user create kim --name 'Kim Lee' --email kim@harbour.example --place store:north-4",
         "user create tess --name 'Tess Lowe' --place store:north-4",
@@ -104,7 +104,7 @@ fn run_schedule(world: &Fake) {
 #[test]
 fn job_an_empty_organisation_gets_stores_people_and_a_first_rule() {
     let world = bare();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V4;
+    world.set_version(ClusterVersion::V5);
     run(&world, "org create harbour --name Harbour --owner ines");
     run(&world, "credential create user ines --user ines");
     let mut driver = Driver::over(world.acting_as(id("ines")));

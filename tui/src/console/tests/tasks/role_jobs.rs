@@ -165,7 +165,7 @@ fn an_owner_raises_one_zones_discount_for_a_sale_week() {
     let sale = "discount/apply?resource.percent=25";
     let is_on = |days| permits(&days_later(&owner, days), ("noel", "north-4"), sale, "another");
     assert_eq!([0, 3, 10].map(is_on), [false, true, false]);
-    assert_shows(owner.press(":north-cashiers-discount"), &["up to 25", "North of England"], &[]);
+    assert_shows(owner.press(":rules"), &["up to 25"], &[]);
 }
 
 #[test]
@@ -175,9 +175,8 @@ fn removing_a_lower_limit_restores_the_general_one() {
     apply(&mut owner);
     assert!(!may_refund(&owner, "noel", "north-4", 50));
 
-    owner.press("down d enter");
-    assert_shows(&owner, &["40 → 50"], &[]);
-    apply(&mut owner);
+    assert_shows(owner.press("down d p"), &["raises the amount there to 50"], &[]);
+    apply(owner.press("esc"));
     assert!(may_refund(&owner, "noel", "north-4", 50));
 }
 

@@ -24,7 +24,7 @@ const REDEEM: &str = "/v2/points/7/redeem";
 /// The retailer, as its owner.
 fn owned() -> Fake {
     let world = retailer();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V4;
+    world.set_version(ClusterVersion::V5);
 
     let kind = CredentialKind::User { org: id(ORG), user: id("ines") };
     let secret = Secret::TokenHash([41; 32]);

@@ -8,50 +8,40 @@ use std::sync::Arc;
 
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::condition::{Comparison, Decimal, Property, RuleTest, Test};
+use bailiwick_policy::condition::Decimal;
 use bailiwick_policy::ids::{OrgCode, RuleId, Tick};
-use bailiwick_policy::model::access_rule::{AccessRule, RuleCommand, RuleEdit, RuleTerms};
+use bailiwick_policy::model::access_rule::{
+    AccessRule, RuleCommand, RuleEdit, RuleTerms, unused_id,
+};
+use bailiwick_policy::model::ceiling::Ceiling;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, LimitPlace};
 use bailiwick_policy::scopes::tighter;
 
-use crate::output::limit_table::{applies_at, find_place, granted_at, parse_tests};
-
-/// The length of a generated ID, which leaves room for a number.
-const STEM_CHARS_MAX: usize = 44;
+use crate::output::limit_table::{self, applies_at, find_place, granted_at};
 
 /// A user group's limit, and the place at which it is to differ.
-pub struct Selection<'a> {
+pub(super) struct Selection<'a> {
     pub group: &'a str,
     pub right: &'a ActionRight,
     pub place: &'a LimitPlace,
 }
 
-/// The tests of a limit, divided into its highest amount and the others.
-pub struct Ceiling {
-    pub amount: Decimal,
-    property: Property,
-    comparison: Comparison,
-    others: BTreeSet<String>,
-    written: Vec<RuleTest>,
-}
-
-pub struct AmountChange {
+pub(super) struct AmountChange {
     /// The highest amount that applies at the place now.
     pub before: Option<Decimal>,
     pub rules: Vec<(RuleId, RuleCommand)>,
 }
 
-/// Plans the change. A new rule gets an ID that is not in the matrix or in `reserved`.
-pub fn plan(
+/// Plans the change.
+pub(super) fn plan(
     matrix: &ActionMatrix,
     selection: &Selection<'_>,
     amount: Decimal,
-    reserved: BTreeSet<RuleId>,
 ) -> Result<AmountChange, String> {
     let Selection { group, right, place, .. } = selection;
-    let ceiling = Ceiling::of(right).ok_or("this limit has no highest amount")?;
+    let ceiling = limit_table::ceiling(right).ok_or("this limit has no highest amount")?;
     let tests = ceiling.tests_up_to(amount)?;
     let variants = find_variants(matrix, selection, &ceiling);
     let applying = Vec::from_iter(variants.iter().filter(|(it, _)| applies_at(it, place)));
@@ -84,22 +74,22 @@ pub fn plan(
             except: inherited_exceptions(matrix, selection, &variants),
             bounds: Bounds { not_before: None, ..right.bounds },
         };
-        rules.push((local_id(matrix, selection, reserved)?, RuleCommand::Create(terms)));
+        rules.push((local_id(matrix, selection)?, RuleCommand::Create(terms)));
     }
     Ok(AmountChange { before, rules })
 }
 
 /// Excepts the place from the higher limits of wider places that start later, which the matrix omits.
-pub fn except_from_later(
+pub(super) fn except_from_later(
     all: &[Arc<AccessRule>],
     Selection { group, right, place }: &Selection<'_>,
     amount: Decimal,
     now: Tick,
 ) -> Vec<(RuleId, RuleCommand)> {
-    let Some(ceiling) = Ceiling::of(right) else { return Vec::new() };
+    let Some(ceiling) = limit_table::ceiling(right) else { return Vec::new() };
 
     let would_override = |terms: &RuleTerms| {
-        let own = Ceiling::of_tests(terms.tests.clone());
+        let own = Ceiling::of(&terms.tests);
         let is_wider = terms.at.is_empty()
             || (place.is_in(&terms.at) && terms.at != std::slice::from_ref(&place.place));
 
@@ -122,7 +112,7 @@ pub(super) fn raise_during(
     period: Bounds,
 ) -> Result<(RuleId, RuleCommand), String> {
     let Selection { group, right, place } = selection;
-    let ceiling = Ceiling::of(right).ok_or("this limit has no highest amount")?;
+    let ceiling = limit_table::ceiling(right).ok_or("this limit has no highest amount")?;
     let variants = find_variants(matrix, selection, &ceiling);
 
     let terms = RuleTerms {
@@ -133,7 +123,7 @@ pub(super) fn raise_during(
         except: inherited_exceptions(matrix, selection, &variants),
         bounds: tighter(period, Bounds { not_before: None, ..right.bounds }),
     };
-    Ok((local_id(matrix, selection, BTreeSet::new())?, RuleCommand::Create(terms)))
+    Ok((local_id(matrix, selection)?, RuleCommand::Create(terms)))
 }
 
 /// The commands that take back those of [`plan`]. `before` are the rules that it changes.
@@ -157,34 +147,24 @@ pub(super) fn reverse(
     commands.iter().map(|(id, command)| (id.clone(), reverse_one(id, command))).collect()
 }
 
-/// The edits that let wider limits apply again where a local one is removed.
-pub struct Restoration {
-    /// The wider limit, if there is only one.
-    pub amount: Option<Decimal>,
-    pub rules: Vec<(RuleId, RuleCommand)>,
-}
-
-/// Plans the restoration for the removal of a rule. `None` if no wider limit excepts its places.
-pub fn restore(local: &AccessRule, all: &[Arc<AccessRule>]) -> Option<Restoration> {
-    let ceiling = Ceiling::of_tests(local.terms.tests.clone())?;
-    let amount_of = |other: &AccessRule| {
-        let is_related = other.id != local.id
-            && (&other.terms.group, &other.terms.allow) == (&local.terms.group, &local.terms.allow);
-        let own = Ceiling::of_tests(other.terms.tests.clone()).filter(|_| is_related)?;
-        own.is_variant_of(&ceiling).then_some(own.amount)
+/// The edits that let wider limits apply again where a rule is removed. `None` if none excepts it.
+fn restore(local: &AccessRule, all: &[Arc<AccessRule>]) -> Option<Vec<(RuleId, RuleCommand)>> {
+    let ceiling = Ceiling::of(&local.terms.tests)?;
+    let is_variant = |other: &&Arc<AccessRule>| {
+        other.id != local.id
+            && Ceiling::of(&other.terms.tests).is_some_and(|own| own.is_variant_of(&ceiling))
     };
-    let variants = Vec::from_iter(all.iter().filter_map(|it| Some((it, amount_of(it)?))));
+    let variants = Vec::from_iter(all.iter().filter(is_variant));
 
     // A place that has another lasting limit of its own keeps its exception.
     let is_kept = |place: &Place| {
-        let mut lasting = variants.iter().filter(|(it, _)| it.terms.bounds.not_after.is_none());
-        lasting.any(|(it, _)| it.terms.at == std::slice::from_ref(place))
+        let mut lasting = variants.iter().filter(|it| it.terms.bounds.not_after.is_none());
+        lasting.any(|it| it.terms.at == std::slice::from_ref(place))
     };
     let freed = Vec::from_iter(local.terms.at.iter().filter(|place| !is_kept(place)));
 
     let mut rules = Vec::new();
-    let mut amounts = BTreeSet::new();
-    for (wider, amount) in &variants {
+    for wider in &variants {
         let mut except = wider.terms.except.clone();
         except.retain(|place| !freed.contains(&place));
         if except.len() == wider.terms.except.len() {
@@ -195,11 +175,30 @@ pub fn restore(local: &AccessRule, all: &[Arc<AccessRule>]) -> Option<Restoratio
         except.extend(local.terms.except.iter().cloned());
         let edit = RuleEdit { except: Some(except), ..RuleEdit::default() };
         rules.push((wider.id.clone(), RuleCommand::Edit(edit)));
-        amounts.insert(*amount);
     }
 
-    let amount = amounts.first().copied().filter(|_| amounts.len() == 1);
-    (!rules.is_empty()).then_some(Restoration { amount, rules })
+    (!rules.is_empty()).then_some(rules)
+}
+
+/// The commands that remove a place's own limits with the given times, and restore the wider ones.
+pub(super) fn removal(
+    all: &[Arc<AccessRule>],
+    named: &AccessRule,
+    place: &Place,
+    times: Bounds,
+) -> Result<Vec<(RuleId, RuleCommand)>, String> {
+    let ceiling = Ceiling::of(&named.terms.tests).ok_or("this limit has no highest amount")?;
+    let (own, others): (Vec<_>, Vec<_>) = all.iter().cloned().partition(|rule| {
+        rule.terms.at == std::slice::from_ref(place)
+            && rule.terms.bounds.has_times(times)
+            && Ceiling::of(&rule.terms.tests).is_some_and(|it| it.is_variant_of(&ceiling))
+    });
+    let local =
+        own.first().ok_or_else(|| format!("rule `{}` has no such limit at {place}", named.id))?;
+
+    let mut rules = restore(local, &others).unwrap_or_default();
+    rules.extend(own.iter().map(|rule| (rule.id.clone(), RuleCommand::Remove)));
+    Ok(rules)
 }
 
 /// The commands that remove a place's own lower limit, if it has one of this amount.
@@ -210,10 +209,10 @@ pub(super) fn removal_of_lower(
 ) -> Option<Vec<(RuleId, RuleCommand)>> {
     let local = all.iter().find(|rule| {
         rule.terms.at == std::slice::from_ref(place)
-            && Ceiling::of_tests(rule.terms.tests.clone()).is_some_and(|it| it.amount == amount)
+            && Ceiling::of(&rule.terms.tests).is_some_and(|it| it.amount == amount)
     })?;
 
-    let mut rules = restore(local, all)?.rules;
+    let mut rules = restore(local, all)?;
     rules.push((local.id.clone(), RuleCommand::Remove));
     Some(rules)
 }
@@ -221,78 +220,14 @@ pub(super) fn removal_of_lower(
 fn local_id(
     matrix: &ActionMatrix,
     Selection { group, right, place }: &Selection<'_>,
-    mut taken: BTreeSet<RuleId>,
 ) -> Result<RuleId, String> {
     let rights = matrix.groups.iter().flat_map(|group| &group.rights);
-    taken.extend(rights.filter_map(|right| right.rule.clone()));
-    taken.extend(matrix.dormant_rules.iter().cloned());
+    let in_force = rights.filter_map(|right| right.rule.as_ref());
+    let taken = BTreeSet::from_iter(in_force.chain(&matrix.dormant_rules));
 
-    unused_id(&taken, &format!("{} {group} {}", place.place.code(), right.entity))
-}
-
-/// Makes an ID from some words. The cluster refuses the new rule if someone takes the ID meanwhile.
-pub fn unused_id(taken: &BTreeSet<RuleId>, words: &str) -> Result<RuleId, String> {
-    let parts = words.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
-    let mut stem = Vec::from_iter(parts).join("-").to_ascii_lowercase();
-    stem.truncate(STEM_CHARS_MAX);
-
-    let numbered = (2..=taken.len() + 1).map(|number| format!("{stem}-{number}"));
-    let mut ids = [stem.clone()].into_iter().chain(numbered).flat_map(|it| it.parse::<RuleId>());
-    ids.find(|id| !taken.contains(id))
-        .ok_or_else(|| "Action: the type of resource needs ASCII letters or digits".to_owned())
-}
-
-impl Ceiling {
-    /// Returns `None` unless the right has exactly one upper bound, and a rule could express it.
-    pub fn of(right: &ActionRight) -> Option<Self> {
-        if right.own_only || right.is_first_match {
-            return None;
-        }
-
-        Self::of_tests(parse_tests(&right.conditions).ok()?)
-    }
-
-    fn is_variant_of(&self, other: &Self) -> bool {
-        self.property == other.property && self.others == other.others
-    }
-
-    pub fn of_tests(written: Vec<RuleTest>) -> Option<Self> {
-        let (bounds, others): (Vec<Test>, Vec<Test>) =
-            written.iter().flat_map(RuleTest::lowered).cloned().partition(is_upper_bound);
-        let [Test::Compare(property, comparison, amount)] = bounds.as_slice() else { return None };
-
-        Some(Self {
-            amount: *amount,
-            property: property.clone(),
-            comparison: *comparison,
-            others: others.iter().map(Test::to_string).collect(),
-            written,
-        })
-    }
-
-    pub(super) fn tests_up_to(&self, amount: Decimal) -> Result<Vec<RuleTest>, String> {
-        let property = &self.property;
-        let mut tests = Vec::new();
-        for test in &self.written {
-            tests.push(match test.lowered() {
-                [Test::Compare(_, _, low), _] if *low > amount => {
-                    return Err(format!("the amount must be at least {low}"));
-                }
-                [Test::Compare(_, _, low), _] => {
-                    format!("{property} in {low}..{amount}").parse()?
-                }
-                [bound] if is_upper_bound(bound) => {
-                    format!("{property} {} {amount}", self.comparison.as_str()).parse()?
-                }
-                _other => test.clone(),
-            });
-        }
-        Ok(tests)
-    }
-}
-
-fn is_upper_bound(test: &Test) -> bool {
-    matches!(test, Test::Compare(_, Comparison::AtMost | Comparison::Below, _))
+    let words = format!("{} {group} {}", place.place.code(), right.entity);
+    unused_id(&words, |id| taken.contains(id))
+        .ok_or_else(|| format!("no ID can be made of `{words}`"))
 }
 
 /// The group's limits that differ from the selected one only in amount and places, with their
@@ -306,7 +241,7 @@ fn find_variants<'a>(
     for other in matrix.groups.iter().filter(|it| it.id == *group).flat_map(|it| &it.rights) {
         if other.rule_action() == right.rule_action()
             && !outlasts(other, right)
-            && let Some(own) = Ceiling::of(other)
+            && let Some(own) = limit_table::ceiling(other)
             && own.is_variant_of(ceiling)
         {
             variants.push((other, own.amount));
@@ -358,7 +293,7 @@ fn is_part_of(matrix: &ActionMatrix, part: &Place, whole: &Place) -> bool {
 }
 
 /// Makes one change of the commands of several rules.
-pub fn combine(org: &OrgCode, rules: Vec<(RuleId, RuleCommand)>) -> Command {
+pub(super) fn combine(org: &OrgCode, rules: Vec<(RuleId, RuleCommand)>) -> Command {
     let command = |(id, request)| Mutation::Rule { org: org.clone(), id, request }.into_command();
     let commands = rules.into_iter().map(command).collect();
 

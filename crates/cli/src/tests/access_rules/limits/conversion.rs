@@ -1,0 +1,139 @@
+//! The unlinked copies of cluster version 4: what is refused there, and how they become limits.
+
+use super::chain::{V4, V5, acting, assert_amounts, chain, day, limit, printed, wait};
+use crate::exit::Exit;
+use crate::tests::access_rules::rules::assert_fails;
+use crate::tests::in_acme::{done, run};
+use crate::tests::{assert_has, file};
+
+const COPY: &str = "york-cashiers-refund";
+
+#[test]
+fn version_4_refuses_what_it_could_plan_wrongly() {
+    let fake = chain(V4);
+    limit(&fake, "zone:north", "--up-to 30");
+    limit(&fake, "store:rye", "--up-to 20");
+
+    let max = acting(fake, "max");
+    let request = "rule limit till --place store:hawes --up-to 80 --propose";
+    assert_fails(&max, request, Exit::Failed, "names places that you do not see");
+
+    let fake = acting(max, "ada");
+    limit(&fake, "store:web", &format!("--up-to 10 --until {}", day(2)));
+    let second = "rule limit till --place zone:south --up-to 40";
+    assert_fails(&fake, second, Exit::Failed, "bailiwick cluster upgrade");
+    assert_fails(
+        &fake,
+        "rule edit till --up-to 60 --when 1d",
+        Exit::Failed,
+        "also changes `rule:till`",
+    );
+
+    // A higher limit is a new rule, which no pending work names.
+    limit(&fake, "zone:south", "--up-to 90 --until 9d");
+}
+
+#[test]
+fn version_4_removes_a_copy_with_its_exception() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", "--up-to 20");
+    limit(&fake, "store:york", "--remove");
+
+    assert_amounts(&fake, &[("york", 50)]);
+    assert_fails(
+        &fake,
+        "rule limit till --place store:york --remove",
+        Exit::Failed,
+        "no such limit",
+    );
+}
+
+#[test]
+fn lint_prints_the_command_that_converts_a_copy() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", "--up-to 20");
+    limit(&fake, "zone:south", &format!("--up-to 80 --from {} --until {}", day(1), day(2)));
+    fake.set_version(V5);
+
+    let findings = run(&fake, "policy lint").stdout;
+    let (_, command) = findings.split_once("convert it with `bailiwick ").expect(&findings);
+    let seen = done(&fake, command.split_once('`').unwrap().0);
+    assert_has(&printed(&seen), COPY);
+
+    assert!(!run(&fake, "policy lint").stdout.contains("unlinked"));
+    done(&fake, "rule edit till --add-if 'context.mfa = true'");
+    assert_eq!(fake.org("acme").rules.get(COPY).unwrap().terms.tests.len(), 2);
+}
+
+#[test]
+fn an_edit_warns_of_the_copies_that_it_misses_and_lint_finds_them_afterwards() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", "--up-to 20");
+
+    let seen = done(&fake, "rule edit till --add-if 'context.mfa = true'");
+    assert_has(
+        &printed(&seen),
+        &format!("does not reach its unlinked copies: `{COPY} at store:york`"),
+    );
+    assert_has(&run(&fake, "policy lint").stdout, &format!("rule `{COPY}` has other conditions"));
+
+    fake.set_version(V5);
+    done(&fake, &format!("rule edit {COPY} --add-if 'context.mfa = true'"));
+    limit(&fake, "store:york", "--up-to 20");
+    assert_eq!(fake.org("acme").written_rules().count(), 1);
+}
+
+#[test]
+fn a_conversion_that_would_change_an_amount_is_refused() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", "--up-to 60");
+    limit(&fake, "zone:north", "--up-to 80");
+    fake.set_version(V5);
+
+    let line = "rule limit till --place store:rye --up-to 20";
+    assert_fails(&fake, line, Exit::Failed, "at store:york from 80 to 60");
+    done(&fake, &format!("rule edit {COPY} --up-to 80"));
+    done(&fake, line);
+    assert_amounts(&fake, &[("york", 80), ("hawes", 80), ("rye", 20)]);
+}
+
+#[test]
+fn the_scheduled_end_of_an_old_limit_runs_after_the_upgrade() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", &format!("--up-to 20 --until {}", day(2)));
+    fake.set_version(V5);
+
+    let line = "rule limit till --place store:rye --up-to 30";
+    assert_fails(&fake, line, Exit::Failed, "is pending, and changes rule");
+    assert_amounts(&fake, &[("york", 20)]);
+
+    let fake = wait(fake, 2);
+    done(&fake, line);
+    assert_amounts(&fake, &[("york", 50), ("rye", 30)]);
+}
+
+#[test]
+fn undoing_a_conversion_keeps_the_copy_and_its_exception() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", "--up-to 20");
+    let first = fake.revision();
+    fake.set_version(V5);
+    done(&fake, &format!("rule limit {COPY} --place store:rye --up-to 30"));
+    assert_eq!(run(&fake, &format!("undo {first}")).exit, Exit::Failed);
+
+    done(&fake, &format!("undo {}", fake.revision()));
+    assert_amounts(&fake, &[("york", 20), ("rye", 50)]);
+    assert_eq!(fake.org("acme").written_rules().count(), 2);
+}
+
+#[test]
+fn a_file_that_still_lists_a_converted_copy_is_refused() {
+    let fake = chain(V4);
+    limit(&fake, "store:york", "--up-to 20");
+    let export = file(&fake, "old.yaml", &done(&fake, "export org").stdout);
+    fake.set_version(V5);
+    limit(&fake, "store:york", "--up-to 10");
+
+    assert_fails(&fake, &format!("apply {export}"), Exit::Failed, "list it under `limits`");
+    assert_amounts(&fake, &[("york", 10)]);
+}
