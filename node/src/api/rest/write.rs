@@ -334,7 +334,7 @@ impl Update {
     }
 
     /// Like [`Self::set_stored`], but the object must exist.
-    pub async fn remove_stored(
+    pub async fn act_on_stored(
         &self,
         id: &ObjectId,
         command: Command,

@@ -1,4 +1,6 @@
-//! Rules.
+//! Rules, as they were written.
+
+mod limits;
 
 use std::str::FromStr;
 
@@ -30,6 +32,7 @@ pub fn register(api: &mut Api) {
     api.put(item, "setRule", "Create or replace a rule", set);
     api.patch(item, "updateRule", "Update a rule", patch);
     api.delete(item, "deleteRule", "Delete a rule", delete);
+    limits::register(api);
     super::places::hours::register(api);
 }
 
@@ -157,7 +160,7 @@ async fn list(
         allow: query.allow,
         user: query.user.map(|user| user.0),
         place: query.place.map(|place| place.0),
-        as_written: false,
+        as_written: true,
     };
     let reply = call.service().read(call.caller(), paging.request(&call, filter, at)).await?;
     Ok(Paging::reply(&call, reply, |object| view(object.into())))
@@ -210,5 +213,5 @@ async fn delete(
 ) -> Result<Deleted, Problem> {
     let id = AccessRule::object_id(&org, &path.id.0);
     let removal = Mutation::Rule { org, id: path.id.0, request: RuleCommand::Remove };
-    Ok(update.remove_stored(&id, removal.into_command()).await?.deleted())
+    Ok(update.act_on_stored(&id, removal.into_command()).await?.deleted())
 }

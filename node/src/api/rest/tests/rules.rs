@@ -62,6 +62,35 @@ async fn a_rule_is_set_patched_and_deleted() {
 }
 
 #[tokio::test]
+async fn ac_30_local_limits_are_set_listed_and_removed() {
+    let node = shop().await;
+    node.send("PUT rules/till", limit()).await.expect(200);
+    let lasting = json!({"place": "store:deal", "up_to": "20"});
+    let temporary =
+        json!({"place": "store:deal", "up_to": "79.99", "until": "2099-01-01T00:00:00Z"});
+    for body in [&lasting, &temporary] {
+        node.send("POST rules/till/limits", body.clone()).await.expect(200);
+    }
+    assert_eq!(column(&node, "rules/till/limits", "up_to").await, ["20", "79.99"]);
+
+    // The rule is shown as it was written, and sending it back keeps its limits.
+    assert_eq!(node.call("GET rules").await.ids(), ["till"]);
+    let rule = node.call("GET rules/till").await.expect(200).json;
+    assert_eq!(rule["except_places"], json!([]));
+    node.send("PUT rules/till", rule).await.expect(200);
+    node.send("PUT rules/till", limit()).await.expect(200);
+
+    node.call("DELETE rules/till/limits/store:deal?until=2099-01-01T00:00:00Z").await.expect(204);
+    assert_eq!(column(&node, "rules/till/limits", "up_to").await, ["20"]);
+    node.call("DELETE rules/till/limits/store:deal").await.expect(204);
+    assert!(column(&node, "rules/till/limits", "up_to").await.is_empty());
+
+    let in_pounds = json!({"place": "store:deal", "up_to": "£20"});
+    node.send("POST rules/till/limits", in_pounds).await.expect(400);
+    node.call("GET rules/other/limits").await.problem(404, "not_found");
+}
+
+#[tokio::test]
 async fn rules_are_filtered_and_paged() {
     let node = shop().await;
     node.send("PUT rules/a", limit()).await.expect(200);

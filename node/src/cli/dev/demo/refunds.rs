@@ -5,6 +5,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::model::access_rule::{RuleCommand, RuleTerms};
 use bailiwick_policy::model::hours::{HoursCommand, Opening};
+use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::mutation::Mutation;
@@ -19,8 +20,6 @@ struct Rule {
     group: &'static str,
     allow: &'static str,
     tests: &'static [&'static str],
-    at: Option<&'static str>,
-    except: Option<&'static str>,
 }
 
 const NOT_OWN_SALE: &str = "creator != subject";
@@ -31,22 +30,13 @@ const TILL_REFUND: Rule = Rule {
     group: "cashiers",
     allow: "refund/issue",
     tests: &["resource.currency = GBP", "resource.amount in 0..50", NOT_OWN_SALE, OPEN],
-    at: None,
-    except: None,
 };
 
-const RULES: [Rule; 5] = [
+const RULES: [Rule; 4] = [
     TILL_REFUND,
     Rule {
         id: "till-refund-eur",
         tests: &["resource.currency = EUR", "resource.amount in 0..60", NOT_OWN_SALE, OPEN],
-        except: Some("zone:ireland"),
-        ..TILL_REFUND
-    },
-    Rule {
-        id: "ireland-refund",
-        tests: &["resource.currency = EUR", "resource.amount in 0..40", NOT_OWN_SALE, OPEN],
-        at: Some("zone:ireland"),
         ..TILL_REFUND
     },
     Rule {
@@ -60,7 +50,6 @@ const RULES: [Rule; 5] = [
         group: "store-managers",
         allow: "refund/override",
         tests: &["context.cashier != subject"],
-        ..TILL_REFUND
     },
 ];
 
@@ -72,8 +61,10 @@ pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError>
     for rule in &RULES {
         commands.push(rule.command(&org)?);
     }
+    let limit = limit_in_ireland(&org)?;
     let rules = Compound { org, commands, attachments: Vec::new() }.into_command();
     script.push(OWNER, "refund rules and opening hours", rules);
+    script.push(OWNER, "a lower refund limit in Ireland", limit);
 
     let loan = loan(script, staff)?;
     script.push(OWNER, "cover in Paris", loan);
@@ -86,13 +77,21 @@ impl Rule {
             group: self.group.into(),
             allow: self.allow.parse()?,
             tests: self.tests.iter().copied().map(str::parse).collect::<Result<_, _>>()?,
-            at: self.at.into_iter().map(str::parse).collect::<Result<_, _>>()?,
-            except: self.except.into_iter().map(str::parse).collect::<Result<_, _>>()?,
+            at: Vec::new(),
+            except: Vec::new(),
             bounds: Bounds::ALWAYS,
         };
         let request = RuleCommand::Set(terms);
         Ok(Mutation::Rule { org: org.clone(), id: self.id.parse()?, request }.into_command())
     }
+}
+
+fn limit_in_ireland(org: &OrgCode) -> Result<Command, BoxError> {
+    let amount = "40".parse().map_err(|()| "invalid amount")?;
+    let limit = LocalLimit { place: "zone:ireland".parse()?, bounds: Bounds::ALWAYS, amount };
+
+    let request = RuleCommand::Limit(LimitCommand::Set(limit));
+    Ok(Mutation::Rule { org: org.clone(), id: "till-refund-eur".parse()?, request }.into_command())
 }
 
 /// The weekly hours, and a holiday on the next Christmas Day.

@@ -130,5 +130,5 @@ async fn delete(
     let place = path.place.0;
     let id = Hours::object_id(&org, &place, date);
     let removal = Mutation::Hours { org, place, request: HoursCommand::Remove { date } };
-    Ok(update.remove_stored(&id, removal.into_command()).await?.deleted())
+    Ok(update.act_on_stored(&id, removal.into_command()).await?.deleted())
 }

@@ -1125,6 +1125,16 @@ updateRule:
 deleteRule:
   url: rules/till
   change: {rule: [till, remove]}
+listLimits:
+  url: rules/till/limits
+  get: {user_group: [acme, temps]}
+setLimit:
+  url: rules/till/limits
+  body: {place: "store:s3", up_to: "20"}
+  change: {rule: [till, {limit: {set: {place: "store:s3", bounds: {}, amount: "20"}}}]}
+removeLimits:
+  url: rules/till/limits/store:s3
+  change: {rule: [till, {limit: {remove: {place: "store:s3", bounds: {}}}}]}
 listHours:
   url: hours
   calls: [[reports, {Attachments: {request: {org: acme}}}]]

@@ -133,7 +133,8 @@
     put_users: {org: acme, mode: create, rows: [{id: lent, name: Lent, places: {to: ["store:s1"]}}]}
 - change: {place_members: {group: temps, users: [lent], places: ["store:s3"], change: {add: {}}}}
 - change:
-    rule: [till, {set: {group: temps, allow: refund/issue, tests: [], at: [], except: [], bounds: {}}}]
+    rule: [till, {set: {group: temps, allow: refund/issue, tests: [resource.amount in 0..50], at: [], except: [], bounds: {}}}]
+- change: {rule: [till, {limit: {set: {place: "store:s3", bounds: {}, amount: "30"}}}]}
 - change: {hours: ["store:s3", {set: {weekly: [Mon-Sat 08:00-20:00]}}]}
 
 - change: {extended: {review: {create: {id: q4, place: "zone:north"}}}}
