@@ -45,7 +45,7 @@ pub(crate) fn plan(
     users::check_places_known(org, [command.place()])?;
     let command = &checked(draft, command)?;
 
-    let mut limits = conversion::convert_copies(draft, org, &rule)?;
+    let mut limits = conversion::convert_copies(draft, org, &rule, command.place())?;
     let before = limits.clone();
     limits.apply(command, now);
 

@@ -27,29 +27,43 @@ pub(super) struct Family<'a> {
 }
 
 /// Returns the limits of a rule, including those that its copies stand for. The copies become
-/// derived rules, and so keep their IDs.
+/// derived rules, and so keep their IDs. Copies that cannot be converted stay, unless they concern
+/// the place whose limit is about to change.
 pub(super) fn convert_copies(
     draft: &mut Draft<'_>,
     org: &OrgState,
     general: &AccessRule,
+    place: &Place,
 ) -> Result<LocalLimits, Rejection> {
     let now = draft.later(0);
+    let stored = org.local_limits(&general.id).cloned().unwrap_or_default();
     if copies::copies_of(org, general, now).is_empty() {
-        return Ok(org.local_limits(&general.id).cloned().unwrap_or_default());
+        return Ok(stored);
     }
 
     let family = Family::new(org, general, now);
     let limits = family.limits();
     family.check_not_pending(draft)?;
-    family.check_same_amounts(&limits, now)?;
 
-    draft.warn(format!(
-        "these unlinked copies become local limits of rule `{}`, so a policy file must list them \
-         under `limits` instead of `rules`: {}",
-        general.id,
-        list_items(family.copies.iter().map(|copy| &copy.id))
-    ));
-    Ok(limits)
+    let id = &general.id;
+    let copies = list_items(family.copies.iter().map(|copy| &copy.id));
+    match family.check_same_amounts(&limits, now) {
+        Ok(()) => {
+            draft.warn(format!(
+                "these unlinked copies become local limits of rule `{id}`, so a policy file must \
+                 list them under `limits` instead of `rules`: {copies}"
+            ));
+            Ok(limits)
+        }
+        Err(refusal) if family.has_copy_at(place) => Err(refusal),
+        Err(_elsewhere) => {
+            draft.warn(format!(
+                "these copies of rule `{id}` stay unlinked, because converting them would change \
+                 a store's amount: {copies}"
+            ));
+            Ok(stored)
+        }
+    }
 }
 
 impl<'a> Family<'a> {
@@ -82,6 +96,11 @@ impl<'a> Family<'a> {
                 .extend(terms.at.iter().filter(|it| general.except.contains(it)).cloned());
         }
         all
+    }
+
+    fn has_copy_at(&self, place: &Place) -> bool {
+        let mut places = self.copies.iter().flat_map(|copy| &copy.terms.at);
+        places.any(|own| own.may_meet(self.org, place))
     }
 
     /// Pending work stores what to do to a copy, which cannot be told as a change of a limit.

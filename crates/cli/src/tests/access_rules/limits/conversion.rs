@@ -90,11 +90,11 @@ fn a_conversion_that_would_change_an_amount_is_refused() {
     limit(&fake, "zone:north", "--up-to 80");
     fake.set_version(V5);
 
-    let line = "rule limit till --place store:rye --up-to 20";
+    let line = "rule limit till --place store:reeth --up-to 20";
     assert_fails(&fake, line, Exit::Failed, "at store:york from 80 to 60");
     done(&fake, &format!("rule edit {COPY} --up-to 80"));
     done(&fake, line);
-    assert_amounts(&fake, &[("york", 80), ("hawes", 80), ("rye", 20)]);
+    assert_amounts(&fake, &[("york", 80), ("hawes", 80), ("reeth", 20)]);
 }
 
 #[test]
@@ -136,4 +136,20 @@ fn a_file_that_still_lists_a_converted_copy_is_refused() {
 
     assert_fails(&fake, &format!("apply {export}"), Exit::Failed, "list it under `limits`");
     assert_amounts(&fake, &[("york", 10)]);
+}
+
+#[test]
+fn a_copy_that_cannot_be_converted_blocks_only_its_own_place() {
+    let fake = chain(V5);
+    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..20'";
+    done(&fake, "rule edit till --except-place store:rye");
+    done(&fake, &format!("rule create rye {terms} --place store:rye --until {}", day(2)));
+
+    let elsewhere = done(&fake, "rule limit till --place store:york --up-to 10");
+    assert_has(&printed(&elsewhere), "stay unlinked");
+    assert_has(
+        &run(&fake, "rule limit till --place zone:south --up-to 10").stderr,
+        "limit_unlinked",
+    );
+    assert_amounts(&fake, &[("york", 10), ("rye", 20), ("web", 50)]);
 }
