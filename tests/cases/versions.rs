@@ -61,12 +61,12 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
     let status = cli.expect(0, &["cluster", "status", "--json"]).json();
     assert_eq!(status["cluster_version"], 1);
     for node in status["nodes"].as_array().expect("nodes") {
-        assert_eq!(node["versions"], json!({"min": 1, "max": 4}));
+        assert_eq!(node["versions"], json!({"min": 1, "max": 5}));
         assert_eq!(node["build"], node["version"]);
     }
     assert!(cli.expect(0, &["cluster", "status"]).stdout.contains("upgrade due"));
     let preview = cli.expect(0, &["cluster", "upgrade", "--dry-run", "--json"]);
-    assert_eq!((preview.field("outcome"), preview.field("to")), (json!("dry_run"), json!(4)));
+    assert_eq!((preview.field("outcome"), preview.field("to")), (json!("dry_run"), json!(5)));
 
     progress.phase("an owner may not upgrade");
     let token = Token::generate();
@@ -128,7 +128,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
     let entry = operator.audit_entry(revision).await.expect("the entry");
     assert_eq!(
         (entry.command.as_str(), entry.reason.as_deref(), entry.changes_total),
-        ("cluster upgrade to version 4", Some("rolled"), 0)
+        ("cluster upgrade to version 5", Some("rolled"), 0)
     );
     let undo = cli.expect(1, &["undo", &revision.to_string()]);
     assert!(undo.stderr.contains("cluster operation"), "{undo}");

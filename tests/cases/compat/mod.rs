@@ -264,6 +264,17 @@ async fn the_data_of_e555e51f_has_every_kind_of_attachment_and_record() {
 }
 
 #[tokio::test]
+async fn the_commands_of_6c001bde_keep_their_results_at_cluster_version_4() {
+    let release = Release::new("6c001bde");
+    let observed = commands::observe_at(&release, &programs(), ClusterVersion::V4).await;
+
+    // The release had nothing to upgrade.
+    let mut differences = release.transcript(commands::COMMANDS).differences(&observed);
+    differences.retain(|line| !line.contains("bailiwick cluster upgrade --dry-run: "));
+    assert!(differences.is_empty(), "{differences:#?}");
+}
+
+#[tokio::test]
 async fn a_poll_of_f7ab172e_gets_no_newer_object_and_raises_an_alarm() {
     newer_objects::check_polls(&Release::new("f7ab172e"), &programs()).await;
 }
@@ -317,7 +328,7 @@ fn assert_every_kind(objects: &[Stored]) {
     assert_every_variant!(attachments, AttachmentValue:
         ExternalId ServiceAccount ActionTable SearchRight Directory Link IssuerOptions SignIn
         PermissionSets Labels TemporaryPlaces Author Intent ProviderSessions Exclusions Modules
-        Follower PlacedMemberships MayAssign FollowerKey
+        Follower PlacedMemberships MayAssign FollowerKey Limits
     );
     assert_every_variant!(records, RecordValue: Schedule Review ReviewedUser);
 }

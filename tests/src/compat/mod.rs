@@ -17,6 +17,7 @@ pub mod data;
 pub mod follower;
 pub mod formats;
 pub mod http;
+pub mod local_limits;
 pub mod mixed;
 pub mod newer_objects;
 pub mod options;

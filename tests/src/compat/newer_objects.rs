@@ -29,7 +29,8 @@ pub async fn check_polls(release: &Release, programs: &Programs) {
 
     for version in [None, Some(VersionRange::SUPPORTED.max), None] {
         let needed = version_of_copy(&cluster, &Poll { version, ..Poll::default() }).await;
-        assert_eq!(needed, version.unwrap_or(ClusterVersion::V3));
+        // Local limits reach a follower as rules, so no copy needs version 5.
+        assert_eq!(needed, if version.is_some() { ClusterVersion::V4 } else { ClusterVersion::V3 });
 
         let is_outdated = version.is_none();
         let alarms = cluster.client().node_status(0, false).await.expect("a status").alarms;

@@ -75,6 +75,16 @@ pub struct Sandbox {
 impl Sandbox {
     /// Prepares the files for a cluster of `nodes` nodes. Starts nothing.
     pub async fn new(release: &Release, programs: &Programs, nodes: usize) -> Self {
+        Self::at_version(release, programs, nodes, programs.cluster_version().await).await
+    }
+
+    /// Like [`Self::new`], for a cluster that starts at a given version.
+    pub async fn at_version(
+        release: &Release,
+        programs: &Programs,
+        nodes: usize,
+        version: ClusterVersion,
+    ) -> Self {
         let address = |port: u16| format!("127.0.0.1:{port}");
         let addresses = ports::free(4 * nodes)
             .chunks(4)
@@ -103,7 +113,7 @@ impl Sandbox {
 
         sandbox.create_certificates().await;
 
-        let version = programs.cluster_version().await.to_string();
+        let version = version.to_string();
         let members = |identity: fn(usize) -> String| {
             let member = |(id, own): (usize, &Addresses)| {
                 format!("{{ {}, peer = {:?}, client = {:?} }}", identity(id), own.peer, own.client)

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_tests::compat::{
-    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed,
-    newer_objects, options, requests,
+    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, local_limits,
+    mixed, newer_objects, options, requests,
 };
 use clap::Args;
 
@@ -90,6 +90,11 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
         stage("an old follower and an old CLI beside objects that they do not know");
         newer_objects::check_follower(release, old, new).await;
         newer_objects::check_export(release, old, new).await;
+    }
+
+    if release.commit == local_limits::RELEASE {
+        stage("local limits across an upgrade, with an old follower and an old CLI");
+        local_limits::check_upgrade(release, old, new).await;
     }
 
     stage("every command on a cluster of old and new nodes");
