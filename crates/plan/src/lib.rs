@@ -277,7 +277,7 @@ fn complete(
 
     // A compound change is expanded as a whole, after its stored difference has been applied.
     if !matches!(origin, Origin::Part) {
-        limits::follow(draft)?;
+        limits::follow(draft, actor)?;
     }
 
     // Only the outermost plan fails pending work, since it has the changes of all nested ones.

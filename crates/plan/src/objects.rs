@@ -9,14 +9,17 @@ use std::collections::BTreeSet;
 
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::REVERT_CHANGES_MAX;
+use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{State, bounds_of};
 use bailiwick_model::stored::{Delta, Stored};
+use itertools::Itertools;
 
 use super::draft::Draft;
 use super::{collections, removals};
+use crate::access::limits;
 
 /// Adds the changes to the draft. `retires` selects the removed objects whose IDs are retired.
 pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Stored) -> bool) {
@@ -84,7 +87,10 @@ pub(super) fn check_unchanged(
 ) -> Result<(), Rejection> {
     let ids = changes.iter().filter_map(|change| Some((change.id()?, change)));
     let changed = ids.filter(|(id, change)| has_changed(state.get(id), change)).map(|(id, _)| id);
-    Rejection::new(RejectionCode::Conflict, message).if_any(changed)
+
+    let written = limits::written_ids(changes);
+    let changed = changed.map(|id| written.get(&id).cloned().unwrap_or(id));
+    Rejection::new(RejectionCode::Conflict, message).if_any(changed.unique())
 }
 
 fn has_changed(current: Option<Stored>, change: &Delta) -> bool {
@@ -132,7 +138,7 @@ fn gaining_bounds(changes: &[Delta], test: impl Fn(&Bounds) -> bool) -> Vec<Obje
         let new = change.after.as_ref().map(bounds_of).unwrap_or_default();
         new.iter().any(|bounds| test(bounds) && !old.contains(bounds))
     };
-    changes.iter().filter(gains).filter_map(Delta::id).collect()
+    written_changes(changes).iter().filter(gains).filter_map(Delta::id).collect()
 }
 
 /// Lists the first names, and the number of the others.

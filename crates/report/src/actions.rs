@@ -165,6 +165,10 @@ fn rule_in_matrix(rule: &AccessRule, visible: &VisiblePlaces<'_>) -> Option<Acti
     if let Some(Derivation { limit: Some(limit), general }) = visible.org.derivation(rule) {
         let general = visible.org.rules.get(general.as_str())?;
         right.bounds = scopes::tighter(limit.bounds, general.terms.bounds);
+
+        // A store's admin sees the limit of its zone as the store's, unless that has a lower one.
+        right.at.retain(|place| !cover(&terms.except, visible.org, place));
+        return Some(right).filter(|right| !right.at.is_empty());
     }
     Some(right)
 }

@@ -37,7 +37,9 @@ pub fn attachment_ids(state: &State, target: &ObjectId) -> Vec<ObjectId> {
         other => other.org(),
     };
     let Some(org) = org else { return Vec::new() };
-    readable_kinds(target).map(|kind| kind.id(org, target)).collect()
+
+    let kinds = AttachmentKind::ALL.iter().filter(|it| it.applies_to(target) && !it.is_internal());
+    kinds.map(|kind| kind.id(org, target)).collect()
 }
 
 /// The attachments of the targets that a viewer sees, in an order that depends only on the state

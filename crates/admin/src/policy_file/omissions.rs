@@ -20,7 +20,9 @@ pub fn uncompared(source: &Source, state: &State, org: &OrgCode, prune: bool) ->
 
     let omitted = if prune { omitted_grants(&source.file, org) } else { Vec::new() };
     let keeps_limits = prune && source.file.limits.is_none();
-    let limited = org.all_local_limits().filter(|_| keeps_limits);
+    let remains =
+        |id| source.file.rules.iter().flatten().all(|all| all.get(id).is_some_and(Option::is_some));
+    let limited = org.all_local_limits().filter(|(id, _)| keeps_limits && remains(*id));
     let limited = Vec::from_iter(limited.map(|(id, _)| format!("`{id}`")));
 
     let warnings = [

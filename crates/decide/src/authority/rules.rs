@@ -26,10 +26,7 @@ pub(super) fn check(
     changes: &[Delta],
 ) -> Result<(), Rejection> {
     let moved = Vec::from_iter(changes.iter().filter_map(moved_place));
-    if changes.iter().any(|change| change.object().and_then(Stored::local_limits).is_some()) {
-        let message = "the move changes where local limits apply: ask an owner to make the change";
-        Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(&moved)?;
-    }
+    check_local_limits(rights.org, new, &moved)?;
     changes.iter().try_for_each(|change| check_follows_removal(rights, new, change))?;
 
     let old = rights.org;
@@ -45,6 +42,21 @@ pub(super) fn check(
     guard.check_store_codes(changes)?;
     guard.check_exceptions(&moved)?;
     guard.check_hours(&moved)
+}
+
+/// A place inherits the limits of the zones and concepts around it.
+fn check_local_limits(old: &OrgState, new: &OrgState, moved: &[Place]) -> Result<(), Rejection> {
+    if moved.is_empty() {
+        return Ok(());
+    }
+
+    let limited = BTreeSet::from_iter(old.all_local_limits().flat_map(|(_, all)| all.places()));
+    let inherits_anew = |place: &&Place| {
+        limited.iter().any(|around| around.covers(old, place) != around.covers(new, place))
+    };
+    let message = "the move changes where local limits apply: ask an owner to make the change";
+    Rejection::new(RejectionCode::DelegationExceedsOwn, message)
+        .if_any(moved.iter().filter(inherits_anew))
 }
 
 /// A rule or some hours may change only because their place or their user group is removed.

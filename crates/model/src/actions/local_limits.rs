@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 pub use self::expansion::{Rewrites, expand};
@@ -105,6 +106,16 @@ impl LocalLimits {
         });
     }
 
+    /// The limits that remain at a time, without the starts that have passed. A stored start takes
+    /// effect only with a tick, and the place would have no limit until then.
+    pub fn as_of(&self, now: Tick) -> Self {
+        let mut remaining = self.filtered(|_| true);
+        remaining.drop_past(now);
+
+        let started = remaining.limits.into_iter().map(|limit| limit.as_of(now)).sorted();
+        Self::new(started.dedup_by(|a, b| (&a.place, a.bounds) == (&b.place, b.bounds)))
+    }
+
     /// Each place's own limit at a time.
     pub fn in_force(&self, time: Tick) -> BTreeMap<&Place, &LocalLimit> {
         let mut all = BTreeMap::new();
@@ -170,6 +181,12 @@ impl LocalLimit {
     /// The first time at which the limit holds, from `now` on.
     pub fn start(&self, now: Tick) -> Tick {
         self.bounds.not_before.map_or(now, |start| start.max(now))
+    }
+
+    /// The limit without a start that has passed.
+    pub fn as_of(&self, now: Tick) -> Self {
+        let not_before = self.bounds.not_before.filter(|start| *start > now);
+        Self { bounds: Bounds { not_before, ..self.bounds }, ..self.clone() }
     }
 
     /// The period after a blank; nothing if the limit always holds.

@@ -7,13 +7,14 @@ use std::fmt;
 use std::sync::Arc;
 
 pub use self::gaps::{Gap, warn_of_gaps};
-use crate::access_rule::{AccessRule, RuleAction};
+use crate::access_rule::{AccessRule, RuleAction, RuleTerms};
 use crate::action_table::STAND_IN_PREFIX;
 use crate::action_table_lint::{RowFlaw, lacking_lower_limit};
 use crate::alternatives::Origin;
+use crate::ceiling::Ceiling;
 use crate::condition::{Clause, Property, RuleTest, Source, Test};
 use crate::ids::{ObjectId, OrgCode, RuleId, Tick, UserGroupId};
-use crate::local_limits::{LocalLimit, copies};
+use crate::local_limits::{Derivation, LocalLimit, copies};
 use crate::moment::moment;
 use crate::place::{Bounds, Place};
 use crate::place_set::PlaceSet;
@@ -245,7 +246,8 @@ impl<'a> Limit<'a> {
         let own = rule.terms.conditions();
         let (wider, place) = alternatives.iter().find_map(|(origin, other)| {
             let place = (!is_related(*origin)).then(|| self.shared_place(*origin))??;
-            (own.implies(other) && !other.implies(&own)).then_some((*origin, place))
+            let is_wider = own.implies(other) && !other.implies(&own);
+            (is_wider || self.is_exceeded_by(*origin)).then_some((*origin, place))
         })?;
 
         match org.derivation(rule) {
@@ -279,6 +281,22 @@ impl<'a> Limit<'a> {
             let held = scopes::closure(platform, self.org, listed.iter());
             wanted.iter().any(|scope| held.contains_key(scope)).then_some(place)
         })
+    }
+
+    /// Whether the rule is derived from a limit, and another one permits a higher amount that only
+    /// the general rule should. The other one may have further conditions.
+    fn is_exceeded_by(&self, origin: Origin<'_>) -> bool {
+        let exceeds = || {
+            let other = &origin.rule()?.terms;
+            let Derivation { general, limit } = self.org.derivation(self.rule)?;
+            let general = &self.org.rules.get(general.as_str())?.terms;
+
+            let is_higher = Ceiling::of(&other.tests)?.amount > limit?.amount;
+            let tests_only =
+                |terms: &RuleTerms| RuleTerms { except: Vec::new(), ..terms.clone() }.conditions();
+            Some(is_higher && tests_only(other).implies(&tests_only(general)))
+        };
+        exceeds().unwrap_or(false)
     }
 
     /// One of the rule's places that a grant covers until the rule expires. A grant for a part of

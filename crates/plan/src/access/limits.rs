@@ -8,10 +8,12 @@ pub(crate) mod files;
 pub(crate) mod requests;
 pub(crate) mod warnings;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_model::access_rule::{AccessRule, RuleCommand, RuleTerms};
 use bailiwick_model::codec::IdKind;
+use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, OrgCode, RuleId};
 use bailiwick_model::limits::{LOCAL_LIMITS_MAX, TICK_EXPIRIES_MAX};
 use bailiwick_model::local_limits::{LimitCommand, LocalLimit, LocalLimits, copies, expand};
@@ -19,7 +21,6 @@ use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::not_found;
 use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
-use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{AttachmentValue, Delta, Stored};
 
@@ -45,7 +46,7 @@ pub(crate) fn plan(
     users::check_places_known(org, [command.place()])?;
     let command = &checked(draft, command)?;
 
-    let mut limits = conversion::convert_copies(draft, org, &rule, command.place())?;
+    let mut limits = conversion::convert_copies(draft, org, &rule, command)?;
     let before = limits.clone();
     limits.apply(command, now);
 
@@ -66,7 +67,7 @@ pub(crate) fn plan(
 }
 
 /// Expands each rule with limits that the draft's changes can affect.
-pub(crate) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
+pub(crate) fn follow(draft: &mut Draft<'_>, actor: &Actor) -> Result<(), Rejection> {
     let affected = affected_rules(draft.state, draft.changes());
     if affected.is_empty() {
         return Ok(());
@@ -79,12 +80,43 @@ pub(crate) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
     for (code, id) in &affected {
         // A tick only drops what has expired. It cannot be refused, so it may leave some of that.
         if !is_tick {
-            expand_rule(draft, &mut after, code, id)?;
+            expand_rule(draft, &mut after, code, id)
+                .map_err(|fault| without_hidden_limits(draft.state, actor, code, fault))?;
         } else if draft.changes().len() < TICK_EXPIRIES_MAX {
             _ = expand_rule(draft, &mut after, code, id);
         }
     }
     Ok(())
+}
+
+/// A move by an admin can conflict with limits that they may not see.
+fn without_hidden_limits(
+    state: &State,
+    actor: &Actor,
+    org: &OrgCode,
+    fault: Rejection,
+) -> Rejection {
+    if Viewer::of_actor(state, actor).is_none_or(|viewer| viewer.reads_all(state, org.as_str())) {
+        return fault;
+    }
+
+    let message = "the move changes where local limits apply: ask an owner to make the change";
+    Rejection::new(RejectionCode::DelegationExceedsOwn, message)
+}
+
+/// The rule as which people know each attachment of limits in some changes, and each derived rule.
+pub(crate) fn written_ids(changes: &[Delta]) -> BTreeMap<ObjectId, ObjectId> {
+    let mut ids = BTreeMap::new();
+    for object in changes.iter().flat_map(|change| change.before.iter().chain(&change.after)) {
+        let Some((org, (general, limits))) = object.org().zip(object.local_limits()) else {
+            continue;
+        };
+
+        let derived = limits.derived.iter().map(|id| AccessRule::object_id(org, id));
+        let parts = derived.chain([object.id()]);
+        ids.extend(parts.map(|part| (part, AccessRule::object_id(org, &general))));
+    }
+    ids
 }
 
 /// Refuses a change of a derived rule, which the next expansion would reverse.
@@ -131,15 +163,11 @@ pub(crate) fn validate(target: &ObjectId, all: &LocalLimits) -> Result<(), Rejec
     all.limits.iter().try_for_each(|limit| users::validate_bounds(limit.bounds))
 }
 
-/// Checks a new limit's period. A start in the past is dropped, since the limit would otherwise
-/// wait for the next tick, while the one that it replaces has already ended.
+/// Checks a new limit's period, and drops a start that has passed.
 fn checked(draft: &mut Draft<'_>, command: &LimitCommand) -> Result<LimitCommand, Rejection> {
     let LimitCommand::Set(limit) = command else { return Ok(command.clone()) };
     check_future_bounds(draft, limit.bounds)?;
-
-    let not_before = limit.bounds.not_before.filter(|start| *start > draft.later(0));
-    let bounds = Bounds { not_before, ..limit.bounds };
-    Ok(LimitCommand::Set(LocalLimit { bounds, ..limit.clone() }))
+    Ok(LimitCommand::Set(limit.as_of(draft.later(0))))
 }
 
 fn unchanged(id: &RuleId, command: &LimitCommand, all: &LocalLimits) -> Rejection {

@@ -139,7 +139,7 @@ impl Search {
             if self.is_feed { Cow::from(&row.changes) } else { written_changes(&row.changes) };
         let own = shown.iter().filter(|change| self.is_relevant(change));
         let mut listed: Vec<Delta> = own.take(PAGE_CHANGES).cloned().collect();
-        for change in &row.changes {
+        for change in shown.iter() {
             let found = history.map(|history| history.events(&row, change)).unwrap_or_default();
             if !found.is_empty() && listed.len() < PAGE_CHANGES {
                 listed.push(change.clone());

@@ -65,8 +65,7 @@ impl Document {
         to: &mut Difference<'_>,
     ) -> Result<(), BadDocument> {
         let now = to.before.clock.max(to.before.tick);
-        let mut present = org.local_limits(id).map(|it| it.filtered(|_| true)).unwrap_or_default();
-        present.drop_past(now);
+        let present = org.local_limits(id).map(|it| it.as_of(now)).unwrap_or_default();
 
         let listed = self.limits.get(id);
         let is_listed = |place: &Place| listed.is_some_and(|places| places.contains_key(place));
@@ -74,8 +73,8 @@ impl Document {
         for (place, part) in listed.into_iter().flatten() {
             wanted.limits.extend(part.0.iter().map(|limit| limit.at(place)));
         }
-        wanted.drop_past(now);
 
+        let wanted = wanted.as_of(now);
         if wanted == present {
             return Ok(());
         }

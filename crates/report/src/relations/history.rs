@@ -212,7 +212,11 @@ impl<'a> ObjectHistory<'a> {
 
         let holders: Vec<Stored> = match &self.object {
             ObjectId::UserGroup(_, group) => {
-                let rules = org.rules.of_group(group).cloned().map(Stored::Rule);
+                let rules = org
+                    .rules
+                    .of_group(group)
+                    .filter_map(|rule| org.written_rule(&rule.id))
+                    .map(Stored::Rule);
                 users.chain(placed).chain(rules).collect()
             }
             ObjectId::Control(..) => {

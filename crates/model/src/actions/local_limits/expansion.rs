@@ -124,7 +124,8 @@ impl<'a> Expansion<'a> {
 
         let ceiling = Ceiling::of(&written.tests).ok_or(
             "local limits need a rule with a single highest amount, such as `resource.amount in \
-             0..50`: give it one, or remove its limits first",
+             0..50`: change that amount instead of adding or removing one, or remove the limits \
+             first",
         )?;
         Ok(Some(Self { org, written, ceiling, limits, clock }))
     }
@@ -184,8 +185,8 @@ impl<'a> Expansion<'a> {
                 if zone.amount > around_concept && concept.amount > around_zone {
                     return Err(format!(
                         "the limits of {zone} and {concept} cannot be combined, because one of \
-                         them lies within a place with a limit below both: give the stores that \
-                         they share their own limits instead"
+                         them lies within a place with a limit below both: omit one of them, and \
+                         give its stores their own limits instead"
                     ));
                 }
             }

@@ -6,7 +6,7 @@ use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::ceiling::Ceiling;
 use bailiwick_model::condition::Decimal;
 use bailiwick_model::ids::Tick;
-use bailiwick_model::local_limits::{LocalLimits, copies};
+use bailiwick_model::local_limits::{LimitCommand, LocalLimits, copies};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::outcome::{NewerCode, Rejection};
 use bailiwick_model::place::Place;
@@ -33,7 +33,7 @@ pub(super) fn convert_copies(
     draft: &mut Draft<'_>,
     org: &OrgState,
     general: &AccessRule,
-    place: &Place,
+    command: &LimitCommand,
 ) -> Result<LocalLimits, Rejection> {
     let now = draft.later(0);
     let stored = org.local_limits(&general.id).cloned().unwrap_or_default();
@@ -47,7 +47,7 @@ pub(super) fn convert_copies(
 
     let id = &general.id;
     let copies = list_items(family.copies.iter().map(|copy| &copy.id));
-    match family.check_same_amounts(&limits, now) {
+    match family.check_same_amounts(&limits, command, now) {
         Ok(()) => {
             draft.warn(format!(
                 "these unlinked copies become local limits of rule `{id}`, so a policy file must \
@@ -55,7 +55,7 @@ pub(super) fn convert_copies(
             ));
             Ok(limits)
         }
-        Err(refusal) if family.has_copy_at(place) => Err(refusal),
+        Err(refusal) if family.has_copy_at(command.place()) => Err(refusal),
         Err(_elsewhere) => {
             draft.warn(format!(
                 "these copies of rule `{id}` stay unlinked, because converting them would change \
@@ -129,17 +129,30 @@ impl<'a> Family<'a> {
         Ok(())
     }
 
-    /// Among copies the highest amount wins, and among limits the nearest place's.
-    fn check_same_amounts(&self, limits: &LocalLimits, now: Tick) -> Result<(), Rejection> {
+    /// Among copies the highest amount wins, and among limits the nearest place's. An amount may
+    /// change only where the command's own limit wins, and the store has one at all.
+    fn check_same_amounts(
+        &self,
+        limits: &LocalLimits,
+        command: &LimitCommand,
+        now: Tick,
+    ) -> Result<(), Rejection> {
         let written = limits.written_terms(&self.general.terms);
         let moments = self.amounts.iter().flat_map(|(terms, _)| terms.bounds.moments());
         let times = BTreeSet::from_iter(moments.filter(|time| *time > now).chain([now]));
+
+        let mut commanded = limits.clone();
+        commanded.apply(command, now);
+        let is_asked = |store: &Place, time| {
+            let winner = commanded.winner(self.org, store, time).cloned();
+            winner.map(LimitCommand::Set).as_ref() == Some(command)
+        };
 
         for store in self.distinct_stores() {
             for &time in &times {
                 let present = self.amount_at(&store, time);
                 let converted = limits.amount_at(self.org, &written, &store, time);
-                if present != converted {
+                if present != converted && (present.is_none() || !is_asked(&store, time)) {
                     return Err(self.would_change(&store, [present, converted]));
                 }
             }

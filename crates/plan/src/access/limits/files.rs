@@ -54,7 +54,8 @@ pub(crate) fn keep_derived(
         }
 
         let listed = change.after.as_ref().and_then(Stored::local_limits);
-        let limits = listed.map(|(_, listed)| listed.limits.clone()).unwrap_or_default();
+        let limits =
+            listed.map(|(_, listed)| listed.as_of(draft.later(0)).limits).unwrap_or_default();
         let stored = org.local_limits(&id).cloned().unwrap_or_default();
         all.insert(id, LocalLimits { limits, ..stored });
     }

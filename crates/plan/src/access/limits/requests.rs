@@ -39,7 +39,8 @@ pub(crate) fn describe(
     }
 
     let family = Family::new(org, &rule, now);
-    let mut limits = family.limits();
+    let present = family.limits();
+    let mut limits = present.clone();
     limits.apply(command, now);
 
     let mut own = limits.clone();
@@ -49,15 +50,18 @@ pub(crate) fn describe(
 
     let (start, period) = match command {
         LimitCommand::Set(limit) => (limit.start(now), limit.period()),
-        LimitCommand::Remove { bounds, .. } => {
-            (bounds.not_before.map_or(now, |start| start.max(now)), String::new())
+        LimitCommand::Remove { .. } => {
+            let first = present.limits.difference(&limits.limits).next();
+            first.map_or((now, String::new()), |limit| (limit.start(now), limit.period()))
         }
     };
     let before = family.amount_at(place, start);
     let after = limits.amount_at(org, &limits.written_terms(&rule.terms), place, start);
     if let Some((before, after)) = before.zip(after) {
+        let change =
+            if before == after { "as before".to_owned() } else { format!("instead of {before}") };
         draft.warn(format!(
-            "if the request is approved, rule `{}` permits up to {after} instead of {before} at \
+            "if the request is approved, rule `{}` permits up to {after} {change} at \
              {place}{period}",
             rule.id
         ));

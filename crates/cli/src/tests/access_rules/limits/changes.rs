@@ -194,6 +194,7 @@ fn only_an_owner_changes_limits_by_a_move_or_an_undo() {
 
     let nora = acting(fake, "nora");
     assert_fails(&nora, "store edit york --zone dales", Exit::Failed, "where local limits apply");
+    assert_fails(&nora, "store edit hawes --zone north", Exit::Failed, "where local limits apply");
     assert_eq!(run(&nora, &undo).exit, Exit::Failed);
     assert_eq!(run(&nora, "rule limit till --place store:york --remove").exit, Exit::Failed);
     assert_amounts(&acting(nora, "ada"), &[("york", 60)]);
@@ -215,4 +216,34 @@ fn the_maximum_is_reported_in_limits() {
 
     let line = "rule limit till --place store:s0 --up-to 20";
     assert_fails(&fake, line, Exit::Failed, "rule `till` cannot have 200 local limits");
+}
+
+#[test]
+fn a_refused_move_names_no_limit_to_an_admin() {
+    let fake = chain(V5);
+    done(&fake, "zone create moors --name Moors --parent north");
+    limit(&fake, "zone:dales", "--up-to 100");
+    limit(&fake, "zone:moors", "--up-to 20");
+    limit(&fake, "concept:outlet", "--up-to 60");
+    done(&fake, "permission-set create Places --grant Administration/Places=VE");
+    done(&fake, "user sets add nora Places --place zone:north");
+
+    let line = "zone edit dales --parent moors";
+    assert_fails(&fake, line, Exit::Failed, "60 at concept:outlet cannot be combined");
+    let refusal = run(&acting(fake, "nora"), line).stderr;
+    assert!(
+        refusal.contains("where local limits apply") && !refusal.contains("outlet"),
+        "{refusal}"
+    );
+}
+
+#[test]
+fn a_limit_that_a_rule_with_more_conditions_exceeds_gets_a_warning() {
+    let fake = chain(V5);
+    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..40'";
+    done(&fake, &format!("rule create verified {terms} --if 'context.mfa = true'"));
+
+    let seen = done(&fake, "rule limit till --place store:york --up-to 10");
+    assert_has(&printed(&seen), "rule `verified` permits more to the same group there");
+    assert_has(&run(&fake, "policy lint").stdout, "limit_ineffective");
 }

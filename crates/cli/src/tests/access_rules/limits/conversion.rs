@@ -153,3 +153,13 @@ fn a_copy_that_cannot_be_converted_blocks_only_its_own_place() {
     );
     assert_amounts(&fake, &[("york", 10), ("rye", 20), ("web", 50)]);
 }
+
+#[test]
+fn a_conversion_may_change_the_amount_that_the_command_asks_for() {
+    let fake = chain(V5);
+    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..10'";
+    done(&fake, &format!("rule create low {terms} --place zone:north"));
+
+    limit(&fake, "zone:north", "--up-to 10");
+    assert_amounts(&fake, &[("york", 10), ("web", 50)]);
+}

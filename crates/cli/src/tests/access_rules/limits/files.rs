@@ -118,3 +118,15 @@ fn the_file_of_a_released_client_neither_lifts_a_limit_nor_changes_a_derived_rul
     assert!(!submit("till-york", raise));
     assert_amounts(&fake, &[("york", 19), ("rye", 30), ("web", 70)]);
 }
+
+#[test]
+fn a_start_that_has_just_passed_does_not_wait_for_a_tick() {
+    let fake = wait(with_limits(), 1);
+    let start = day(1);
+    let text = format!("limits: {{ till: {{ 'store:york': [{{ up-to: 10, from: {start} }}] }} }}");
+
+    assert_eq!(apply(&fake, &text, "").exit, Exit::Done);
+    assert_amounts(&fake, &[("york", 10)]);
+    let revision = fake.revision();
+    assert_eq!((apply(&fake, &text, "").exit, fake.revision()), (Exit::Done, revision));
+}

@@ -44,6 +44,7 @@ fn no_report_names_a_derived_rule() {
         "rule remove till --dry-run",
         "store remove rye --dry-run",
         "audit list",
+        "audit list --object user-group:cashiers",
         &format!("audit show {limited}"),
         &format!("audit show {amended}"),
         &format!("schedule show {}", fake.revision()),
@@ -75,6 +76,9 @@ fn a_rule_is_listed_and_audited_with_its_limits() {
     let entry = done(&fake, &format!("audit show {}", fake.revision())).stdout;
     assert_has(&entry, &format!("~ rule:till\n    + up to 20 at store:york until {until}"));
     assert!(!entry.contains("more") && !entry.contains("except"), "{entry}");
+
+    let history = done(&fake, "audit list --object rule:till").stdout;
+    assert_eq!(history.matches("rule limit").count(), 3, "{history}");
 }
 
 #[test]
@@ -103,4 +107,23 @@ fn an_admin_sees_only_the_limits_that_reach_their_places() {
         let text = printed(&run(&max, line)).replace("rule:till-rye", "");
         assert!(!text.contains("rye") && !text.contains("york"), "{line}: {text}");
     }
+}
+
+#[test]
+fn a_refused_undo_names_only_the_rule() {
+    let fake = with_limits();
+    let limited = fake.revision();
+    done(&fake, "rule edit till --add-if 'context.mfa = true'");
+
+    let refusal = printed(&run(&fake, &format!("undo {limited}")));
+    assert!(refusal.contains("rule:till") && !refusal.contains("till-"), "{refusal}");
+}
+
+#[test]
+fn an_admin_does_not_see_a_zones_limit_that_their_own_overrides() {
+    let fake = with_limits();
+    limit(&fake, "store:hawes", "--up-to 30");
+
+    let matrix = done(&acting(fake, "max"), "policy matrix actions").stdout;
+    assert!(matrix.contains("up to 30") && !matrix.contains("up to 80"), "{matrix}");
 }
