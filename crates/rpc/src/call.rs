@@ -92,6 +92,7 @@ macro_rules! with_calls {
                 "check_assuming": AssumedChecksRequest => AssumedChecksReply,
                 "diagnostics": DiagnosticsRequest => Vec<NodeDiagnostics>,
                 "explain": ExplainRequest => ExplainReply,
+                "failed_nodes": FailedNodesRequest => Vec<FailedNode>,
                 "last_backup": LastBackupRequest => Option<bailiwick_model::ids::Tick>,
                 "member": MemberRef => MemberDetails,
                 "status": StatusRequest => ClusterStatus,

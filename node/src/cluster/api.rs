@@ -17,7 +17,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 
 use super::versions::{self, Upgrader};
-use super::{Alarm, Cluster, PeerHealth, peer_health, status};
+use super::{Alarm, Cluster, PeerFailure, PeerHealth, peer_health, status};
 
 /// What the service layer needs from the cluster. No method authorizes or applies quotas.
 pub trait ClusterApi: Send + Sync + 'static {
@@ -66,6 +66,9 @@ pub trait ClusterApi: Send + Sync + 'static {
 
     /// Probes every other member.
     fn peer_health(&self) -> BoxFuture<'_, Vec<PeerHealth>>;
+
+    /// Describes the members that this node cannot reach.
+    fn peer_failures(&self) -> BoxFuture<'_, Vec<PeerFailure>>;
 
     /// Adds the status of every other member to this node's own.
     fn cluster_status(&self, own: NodeStatus, hashes: bool) -> BoxFuture<'_, ClusterStatus>;
@@ -238,6 +241,10 @@ impl ClusterApi for Cluster {
 
     fn peer_health(&self) -> BoxFuture<'_, Vec<PeerHealth>> {
         Box::pin(peer_health::probe_all(self))
+    }
+
+    fn peer_failures(&self) -> BoxFuture<'_, Vec<PeerFailure>> {
+        Box::pin(peer_health::failures(self))
     }
 
     fn cluster_status(&self, own: NodeStatus, hashes: bool) -> BoxFuture<'_, ClusterStatus> {

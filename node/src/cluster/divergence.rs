@@ -321,8 +321,8 @@ impl Divergence {
         let id = self.consensus.id;
         let message = format!(
             "at revision {} the {compared} of node {id} is not that of the other nodes: its state \
-             is wrong, and it answers nothing. Remove it (`bailiwick cluster remove {id}`), and \
-             add a new node under an id that was never used",
+             is wrong, and it answers nothing. Stop it, move its data directory aside, and \
+             run `bailiwick cluster replace {id}`",
             own.revision
         );
         error!(head = hex::encode(own.head), "{}", alarm(&message));

@@ -67,7 +67,7 @@ pub(crate) use api::{ClusterApi, Counters, Leader, PeerRequests, Write, WriteRes
 pub(crate) use certificates::reload as reload_certificates;
 pub(crate) use discovery::WaitingNode;
 pub(crate) use peer_api::PeerApi;
-pub(crate) use peer_health::PeerHealth;
+pub(crate) use peer_health::{PeerFailure, PeerHealth};
 #[cfg(test)]
 pub(crate) use planner::{Verdict, compare_preview, preview_outdated};
 use propose::new_request_id;

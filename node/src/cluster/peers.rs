@@ -25,6 +25,7 @@ use futures::future::select_ok;
 use tarpc::client::RpcError;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tracing::{debug, warn};
 
 use super::versions::{PeerAdmission, version_of};
@@ -181,6 +182,8 @@ struct Inner {
     slots: parking_lot::Mutex<Slots>,
     /// The last log index of each snapshot in transfer.
     sending: parking_lot::Mutex<Vec<u64>>,
+    /// When each peer last replied.
+    replies: parking_lot::Mutex<BTreeMap<u64, Instant>>,
 }
 
 /// A guard for a snapshot in transfer, whose receiver will need the log entries that follow it.
@@ -219,6 +222,7 @@ impl Peers {
             runtime: Handle::current(),
             slots: parking_lot::Mutex::default(),
             sending: parking_lot::Mutex::default(),
+            replies: parking_lot::Mutex::default(),
         }))
     }
 
@@ -335,7 +339,7 @@ impl Peers {
     where
         F: Future<Output = Result<T, RpcError>>,
     {
-        let deadline = tokio::time::Instant::now() + within;
+        let deadline = Instant::now() + within;
         let connecting = self.link(node, addr, purpose);
         let link = match tokio::time::timeout_at(deadline, connecting).await {
             Ok(link) => link.map_err(PeerError::Connect)?,
@@ -347,11 +351,12 @@ impl Peers {
         };
         self.ensure_compatible(&link, node, addr)?;
 
-        let remaining = deadline.saturating_duration_since(tokio::time::Instant::now());
+        let remaining = deadline.saturating_duration_since(Instant::now());
         let calling = call(link.client.clone(), context_within(remaining));
         match tokio::time::timeout(remaining, calling).await {
             Ok(Ok(reply)) => {
                 link.record_reply();
+                self.0.replies.lock().insert(node, Instant::now());
                 Ok(reply)
             }
             Ok(Err(RpcError::DeadlineExceeded)) | Err(_) => {
@@ -365,6 +370,11 @@ impl Peers {
                 Err(PeerError::Broken(error.to_string()))
             }
         }
+    }
+
+    /// How long ago a peer last replied, if it has since this node started.
+    pub fn silence(&self, node: u64) -> Option<Duration> {
+        self.0.replies.lock().get(&node).map(Instant::elapsed)
     }
 
     /// Discards a connection, and fails, if the cluster version has been raised beyond what the

@@ -86,7 +86,9 @@ impl Access {
             (Self::Operator(action), _) => {
                 forbidden(&format!("only a platform operator can {action}"))
             }
-            (Self::Diagnostics, _) => forbidden("only a platform operator can collect a report"),
+            (Self::Diagnostics, _) => {
+                forbidden("only a platform operator can read the diagnostics of nodes")
+            }
             (Self::Backup, _) => forbidden(
                 "only a platform operator or a backup credential can take a backup, because it \
                  contains every organisation",

@@ -74,6 +74,10 @@ impl PeerRequests for Service {
                     wire::encode(&self.0.directory_activity.skipped(&wire::decode(request)?))
                 }
                 diagnostics::TOPIC => wire::encode(&diagnostics::local(&self.0).await),
+                diagnostics::FAILURES_TOPIC => wire::encode(&self.0.cluster.peer_failures().await),
+                diagnostics::BACKUP_TOPIC => {
+                    wire::encode(&self.0.cluster.counters().last_backup_seconds)
+                }
                 followers::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
                     wire::encode(&followers::known_contacts(&self.0, org.as_ref()))

@@ -104,6 +104,7 @@ impl Service {
         serve!(CheckRequest, |request| self.check(caller, request, deadline));
         serve!(DiagnosticsRequest, |_| self.diagnostics(caller));
         serve!(ExplainRequest, |request| self.explain(caller, request.check, deadline));
+        serve!(FailedNodesRequest, |_| self.failed_nodes(caller));
         serve!(LastBackupRequest, |_| self.last_backup(caller));
         serve!(MemberRef, |member| self.member(caller, member));
         serve!(StatusRequest, |request| self.cluster_status(caller, request.hashes));

@@ -39,8 +39,8 @@ use rustls::pki_types::pem::PemObject;
 
 use super::{Dependencies, Service};
 use crate::cluster::{
-    Alarm, ClusterApi, Counters, Leader, PeerHealth, Verdict, Write, WriteResult, compare_preview,
-    preview_outdated,
+    Alarm, ClusterApi, Counters, Leader, PeerFailure, PeerHealth, Verdict, Write, WriteResult,
+    compare_preview, preview_outdated,
 };
 
 pub const QUOTAS: Quotas = Quotas {
@@ -357,6 +357,10 @@ impl ClusterApi for MemoryCluster {
 
     fn alarms(&self) -> Vec<Alarm> {
         Vec::new()
+    }
+
+    fn peer_failures(&self) -> BoxFuture<'_, Vec<PeerFailure>> {
+        Box::pin(async { Vec::new() })
     }
 
     fn peer_health(&self) -> BoxFuture<'_, Vec<PeerHealth>> {

@@ -1,5 +1,7 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
+use std::collections::BTreeMap;
+
 use bailiwick_model::ids::{
     ApplicationId, CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick, UserId,
 };
@@ -85,6 +87,18 @@ requests! {
     LintRequest { org: Option<OrgCode> }
     /// Counts the permitted users at the caller's places whom the caller does not see.
     HiddenHoldersRequest { holders: HoldersRequest }
+    /// Returns the members that some other member cannot reach. It needs no quorum.
+    #[derive(Default)]
+    FailedNodesRequest {}
+    /// `last_contact` is the latest reply to any running member. `is_lost` says that the member has
+    /// started again without its data. `errors` has the error of each member that cannot reach it.
+    FailedNode {
+        id: u64,
+        name: Option<String>,
+        last_contact: Option<Tick>,
+        is_lost: bool,
+        errors: BTreeMap<u64, String>
+    }
     /// Returns when a client last confirmed that it had stored a complete backup.
     #[derive(Default)]
     LastBackupRequest {}
