@@ -173,10 +173,55 @@ fn classify_error(addr: &str, source: io::Error) -> ConnectError {
         Some(
             error @ (rustls::Error::InvalidMessage(_) | rustls::Error::InappropriateMessage { .. }),
         ) => ConnectError::Protocol { addr, cause: error.to_string() },
-        Some(error) => ConnectError::Tls { addr, cause: error.to_string() },
+        Some(error) => ConnectError::Tls { addr, cause: explain(error) },
         None if source.kind() == io::ErrorKind::InvalidData => {
             ConnectError::Protocol { addr, cause: source.to_string() }
         }
         None => ConnectError::Unreachable { addr, source },
     }
+}
+
+/// Adds the probable cause and the remedy to a TLS error.
+fn explain(error: &rustls::Error) -> String {
+    use rustls::{AlertDescription as Alert, CertificateError as Fault, Error};
+
+    let advice = match error {
+        // Two CAs of one cluster have the same name, so only the signature tells them apart.
+        Error::AlertReceived(Alert::UnknownCA | Alert::DecryptError | Alert::BadCertificate) => {
+            "the node does not trust your certificate, probably because another CA signed it: use \
+             one from the cluster's current CA"
+        }
+        Error::AlertReceived(Alert::CertificateExpired) => {
+            "the node finds your certificate expired or not yet valid: renew it, or correct the \
+             node's clock"
+        }
+        Error::AlertReceived(Alert::CertificateRequired) => {
+            "the address needs a node's certificate, so it is probably the peer listener: use the \
+             address of `client_listen`"
+        }
+        Error::AlertReceived(Alert::UnsupportedCertificate) => {
+            "your certificate is not for clients: use one with the extended key usage `clientAuth`"
+        }
+        Error::InvalidCertificate(Fault::UnknownIssuer | Fault::BadSignature) => {
+            "your CA file lacks the CA of the node's certificate: get the cluster's current \
+             `ca.pem`, and check the address"
+        }
+        Error::InvalidCertificate(
+            Fault::NotValidForName | Fault::NotValidForNameContext { .. },
+        ) => {
+            "the node's certificate lacks this host: connect to a host that it lists, or renew it \
+             with this one"
+        }
+        Error::InvalidCertificate(
+            Fault::Expired
+            | Fault::ExpiredContext { .. }
+            | Fault::NotValidYet
+            | Fault::NotValidYetContext { .. },
+        ) => {
+            "the node's certificate is expired or not yet valid: renew it, or correct this \
+             machine's clock"
+        }
+        _other => return error.to_string(),
+    };
+    format!("{advice} ({error})")
 }
