@@ -17,7 +17,7 @@ use crate::command::CLUSTER_LABEL;
 use crate::ids::{ObjectId, OrgCode, RequestId, Revision, UserId};
 use crate::mutation::Mutation;
 use crate::name::Name;
-use crate::object::{CredentialKind, Meta};
+use crate::object::{CredentialKind, Meta, Org};
 use crate::outcome::Recorded;
 use crate::state::{OrgState, State};
 use crate::stored::{Delta, ErasureMarker, Stored};
@@ -101,18 +101,19 @@ impl OrgState {
     /// Whether an ID belonged to an object that was removed, or to a user who was erased.
     #[doc(hidden)]
     pub fn is_retired(&self, id: &ObjectId) -> bool {
-        let is_erased = |user| self.retired.contains_key(&self.erased_id(user));
+        let is_erased = |user| self.retired.contains_key(&self.org.erased_id(user));
         !self.retired.is_empty()
             && (self.retired.contains_key(id.to_string().as_str())
                 || matches!(id, ObjectId::User(_, user) if is_erased(user)))
     }
+}
 
+impl Org {
     /// The text under which an erased user's ID stays retired. It is a salted hash, because the ID
     /// may name the user. It is stored, so it must never change.
     #[doc(hidden)]
     pub fn erased_id(&self, user: &UserId) -> Arc<str> {
-        let hash =
-            Sha256::digest(format!("{} {} {user}", self.org.org, self.org.meta.created_at.0));
+        let hash = Sha256::digest(format!("{} {} {user}", self.org, self.meta.created_at.0));
         let number = hash.iter().take(16).fold(0, |all, byte| all << 8 | u128::from(*byte));
         format!("erased-user:{number:032x}").into()
     }

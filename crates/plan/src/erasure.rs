@@ -23,7 +23,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
 
     // The state that a plan leaves is not redacted yet, so it still knows an erased user.
     let erasure = pseudonym(draft.state, org)
-        .filter(|_| !org.retired.contains_key(&org.erased_id(id)))
+        .filter(|_| !org.retired.contains_key(&org.org.erased_id(id)))
         .and_then(|name| Erasure::new(org, id, name));
     let Some(erasure) = erasure else {
         // The outcome is stored, so after an erasure it must not repeat the ID.
@@ -54,7 +54,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     } else {
         // The ID must never be reused, because applications still name the user as the owner of
         // their records.
-        let what = org.erased_id(id);
+        let what = org.org.erased_id(id);
         let meta = draft.new_meta();
         draft.put(Stored::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
     }

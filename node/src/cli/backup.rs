@@ -80,8 +80,8 @@ pub struct Target {
     /// Data directory [default: `data` in the configuration file]
     #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Register this certificate (PEM) as a platform operator, if all existing operator credentials
-    /// are lost
+    /// Register this certificate (PEM) as a platform operator, unless it is one already; a restore
+    /// defaults to `first_operator`
     #[arg(long, value_name = "FILE")]
     operator: Option<PathBuf>,
 }

@@ -109,7 +109,7 @@ pub struct Config {
     /// TLS certificates and private key of this node.
     pub tls: Tls,
     /// Certificate (PEM) of the first platform operator. The node that writes the cluster's first
-    /// log entry reads this file.
+    /// log entry reads this file, and so does a restore.
     pub first_operator: PathBuf,
     /// The initial members of the cluster, and any that were added later. Use the same list on
     /// every node. Once the cluster has formed, the Raft log determines membership, but a member

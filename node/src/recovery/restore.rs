@@ -7,6 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use bailiwick_policy::ids::Revision;
+use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
 use bailiwick_storage::{
     IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig, exists,
@@ -35,7 +36,7 @@ pub async fn restore(
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
     let config = &Config { node: bootstrap_node_id(config)?, ..config.clone() };
-    let operator = operator.map(operator_secret).transpose()?;
+    let operator = operator.map(|file| operator_secret(file).map(|it| (file, it))).transpose()?;
     let data = &config.data;
     ensure_same_owner(data)?;
     ensure_accessible(data)?;
@@ -57,6 +58,7 @@ pub async fn restore(
     };
     // Read the retention before the new incarnation clears it.
     let retention_note = describe_cleared_retention(&opened.views.load().state);
+    let (operator, access) = choose_operator(&opened.views.load().state, config, operator);
 
     let renewal = Renewal {
         node: config.node,
@@ -73,7 +75,36 @@ pub async fn restore(
     publish(data)?;
 
     let next = describe_next_step(config);
-    Ok(format!("backup:   {backup}\nrestored: {restored}\nnext: {next}{retention_note}"))
+    Ok(format!(
+        "backup:   {backup}\nrestored: {restored}\n{access}\nnext: {next}\nthen: run `bailiwick \
+         audit undone FILE` on the lost cluster's audit feed or export, to list the revocations, \
+         suspensions and erasures to repeat{retention_note}"
+    ))
+}
+
+/// The certificate to register, and a line that says who can connect. The operator's own may be
+/// newer than the backup. A revoked one is registered again only on request, since it may be stolen.
+fn choose_operator(
+    state: &State,
+    config: &Config,
+    given: Option<(&Path, Secret)>,
+) -> (Option<Secret>, String) {
+    let file = given.as_ref().map_or(config.first_operator.as_path(), |(file, _)| file);
+    let (secret, status) = match operator_secret(file) {
+        _ if given.is_some() => (given.map(|(_, secret)| secret), "can connect"),
+        Err(_unreadable) => (None, "cannot be read"),
+        Ok(secret) => match state.credential_with(&secret) {
+            None => (Some(secret), "was not in the backup, and is now registered"),
+            Some(known) if known.revoked => (None, "stays revoked"),
+            Some(_known) => (None, "is registered"),
+        },
+    };
+    let line = format!(
+        "operator: `{}` {status}. If your profile has another credential, which is newer than the \
+         backup, start the nodes and run `bailiwick-node operator rescue`",
+        file.display()
+    );
+    (secret, line)
 }
 
 /// Rejects a data directory that holds an incomplete restore.

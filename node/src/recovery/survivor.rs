@@ -90,8 +90,9 @@ pub async fn force_new_cluster(
     };
 
     Ok(format!(
-        "{warning}\n\nDone.{kept_note} Next: start node {node}, then add new nodes (`bailiwick \
-         cluster add`)"
+        "{warning}\n\nDone.{kept_note} Next: start node {node}. Then start each other member with \
+         an empty data directory, and run `bailiwick cluster replace NAME`, or `bailiwick cluster \
+         add` if it has no name"
     ))
 }
 

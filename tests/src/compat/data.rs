@@ -179,7 +179,13 @@ pub async fn check_backup(release: &Release, programs: &Programs) {
     let sandbox = Sandbox::new(release, programs, 1).await;
     sandbox.unpack(BACKUP).await;
     sandbox.run_node_command(&["backup", "verify", BACKUP_FILE]).await;
+
+    // The restore would add this sandbox's first operator to the recorded content.
+    let [operator, aside] = ["certs/operator.pem", "operator.aside"].map(|name| sandbox.path(name));
+    std::fs::rename(&operator, &aside).expect("the certificate is moved");
     sandbox.run_node_command(&["backup", "restore", BACKUP_FILE, "--config", "node-1.toml"]).await;
+    std::fs::rename(&aside, &operator).expect("the certificate is moved back");
+
     let mut node = sandbox.start(&[]).await;
     let restored = Digest::from(sandbox.ready(&mut node).await);
     assert_eq!(restored.content_hash, expected(release).stopped.content_hash);

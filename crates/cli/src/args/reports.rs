@@ -92,6 +92,13 @@ pub enum AuditVerb {
         #[command(flatten)]
         filter: AuditFilter,
     },
+    /// List the revocations, suspensions, removals and erasures that the last restore undid, each
+    /// with the command that repeats it
+    #[command(after_help = "Example:\n  bailiwick --profile shop audit undone audit.jsonl")]
+    Undone {
+        /// The lost cluster's audit feed, or an `audit export` of all its organisations
+        file: PathBuf,
+    },
     /// Verify the hash chain on every node, and count the redacted entries; exit with code 1 if an
     /// entry was altered or a node does not answer. Only a platform operator or an audit credential
     /// can run this, because the chain covers every organisation

@@ -55,8 +55,8 @@ const NOUNS: [(&str, &str); 2] = [
 
 /// The commands that change no policy, by their name at any depth.
 const QUERIES: &str = "check compare completions denies diff explain export jobs lint list login \
-    logout man matrix modules notify privileges report scopes show status stores test tour usage \
-    verify watch what-can who-can whoami zones";
+    logout man matrix modules notify privileges report scopes show status stores test tour undone \
+    usage verify watch what-can who-can whoami zones";
 
 /// The changes that cannot be proposed or scheduled, by their defined path.
 const IMMEDIATE: &str = "audit/retention catalogue cluster credential/create/audit \

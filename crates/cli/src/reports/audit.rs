@@ -6,6 +6,7 @@ mod legacy_feed;
 pub(crate) mod retention;
 pub mod rights;
 mod stream;
+mod undone;
 mod verify;
 
 use bailiwick_admin::results::audit::{AuditPage, AuditRecord, RevisionDiff};
@@ -69,6 +70,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
                 &context.api.call(AuditEntryRequest::new(Revision(*revision))).await?,
             ))
         }),
+        AuditVerb::Undone { file } => Action::query(undone::list(context, file)),
         AuditVerb::Verify => {
             Action::query(async { Ok(context.api.call(VerifyAuditRequest::new()).await?) })
         }

@@ -243,7 +243,8 @@ fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
         None if is_copy(state) => UNKNOWN_TO_FOLLOWER.to_owned(),
         None if identity.token_hash.is_none() => {
             "this certificate is not registered as a credential: register it with `credential \
-             create … --with-certificate FILE`, or bind one of its names with `--with-name NAME`"
+             create … --with-certificate FILE`, or bind one of its names with `--with-name NAME`. \
+             If no operator can connect, run `bailiwick-node operator rescue` on a node"
                 .to_owned()
         }
         None => "this certificate or token is not a valid credential: it was revoked or already \
