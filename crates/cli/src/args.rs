@@ -450,7 +450,8 @@ Examples:
         after_help = "Examples:\n  bailiwick --nodes 10.0.0.1:7410,10.0.0.2:7410 --ca ca.pem login bw_0123 --as north\n  bailiwick --dev login - --as bob\n  bailiwick --nodes 10.0.0.1:7410 --ca ca.pem --org acme login --sso\n  bailiwick --profile north login --sso --device-code"
     )]
     Login(Login),
-    /// End a sign-in from `login --sso`: revoke its credential and delete its tokens
+    /// End a sign-in from `login --sso`: revoke its credential and delete its tokens. Or remove a
+    /// profile from `login` whose credential has been revoked or has expired
     #[command(after_help = "Example:\n  bailiwick --profile north logout")]
     Logout,
 }

@@ -14,6 +14,7 @@ use bailiwick_rpc::call::WhoAmIRequest;
 use bailiwick_rpc::token::Token;
 use serde::Serialize;
 use toml::Value;
+use toml_edit::DocumentMut;
 
 use crate::args::Login;
 use crate::commands::credential;
@@ -139,8 +140,8 @@ pub(crate) fn free(place: &Place) -> Result<(), CliError> {
         .map_err(|error| CliError::Local(error.to_string()))?;
     if profiles.profile.contains_key(&place.profile) {
         let told = format!(
-            "profile `{}` already exists in {}: choose another name with --as, or delete the \
-             profile and the file `{}.token` in the same directory",
+            "profile `{}` already exists in {}: choose another name with --as, or remove it with \
+             `bailiwick --profile {} logout`",
             place.profile,
             place.config.display(),
             place.profile
@@ -196,6 +197,31 @@ pub(crate) fn add(place: &Place) -> Result<String, CliError> {
     let after = with_profile(&before, place);
     replace(&place.config, &after)?;
     Ok(after.strip_prefix(&before).unwrap_or_default().to_owned())
+}
+
+/// Removes a profile as `login` saved it, with its token. Returns false if the profile is different,
+/// so that no file is deleted that the user has configured.
+pub(crate) fn remove(config: &Path, profile: &str) -> Result<bool, CliError> {
+    let failed =
+        |error: &dyn std::fmt::Display| CliError::Local(format!("{}: {error}", config.display()));
+    let _lock = lock(config)?;
+    let text = bailiwick_text::read(config).map_err(|error| failed(&error))?;
+    let mut document: DocumentMut = text.parse().map_err(|error| failed(&error))?;
+
+    let token_file = format!("{profile}.token");
+    let profiles = document.get_mut("profile").and_then(|all| all.as_table_like_mut());
+    let removed = profiles.and_then(|all| all.remove(profile));
+    if removed.as_ref().and_then(|it| it.get("token_file")?.as_str()) != Some(&token_file) {
+        return Ok(false);
+    }
+
+    // A profile without its token can be removed again, but a token without a profile blocks `login`.
+    match fs::remove_file(config.with_file_name(token_file)) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(failed(&error)),
+        _gone => {}
+    }
+    replace(config, &document.to_string())?;
+    Ok(true)
 }
 
 /// Takes out what was added. Others may have changed the file since.

@@ -91,7 +91,7 @@ pub fn main(
         },
         Some(Verb::Subcommand(Subcommand::Logout)) => {
             block_on(Builder::new_current_thread(), async {
-                out.report(&sso::logout(&settings::resolve(&cli.common, &environment)?).await?)
+                out.report(&sso::logout(&cli.common, &environment).await?)
             })
         }
         Some(verb) => one(&cli, verb, &mut out),

@@ -1,12 +1,18 @@
 //! `logout`: deletes the tokens of a sign-in, and revokes them at the cluster and the provider.
+//! A profile from an invitation is removed, once the cluster no longer accepts its token.
 
+use bailiwick_client::home::Lookup;
+use bailiwick_client::profile::Profiles;
+use bailiwick_client::{Client, Credential};
 use serde::Serialize;
 
 use super::provider::Provider;
 use super::session::Session;
 use super::{cause, connect_anonymously};
+use crate::args::Common;
+use crate::connection::login;
 use crate::connection::remote::call_error;
-use crate::connection::settings::Settings;
+use crate::connection::settings::{self, DEFAULT_PROFILE};
 use crate::exit::{CliError, Exit};
 use crate::output::render::{Render, Text};
 
@@ -20,14 +26,10 @@ pub(crate) struct SignedOut {
     warnings: Vec<String>,
 }
 
-pub(crate) async fn logout(settings: &Settings) -> Result<SignedOut, CliError> {
-    let store = settings.sign_in.as_ref().ok_or_else(|| {
-        CliError::Usage(
-            "`logout` ends a sign-in from `login --sso`, but this profile or credential has none: \
-             select the profile with --profile, or use `credential revoke`"
-                .to_owned(),
-        )
-    })?;
+pub(crate) async fn logout(common: &Common, lookup: Lookup<'_>) -> Result<SignedOut, CliError> {
+    let settings = &settings::resolve(common, lookup)?;
+    let Some(store) = &settings.sign_in else { return remove_profile(common, lookup).await };
+
     let _lock = store.lock().await?;
     let mut session = store.read()?;
     let (profile, changed) = (session.profile.clone(), session.active.is_some());
@@ -52,6 +54,45 @@ pub(crate) async fn logout(settings: &Settings) -> Result<SignedOut, CliError> {
         ));
     }
     Ok(result)
+}
+
+/// The token cannot be recovered, so one that still works is kept.
+async fn remove_profile(common: &Common, lookup: Lookup<'_>) -> Result<SignedOut, CliError> {
+    let refusal = |cause: &str| {
+        CliError::Usage(format!(
+            "`logout` ends a sign-in from `login --sso`, or removes a profile from `login` whose \
+             credential has ended, but {cause}"
+        ))
+    };
+    let not_saved = || {
+        refusal("this is neither: select the profile with --profile, or use `credential revoke`")
+    };
+    let local = |error: &dyn std::fmt::Display| CliError::Local(error.to_string());
+
+    // Only the profile's own token is tried, whatever the flags and the environment say.
+    let profile = common.profile.clone().unwrap_or_else(|| DEFAULT_PROFILE.to_owned());
+    let config = Profiles::path(lookup).map_err(|error| local(&error))?;
+    let saved = Profiles::read(&config, lookup).and_then(|all| all.client_config(&profile));
+    let saved =
+        saved.ok().filter(|it| !common.dev && matches!(it.credential, Credential::Token(_)));
+
+    let client = Client::connect(saved.ok_or_else(not_saved)?).map_err(|error| local(&error))?;
+    match client.whoami().await {
+        Ok(who) => {
+            let id = who.credential;
+            return Err(refusal(&format!(
+                "`{id}` is still valid: have it revoked with `credential revoke {id}`"
+            )));
+        }
+        // Other refusals, such as a failed TLS handshake, say nothing about the token.
+        Err(error) if error.to_string().contains("is not a valid credential") => {}
+        Err(error) => return Err(call_error(error).into()),
+    }
+
+    if !login::remove(&config, &profile)? {
+        return Err(not_saved());
+    }
+    Ok(SignedOut { profile, changed: true, revoked: true, warnings: Vec::new() })
 }
 
 async fn revoke_at_provider(session: &Session, refresh_token: &str) -> Result<(), CliError> {
