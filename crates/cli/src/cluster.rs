@@ -3,20 +3,20 @@
 pub(crate) mod backup;
 pub(crate) mod cluster_report;
 mod hashes;
+pub mod health;
 pub(crate) mod members;
 pub(crate) mod replace;
 pub(crate) mod upgrade;
-
-use std::collections::BTreeSet;
 
 use bailiwick_admin::results::cluster::NodeBuild;
 use bailiwick_admin::results::time::Timestamp;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::moment::moment;
 use bailiwick_rpc::api::{ClusterStatus, ClusterVersion, NodeStatus, VersionReport};
-use bailiwick_rpc::call::{LastBackupRequest, StatusRequest, VersionsRequest};
-use futures::future::try_join3;
-use indicatif::HumanCount;
+use bailiwick_rpc::call::{
+    FailedNode, FailedNodesRequest, LastBackupRequest, StatusRequest, VersionsRequest,
+};
+use futures::future::try_join4;
 use serde::Serialize;
 
 use crate::api::CallError;
@@ -24,50 +24,6 @@ use crate::context::{Context, versions};
 use crate::exit::{CliError, Exit};
 use crate::output::render::{Render, Text};
 use hashes::HashComparison;
-
-/// Number of entries behind the others from which a node counts as lagging.
-pub const LAG_MANY: u64 = 1_000;
-
-/// Entries that a node has yet to apply, of those that any node knows to be committed.
-pub fn lag(status: &ClusterStatus, node: &NodeStatus) -> u64 {
-    status.nodes.iter().map(|node| node.committed).max().unwrap_or(0).saturating_sub(node.applied)
-}
-
-/// Whether too few voters answer, and how many must agree and may fail.
-pub fn quorum(status: &ClusterStatus) -> (bool, String) {
-    let voters = status.nodes.iter().filter(|node| node.role == "voter");
-    let (all, well) = (voters.clone().count(), voters.filter(|node| node.error.is_none()).count());
-    let needed = all / 2 + 1;
-    if all > 0 && well < needed {
-        (true, format!("no quorum: changes fail until {needed} of {all} voters are reachable"))
-    } else {
-        (false, status.quorum.clone())
-    }
-}
-
-/// What is wrong with the cluster, each with whether it is more than a warning.
-pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
-    let mut faults = Vec::from_iter(Some(quorum(status)).filter(|(is_lost, _)| *is_lost));
-    for node in &status.nodes {
-        let lag = lag(status, node);
-        if let Some(error) = &node.error {
-            faults.push((true, format!("node {} is unreachable: {error}", node.id)));
-        } else if lag > LAG_MANY {
-            faults.push((false, format!("node {} lags by {} entries", node.id, HumanCount(lag))));
-        }
-        faults.extend(node.alarms.iter().map(|alarm| (true, format!("node {}: {alarm}", node.id))));
-    }
-    let versions: BTreeSet<&str> = status
-        .nodes
-        .iter()
-        .map(|node| node.version.as_str())
-        .filter(|version| !version.is_empty())
-        .collect();
-    if versions.len() > 1 {
-        faults.push((false, format!("mixed versions: {}", Vec::from_iter(versions).join(", "))));
-    }
-    faults
-}
 
 /// The status of every node. Its exit code is 1 without a quorum.
 #[derive(Clone, Serialize)]
@@ -81,6 +37,9 @@ pub(crate) struct StatusView {
     /// `None` unless the node tells the caller.
     #[serde(skip)]
     last_backup: Option<Option<Tick>>,
+    /// Empty unless the caller is an operator.
+    #[serde(skip)]
+    failed: Vec<FailedNode>,
     #[serde(skip)]
     show_hashes: bool,
 }
@@ -137,14 +96,17 @@ impl From<StatusView> for StatusRecord {
 pub(crate) async fn status(context: &Context<'_>, hashes: bool) -> Result<StatusView, CliError> {
     let versions = async { Ok(context.api.call(VersionsRequest::new()).await) };
     let backup = async { Ok(context.api.call(LastBackupRequest::new()).await.ok()) };
+    let failed =
+        async { Ok(context.api.call(FailedNodesRequest::new()).await.unwrap_or_default()) };
 
-    match try_join3(context.api.call(StatusRequest::new(hashes)), versions, backup).await {
-        Ok((status, versions, last_backup)) => {
-            Ok(StatusView { status, versions, last_backup, show_hashes: hashes })
+    match try_join4(context.api.call(StatusRequest::new(hashes)), versions, backup, failed).await {
+        Ok((status, versions, last_backup, failed)) => {
+            Ok(StatusView { status, versions, last_backup, failed, show_hashes: hashes })
         }
         Err(error) if error.is_temporary() => Err(CliError::Local(format!(
             "{error}: check that the nodes are running and that the addresses in --nodes or the \
-             profile are correct"
+             profile are correct. If all nodes lost their data, run `bailiwick-node backup restore` \
+             before you start them"
         ))),
         Err(error) => Err(error.into()),
     }
@@ -173,6 +135,8 @@ impl Render for StatusView {
             has_names.then(|| name(node).unwrap_or_default()).into_iter().chain(row(node)).collect()
         };
         text.table(&columns, self.status.nodes.iter().map(named_row));
+        text.lines(health::faults(&self.status).into_iter().map(|fault| fault.text));
+        text.lines(self.repair_lines());
         text.lines(lines(&self.status, self.show_hashes));
         text.lines(versions::status_lines(self.versions.as_ref()));
         text.lines(self.last_backup.map(|time| match time {
@@ -183,30 +147,36 @@ impl Render for StatusView {
     }
 
     fn exit(&self) -> Exit {
-        let (is_lost, _) = quorum(&self.status);
-        if is_lost { Exit::Failed } else { Exit::Done }
+        if health::has_quorum(&self.status) { Exit::Done } else { Exit::Failed }
+    }
+}
+
+impl StatusView {
+    /// What the other nodes know of each unreachable one, and what to do.
+    fn repair_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for node in self.status.nodes.iter().filter(|node| node.error.is_some()) {
+            let Some(failed) = self.failed.iter().find(|it| it.id == node.id) else { continue };
+            let contact =
+                failed.last_contact.map(|time| format!("last contact at {}", moment(time)));
+            let steps = health::repair(&self.status, node, Some(failed));
+
+            let about_node = contact.into_iter().chain(health::sightings(failed)).chain(steps);
+            lines.extend(about_node.map(|line| format!("node {}: {line}", node.id)));
+        }
+        lines.extend(health::quorum_repair(&self.status));
+        lines
     }
 }
 
 fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
-    let mut lines: Vec<String> = faults(status).into_iter().map(|(_, fault)| fault).collect();
+    let mut lines = Vec::new();
     for node in status.nodes.iter().filter(|node| hashes && node.error.is_none()) {
         let content = node.content_hash.as_deref().unwrap_or("not computed");
         lines.push(format!("node {}: history {}  content {content}", node.id, node.history_hash));
     }
     lines.extend(hashes.then(|| HashComparison::of(status).to_string()));
-    if !status.quorum.is_empty() {
-        let silent = status.nodes.iter().filter(|node| node.error.is_some()).count();
-        let now = if silent > 0 {
-            format!(
-                "; {} currently unreachable",
-                if silent == 1 { "1 node is".to_owned() } else { format!("{silent} nodes are") }
-            )
-        } else {
-            String::new()
-        };
-        lines.push(format!("quorum: {}{now}", status.quorum));
-    }
+    lines.extend((!status.quorum.is_empty()).then(|| format!("quorum: {}", status.quorum)));
     lines
 }
 

@@ -151,10 +151,10 @@ async fn commit_the_allocation(cluster: &Cluster, console: &Terminal) {
 /// doesn't.
 fn named(screen: &vt100::Screen) -> Option<(u64, u64)> {
     let header = screen.rows(0, SIZE.0).next()?;
-    let (before, after) = header.split_once(" · leader n")?;
+    let (before, after) = header.split_once(" · leader ")?;
     let number =
         |text: &str| text.chars().take_while(char::is_ascii_digit).collect::<String>().parse().ok();
-    Some((number(before.rsplit_once('n')?.1)?, number(after)?))
+    Some((number(before.rsplit_once(' ')?.1)?, number(after)?))
 }
 
 /// A console that reads from the leader: the worst place to be when the leader dies.

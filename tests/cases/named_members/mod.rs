@@ -1,6 +1,7 @@
 //! Members that have names and share one configuration and one certificate.
 
 mod corporate_ca;
+mod incidents;
 mod pods;
 
 use bailiwick_tests::harness::{BOUND, Progress};

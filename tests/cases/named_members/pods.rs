@@ -28,7 +28,7 @@ pub struct Pod {
     pub process: NodeProcess,
     pub data: PathBuf,
     peer: String,
-    client: String,
+    pub client: String,
     https: String,
     plain: String,
 }
@@ -144,15 +144,22 @@ impl Pods {
         }
     }
 
+    /// `bailiwick` with the nodes and the CA, but without a credential.
+    pub fn anonymous(&self) -> Cli {
+        let nodes: Vec<&str> = self.pods.iter().map(|pod| pod.client.as_str()).collect();
+        let cli = Cli::bare(&settings().console_program, self.directory.path());
+        cli.with_flag("--nodes", &nodes.join(",")).with_flag("--ca", &self.path("ca.pem"))
+    }
+
+    /// `bailiwick` with the certificate of this name.
+    pub fn holder(&self, name: &str) -> Cli {
+        let cli = self.anonymous().with_flag("--certificate", &self.path(&format!("{name}.pem")));
+        cli.with_flag("--key", &self.path(&format!("{name}.key")))
+    }
+
     /// Runs `bailiwick` as the first operator. The words of `line` are separated by spaces.
     pub fn run(&self, line: &str) -> Ran {
-        let nodes: Vec<&str> = self.pods.iter().map(|pod| pod.client.as_str()).collect();
-        let nodes = nodes.join(",");
-        let [ca, certificate, key] =
-            ["ca.pem", "operator.pem", "operator.key"].map(|name| self.path(name));
-        let flags = ["--nodes", &nodes, "--ca", &ca, "--certificate", &certificate, "--key", &key];
-        let args: Vec<&str> = flags.into_iter().chain(line.split(' ')).collect();
-        Cli::bare(&settings().console_program, self.directory.path()).run(&args)
+        self.holder("operator").run(&Vec::from_iter(line.split(' ')))
     }
 
     /// Runs `bailiwick` until it succeeds, as a script would during an election.

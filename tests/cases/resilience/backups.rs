@@ -395,7 +395,7 @@ async fn wait_for_divergence_alarm(cluster: &Cluster, leader: u64, wrong: u64) {
             .collect();
         let has_alarm = alarms.iter().any(|alarm| {
             alarm.starts_with("state diverged: ")
-                && alarm.contains(&format!("cluster remove {wrong}"))
+                && alarm.contains(&format!("cluster replace {wrong}"))
         });
         if has_alarm { Ok(()) } else { Err(format!("{alarms:?}")) }
     })

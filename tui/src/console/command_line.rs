@@ -18,7 +18,7 @@ use super::stage::{Baseline, Phase, Staged, StagedId, pipeline};
 use super::widgets::dialog::Form;
 use crate::api::CallError;
 use crate::cli::answer::{Answer, Change, Request};
-use crate::cli::args::{AuditVerb, Subcommand};
+use crate::cli::args::{AuditVerb, ClusterVerb, Subcommand};
 use crate::cli::exit::Exit;
 use crate::cli::invocation::{Invocation, Parsed};
 use crate::cli::periods::has_times;
@@ -45,8 +45,8 @@ pub struct Asked {
     last_key: Option<(u64, KeyCode)>,
 }
 
-/// Requests the result of a subcommand, or its change. Imports and exports take long, so they use
-/// a separate query that doesn't block other requests.
+/// Requests the result of a subcommand, or its change. Imports, exports and backups take long, so
+/// they use a separate query that doesn't block other requests.
 pub fn ask(
     model: &mut Model,
     command: Invocation,
@@ -56,6 +56,7 @@ pub fn ask(
     let key = match *command.subcommand {
         Subcommand::Import(_)
         | Subcommand::Export(_)
+        | Subcommand::Cluster(ClusterVerb::Backup(_))
         | Subcommand::Audit(AuditVerb::Export { .. } | AuditVerb::Verify) => answers::TRIAL,
         _ => QueryKey::Words,
     };

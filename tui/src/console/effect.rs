@@ -21,9 +21,10 @@ use bailiwick_rpc::api::{
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
-    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FollowerReply,
-    FollowerRequest, FollowersReply, FollowersRequest, OfflineAccessRequest, ScheduleObjectsReply,
-    ScheduleObjectsRequest, SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
+    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FailedNode,
+    FollowerReply, FollowerRequest, FollowersReply, FollowersRequest, OfflineAccessRequest,
+    ScheduleObjectsReply, ScheduleObjectsRequest, SummariesRequest, TenuresReply, ZoneGroupsReply,
+    ZoneGroupsRequest,
 };
 use bailiwick_rpc::token::Token;
 use crossterm::event::Event;
@@ -53,6 +54,7 @@ pub enum Read {
     Status,
     Versions,
     LastBackup,
+    FailedNodes,
     Preview(PreviewRequest),
     Explain(CheckRequest),
     WhoCan(WhoCanRequest),
@@ -114,6 +116,7 @@ pub enum Response {
     Status(ClusterStatus),
     Versions(VersionReport),
     LastBackup(Option<Tick>),
+    FailedNodes(Vec<FailedNode>),
     Rules(RowsReply<Object>),
     Hours(RowsReply<Object>),
     PlacedMembers(RowsReply<PlacedMemberRow>),

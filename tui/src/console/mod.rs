@@ -13,6 +13,7 @@ mod built_ins;
 mod command_line;
 mod effect;
 mod filter;
+mod health;
 mod keys;
 mod links;
 mod listing;

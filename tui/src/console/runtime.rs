@@ -14,8 +14,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_rpc::api::{RowsRequest, UsageReply, UsageRequest};
 use bailiwick_rpc::call::{
-    AuditEntryRequest, ExplainRequest, GetRequest, LastBackupRequest, LintRequest, ListRequest,
-    OutcomeRequest, StatusRequest, VersionsRequest, WhoAmIRequest,
+    AuditEntryRequest, ExplainRequest, FailedNodesRequest, GetRequest, LastBackupRequest,
+    LintRequest, ListRequest, OutcomeRequest, StatusRequest, VersionsRequest, WhoAmIRequest,
 };
 use crossterm::event::Event;
 use futures::{Stream, StreamExt};
@@ -370,6 +370,7 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Names(ids, at) => Ok(Response::Names(crate::sentence::look_up(api, ids, &at).await)),
         Read::Watch(request) => api.call(request).await.map(Response::Watch),
         Read::Status => api.call(StatusRequest::new(false)).await.map(Response::Status),
+        Read::FailedNodes => api.call(FailedNodesRequest::new()).await.map(Response::FailedNodes),
         Read::LastBackup => api.call(LastBackupRequest::new()).await.map(Response::LastBackup),
         Read::Versions => api.call(VersionsRequest::new()).await.map(Response::Versions),
         Read::Preview(request) => {

@@ -272,6 +272,9 @@ Examples:
     },
     /// Replace a member that has lost its data: remove its node ID, add a new ID at the same
     /// addresses, and promote it once it has caught up; repeat the command if it is interrupted
+    ///
+    /// First start the member with an empty data directory. One without a name also needs the new
+    /// node ID in its settings, and a certificate for that ID. --dry-run lists these steps.
     #[command(after_help = "\
 Examples:
   bailiwick --dev cluster replace bailiwick-1 --dry-run

@@ -75,10 +75,11 @@ fn summary_lines(backup: &Backup) -> Vec<String> {
     let Backup { file, revision, bytes, sha256, node, encrypted, deleted } = backup;
     let target = if file == "-" { "standard output".to_owned() } else { format!("`{file}`") };
     let size = if *encrypted { "bytes before encryption" } else { "bytes" };
-    let mut lines = vec![
-        format!("backed up revision {revision} to {target} ({bytes} {size}, from node {node})"),
-        format!("sha256 {sha256}"),
-    ];
+    let mut lines = vec![format!(
+        "backed up revision {revision} to {target} ({bytes} {size}, from node {node})"
+    )];
+    // The checksum is that of the plaintext, so it would not match an encrypted file.
+    lines.extend((!encrypted).then(|| format!("sha256 {sha256}")));
     lines.extend(deleted.iter().map(|file| format!("deleted `{file}`")));
     lines
 }

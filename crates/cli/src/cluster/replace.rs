@@ -78,7 +78,8 @@ pub(crate) async fn plan(
     let member = context.api.call(target.clone()).await?;
     let old = id_to_remove(&member)?;
     let new = member.id.filter(|_| old.is_none()).unwrap_or(member.unused_id);
-    let mut lines = Vec::new();
+
+    let mut lines = prerequisites(&member, new);
     if let Some(id) = old {
         lines.push(match member.error.as_ref().filter(|_| !member.is_lost) {
             None => format!("remove node {id} permanently"),
@@ -87,13 +88,44 @@ pub(crate) async fn plan(
             ),
         });
         let removal = send(context, MemberChange::Remove { id }, true).await?;
-        lines.extend(removal.lines.iter().map(|line| format!("  {line}")));
+        // The advice on the number of voters that follows does not apply to a passing state.
+        lines.extend(removal.lines.first().map(|line| format!("  {line}")));
     }
     if member.id != Some(new) {
         lines.push(format!("add node {new} at {} as a learner", member.peer));
     }
     lines.push(format!("promote node {new} to a voter once it has caught up"));
     Ok(Replacement { member, old, new, lines })
+}
+
+/// What the operator has to do on the member's machine, because the removal cannot be reversed.
+fn prerequisites(member: &MemberDetails, new: u64) -> Vec<String> {
+    let is_running = member.error.is_none() && member.id == Some(new);
+    if is_running || (member.is_lost && member.name.is_some()) {
+        return Vec::new();
+    }
+
+    let (host, _port) = member.peer.rsplit_once(':').unwrap_or_default();
+    let mut steps = vec![
+        "stop the node: `sudo systemctl stop bailiwick`".to_owned(),
+        "move the contents of its data directory aside, except the file `mounted`".to_owned(),
+    ];
+    if member.name.is_none() {
+        steps.push(format!(
+            "unless the nodes share a certificate, install one for the new ID: `bailiwick-node \
+             certs --dir certs --node {new}={host}`"
+        ));
+        steps.push(format!(
+            "set `node = {new}`, and `id = {new}` in every node's `initial_members`"
+        ));
+    }
+    steps.push("start it: `sudo systemctl start bailiwick`".to_owned());
+
+    let mut lines =
+        vec![format!("first, unless it runs empty already, on the machine at {}:", member.peer)];
+    lines.extend((1..).zip(steps).map(|(number, step)| format!("  {number}. {step}")));
+    lines.push("then this command will:".to_owned());
+    lines
 }
 
 /// The member's current ID, unless that is a learner which may still catch up.
@@ -150,17 +182,15 @@ impl Replacement {
             send(context, MemberChange::Add { id, peer, client }, false).await?;
             out.note(&format!("added node {id} at {}", member.peer))?;
         }
-        let (subject, settings) = match &member.name {
-            Some(name) => (format!("`{name}`"), String::new()),
-            None => (
-                format!("the node at {}", member.peer),
-                format!(", `node = {id}` and a certificate for that ID"),
-            ),
+        let subject = match &member.name {
+            Some(name) => format!("`{name}`"),
+            None => format!("the node at {}", member.peer),
         };
         out.note(&format!(
-            "waiting for node {id} to catch up: {subject} must have been started with an empty \
-             data directory{settings}"
+            "waiting for node {id} to catch up: {subject} must be running with an empty data \
+             directory, as `bailiwick cluster replace {id} --dry-run` describes"
         ))?;
+
         let after = promote(context, id, wait).await?.after;
         let lines = vec![format!("{subject} is now a voter with node ID {id}")];
         Ok(MemberChangeReply { done: true, changed: true, node: id, before, after, lines })

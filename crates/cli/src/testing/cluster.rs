@@ -5,6 +5,7 @@ use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::FailedNode;
 use sha2::Digest;
 
 use super::{BACKUP, CLUSTER, Fake};
@@ -29,6 +30,21 @@ impl Fake {
             nodes: (1..=3).map(|id| seen(self.node(id, asked, hashes))).collect(),
             quorum,
         }
+    }
+
+    /// Node 1 lost contact with each dead node a minute ago.
+    pub(super) fn failed_nodes(&self) -> Vec<FailedNode> {
+        let failed = |&id: &u64| {
+            let errors = [(1, "no answer".to_owned())].into();
+            FailedNode::new(
+                id,
+                Some(format!("pod-{id}")),
+                Some(Tick(self.now - 60_000)),
+                false,
+                errors,
+            )
+        };
+        self.dead.borrow().iter().map(failed).collect()
     }
 
     /// Member `pod-N` starts as node N, and is replaced by whichever node is added at `hN:7400`.

@@ -114,6 +114,7 @@ impl Fake {
         serve!(AuditFeedRequest, |feed| {
             read_feed(self.context()?, feed.query, feed.start).await.map_err(to_error)?
         });
+        serve!(FailedNodesRequest, |_| self.failed_nodes());
         serve!(LastBackupRequest, |_| None);
         serve!(MemberRef, |member| self.member(member));
         serve!(StatusRequest, |status| self.cluster_status(status.hashes));

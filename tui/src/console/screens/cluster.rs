@@ -2,6 +2,7 @@
 //! changes of the members: what a change would do is shown first, and typing the node's id confirms
 //! it.
 
+mod incident;
 mod node;
 
 use bailiwick_policy::ids::{OrgCode, Revision};
@@ -14,8 +15,9 @@ use super::answers::none_runs;
 use super::home::is_operator;
 use super::prelude::*;
 use crate::cli::args::{ClusterVerb, Sure};
-use crate::cli::cluster::{LAG_MANY, lag, quorum};
+use crate::cli::cluster::health::{LAG_MANY, alarms, lag, lost_quorum};
 use crate::cli::versions;
+use crate::console::health::may_be_operator;
 use crate::console::theme::Theme;
 use crate::console::widgets::chart::{Frame, traffic_charts};
 
@@ -72,6 +74,8 @@ const KEYS: &[Binding] = &[
     .when(|model| {
         if pane(model) > 0 { Err("the node is already open") } else { role(model).map(drop) }
     }),
+    incident::REPLACE,
+    incident::BACK_UP,
     Binding::change(
         "add-member",
         "n",
@@ -157,6 +161,11 @@ fn report(model: &Model) -> Option<&VersionReport> {
     }
 }
 
+/// A member's name, which stays when it is replaced, or else its node ID.
+fn label(model: &Model, id: u64) -> String {
+    report(model).and_then(|report| report.name_of(id)).map_or(format!("n{id}"), str::to_owned)
+}
+
 fn build_of<'a>(model: &'a Model, node: &NodeStatus) -> Option<&'a Build> {
     report(model)?.build_of(node.id)
 }
@@ -209,12 +218,13 @@ fn ask(model: &mut Model, words: &[&str], verb: fn(MemberRef, Sure) -> ClusterVe
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    if is_operator(model).is_err() {
+    if !may_be_operator(model) {
         return Ok(Vec::new());
     }
     let versions = Query::read(VERSIONS, Read::Versions, Fresh::Every(VERSIONS_EVERY_MS));
     let backup = Query::read(LAST_BACKUP, Read::LastBackup, Fresh::Every(VERSIONS_EVERY_MS));
-    Ok(vec![traffic_query(TRAFFIC, None), versions, backup])
+    let always = [traffic_query(TRAFFIC, None), versions, backup];
+    Ok(always.into_iter().chain(incident::query(model)).collect())
 }
 
 /// The query for the traffic of an org, or of all orgs.
@@ -253,7 +263,7 @@ pub fn on_status(model: &mut Model, status: ClusterStatus) {
 }
 
 /// Whether the last status may no longer be true, because a newer one failed or is overdue.
-fn is_outdated(model: &Model) -> bool {
+pub fn is_outdated(model: &Model) -> bool {
     let is_overdue = |since| model.now_ms.saturating_sub(since) >= OVERDUE_MS;
     model.requests.error(QueryKey::Status).is_some()
         || model.requests.since(QueryKey::Status).is_some_and(is_overdue)
@@ -263,6 +273,10 @@ fn state(model: &Model, node: &NodeStatus) -> Cell {
     let theme = &model.theme;
     let (glyph, style) = match node.state.as_str() {
         _ if is_outdated(model) => ("◌ was", theme.dim),
+        // A leader keeps its state until another is elected, which never happens without a quorum.
+        _ if model.cluster.status.as_ref().and_then(lost_quorum).is_some() => {
+            return Cell::new("▲ no quorum", theme.warn);
+        }
         "leader" => ("★", theme.accent),
         "follower" | "learner" => ("✓", theme.good),
         "shutdown" => ("✗", theme.bad),
@@ -283,7 +297,7 @@ fn staleness(theme: &Theme, node: &NodeStatus) -> Cell {
 }
 
 const FIELDS: &[FieldOf<NodeStatus>] = &[
-    (text("node", 4, 5, 0), |_, node| format!("n{}", node.id).into()),
+    (text("node", 4, 12, 0), |model, node| label(model, node.id).into()),
     (text("state", 12, 15, 0), state),
     (text("role", 7, 8, 8), |_, node| node.role.as_str().into()),
     (figure("term", 5, 5), |_, node| node.term.to_string().into()),
@@ -330,7 +344,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let border_rows = frame.rows() - 1;
     let rest = area.height.saturating_sub(node_rows + notice_rows + border_rows);
     let mut chart_rows = rest.saturating_sub(node::ROWS + frame.rows());
-    if chart_rows < 3 {
+    if chart_rows < 3 || status.nodes.iter().any(|node| node.error.is_some()) {
         chart_rows = 0;
     }
     let detail_rows = (rest - chart_rows).min(node::ROWS + frame.rows());
@@ -360,25 +374,24 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
-/// The lines below the table: a failed refresh, the quorum, the builds, and the selected node's
-/// alarms.
+/// The lines below the table: a failed refresh, the quorum, the builds, and the alarms.
 fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
     let (theme, mut lines) = (&model.theme, Vec::new());
     if let Some(error) = model.requests.error(QueryKey::Status) {
         lines.push((format!("▲ refresh failed: {error}"), theme.warn));
     }
-    match quorum(status) {
-        (true, text) => lines.push((format!("✗ {text}"), theme.bad)),
-        (false, text) if !text.is_empty() => lines.push((text, theme.dim)),
-        (false, _) => {}
+    match lost_quorum(status) {
+        Some(consequence) => lines.push((format!("✗ {consequence}"), theme.bad)),
+        None if status.quorum.is_empty() => {}
+        None => lines.push((status.quorum.clone(), theme.dim)),
     }
-    if let Some((_, Response::LastBackup(time))) = model.requests.reply(LAST_BACKUP) {
+    lines.extend(incident::notices(model, status));
+    if let Some((_, Response::LastBackup(time))) = model.requests.reply(LAST_BACKUP)
+        && lost_quorum(status).is_none()
+    {
         lines.push(match time {
             Some(time) => (format!("Last backup: {}", ago(model.wall_ms, time.0)), theme.dim),
-            None => (
-                "▲ No backup is recorded: see `bailiwick cluster backup --help`".to_owned(),
-                theme.warn,
-            ),
+            None => ("▲ No backup is recorded: press b to take one".to_owned(), theme.warn),
         });
     }
     if let Some(report) = report(model) {
@@ -388,9 +401,7 @@ fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
             lines.extend(builds.map(|line| (format!("  {line}"), theme.dim)));
         }
     }
-    for alarm in current(model).into_iter().flat_map(|node| &node.alarms) {
-        lines.push((format!("✗ alarm: {alarm}"), theme.bad));
-    }
+    lines.extend(alarms(status).into_iter().map(|alarm| (format!("✗ {alarm}"), theme.bad)));
     lines
 }
 
@@ -403,7 +414,8 @@ fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &Clust
         match &node.error {
             // The details below the table give the reason.
             Some(_) => {
-                let text = format!("n{:<5} ✗ unreachable", node.id);
+                let text =
+                    format!("{:<6} ✗ {}", label(model, node.id), incident::condition(model, node));
                 vec![Cell::new(text, model.theme.bad)].into()
             }
             None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),

@@ -176,10 +176,12 @@ fn left_and_right_move_among_the_panes_and_a_pane_scrolls_to_its_cursor() {
 #[test]
 fn a_zone_admin_sees_their_part_and_no_raft_terms() {
     let mut driver = console(busy().acting_as(id("nell-1")), (160, 45));
+    assert_shows(driver.seconds(2), &["53", "159", "Kit Arden", "north-4/t1"]);
+    let healthy = driver.screen();
     driver.world.dead.set(vec![2, 3]);
-    driver.seconds(2);
-    assert_shows(&driver, &["53", "159", "Kit Arden", "north-4/t1", "changes cannot be saved"]);
-    let screen = driver.screen();
+    assert_shows(driver.seconds(2), &["outage: checks and changes fail"]);
+
+    let screen = healthy + &driver.screen();
     for hidden in ["212", "Owners", "Applications", "Denials", "quorum", "leader", "voter", "node"]
     {
         assert!(!screen.contains(hidden), "`{hidden}`:\n{screen}");

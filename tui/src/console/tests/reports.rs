@@ -747,15 +747,15 @@ fn a_key_whose_time_is_over_has_ended() {
 }
 
 #[test]
-fn without_most_voters_it_says_that_nothing_can_be_changed() {
+fn without_most_voters_every_screen_says_what_fails() {
     for (columns, rows) in SIZES {
         let mut driver = Driver::settled();
         driver.size(columns, rows);
         driver.world.dead.set(vec![2, 3]);
-        for (view, told) in [("1", "✗ no quorum: changes fail"), ("8", "✗ no quorum: changes fail")]
-        {
-            driver.press(view).seconds(2);
-            assert!(driver.screen().contains(told), "{}", driver.screen());
+        for section in ["1", "2", "8"] {
+            let screen = driver.press(section).seconds(6).screen();
+            assert!(screen.contains("✗ no quorum: checks and changes fail"), "{screen}");
+            assert!(!screen.contains("· leader") && !screen.contains("Checks ─"), "{screen}");
         }
     }
 }

@@ -10,9 +10,9 @@ use super::figures::span_of;
 use crate::console::model::{Model, WAIT_CANCEL_MS, WAIT_MARK_MS};
 use crate::console::query::QueryKey;
 use crate::console::screens::home::is_operator;
-use crate::console::signed_out;
+use crate::console::{health, signed_out};
 
-/// Draws the header: the org, the environment, the node that answers, and the age of the data.
+/// Draws the header: the org, the environment, the node that answers, and the cluster's health.
 pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     canvas.buffer.set_style(area, theme.header);
@@ -40,8 +40,8 @@ pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         .collect();
     let head = if narrow { " " } else { " bailiwick  " };
     let fixed = width(head) + badges.iter().map(|badge| width(&badge.content)).sum::<u16>();
-    // The last parts matter most: age, revision, node. The name keeps 12 columns or more.
-    let room = area.width.saturating_sub((fixed + 12).max(if narrow { 24 } else { 40 }));
+    // The last parts matter most. The name keeps 12 columns or more.
+    let room = area.width.saturating_sub(fixed + 12);
     let rule = Span::styled(" │ ", theme.header.patch(theme.frame));
     let (mut parts, mut used) = (Vec::new(), 0);
     for (text, style) in right_parts(model).into_iter().rev() {
@@ -77,50 +77,51 @@ pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn right_parts(model: &Model) -> Vec<(String, Style)> {
-    let (theme, health) = (&model.theme, &model.health);
+    let theme = &model.theme;
     let under_way = model.stage.under_way();
     let staged = model.stage.edits.len() - under_way;
+    let health = health::summary(model).map(|(severity, text)| {
+        let (sign, style) = tone(theme, severity);
+        (format!("{sign} {text}"), style)
+    });
+
+    let parts = [
+        Some((format!("r{}", model.revision), theme.header)),
+        link(model),
+        (under_way > 0).then(|| (format!("◌ {under_way} in flight"), theme.warn)),
+        (staged > 0).then(|| (format!("± {staged} pending"), theme.changed)),
+        model.frozen.then(|| ("FROZEN".to_owned(), theme.warn)),
+        age(model),
+        health,
+    ];
+    parts.into_iter().flatten().collect()
+}
+
+/// The state of the connection. In an outage, a connection and a last known leader would mislead.
+fn link(model: &Model) -> Option<(String, Style)> {
+    let theme = &model.theme;
+    let health = &model.health;
+    let is_starting = model.who.is_none() && model.requests.error(QueryKey::WhoAmI).is_none();
     let known = |n: Option<u64>| n.map_or("?".to_owned(), |n| n.to_string());
-    let (link, style) = if model.sign_in.is_required || signed_out::cause(model).is_some() {
+
+    Some(if model.sign_in.is_required || signed_out::cause(model).is_some() {
         ("✗ signed out".to_owned(), theme.bad)
+    } else if health::is_outage(model) {
+        return None;
     } else if health.failing_over {
         ("▲ reconnecting".to_owned(), theme.warn)
-    } else if !health.connected
-        && model.who.is_none()
-        && model.requests.error(QueryKey::WhoAmI).is_none()
-    {
+    } else if !health.connected && is_starting {
         ("◌ connecting".to_owned(), theme.dim)
     } else if !health.connected {
         ("✗ not connected".to_owned(), theme.bad)
     } else if is_operator(model).is_err() {
         ("● connected".to_owned(), theme.good)
     } else {
-        let terms =
-            model.cluster.status.iter().flat_map(|status| &status.nodes).map(|node| node.term);
-        let term = terms
-            .max()
-            .filter(|term| *term > 0 && model.size.0 >= 80)
-            .map(|term| format!(" · term {term}"))
-            .unwrap_or_default();
-        (format!("n{} · leader n{}{term}", known(health.node), known(health.leader)), theme.header)
-    };
-    let parts = [
-        (under_way > 0, format!("◌ {under_way} in flight"), theme.warn),
-        (staged > 0, format!("± {staged} pending"), theme.changed),
-        (model.frozen, "FROZEN".to_owned(), theme.warn),
-        (true, link, style),
-        (true, format!("r{}", model.revision), theme.header),
-    ];
-    parts
-        .into_iter()
-        .filter(|(is_so, ..)| *is_so)
-        .map(|(_, text, style)| (text, style))
-        .chain(age(model))
-        .collect()
+        (format!("node {} · leader {}", known(health.node), known(health.leader)), theme.header)
+    })
 }
 
-/// How old the data on the screen can be. Data without an age, such as a preview, gives its
-/// revision instead.
+/// How old the data on the screen can be, unless it is current.
 fn age(model: &Model) -> Option<(String, Style)> {
     let theme = &model.theme;
     let answered = model.view.age_query().and_then(|key| model.requests.answered(key));
@@ -134,7 +135,7 @@ fn age(model: &Model) -> Option<(String, Style)> {
         }
         (Some(_), None) => ("◌ loading".to_owned(), theme.dim),
         (_, Some(age)) if age >= 5_000 => (format!("{} old", span_of(age)), theme.warn),
-        (_, Some(age)) => (format!("{} old", span_of(age)), theme.header),
+        (_, Some(_current)) => return None,
         (None, None) if model.view.age_query().is_none() => return None,
         (None, None) => ("no data yet".to_owned(), theme.dim),
     })

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_rpc::api::{Build, ClusterStatus, NodeStatus};
 
-use super::{build_of, staleness};
-use crate::cli::cluster::lag;
+use super::{build_of, incident, label, report, staleness};
+use crate::cli::cluster::health::{has_quorum, lag};
 use crate::cli::versions::versions;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
@@ -27,11 +27,12 @@ pub fn draw(
     status: &ClusterStatus,
     node: &NodeStatus,
 ) {
-    let title = |part: &str| format!("Node {} · {part}", node.id);
-    if let Some(error) = &node.error {
+    let name = report(model).and_then(|report| report.name_of(node.id));
+    let name = name.map(|name| format!(" ({name})")).unwrap_or_default();
+    let title = |part: &str| format!("Node {}{name} · {part}", node.id);
+    if node.error.is_some() {
         let inner = padded(frame.draw(canvas, area, (&title("unreachable"), &node.client), false));
-        let advice = "Restart the node, or check the network. It catches up by itself.";
-        let lines = [(error.clone(), model.theme.bad), (advice.to_owned(), model.theme.dim)];
+        let lines = incident::details(model, status, node);
         return canvas.lines(inner, &folded(lines, inner.width.into()));
     }
 
@@ -66,12 +67,13 @@ fn padded(area: Rect) -> Rect {
 }
 
 fn replication(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<Fact> {
-    let leader =
-        node.leader.map_or("unknown".to_owned(), |id| format!("n{id} in term {}", node.term));
+    let leader = node.leader.filter(|_| has_quorum(status));
+    let leader = leader
+        .map_or("unknown".to_owned(), |id| format!("{} in term {}", label(model, id), node.term));
     let (stale, bound) = (staleness(&model.theme, node).text, span_of(node.staleness_bound_ms));
     let members = node.members.iter().map(|member| match member.role.as_str() {
-        "voter" => format!("n{}", member.id),
-        role => format!("n{} ({role})", member.id),
+        "voter" => label(model, member.id),
+        role => format!("{} ({role})", label(model, member.id)),
     });
     vec![
         ("leader", leader),

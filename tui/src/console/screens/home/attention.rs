@@ -9,8 +9,10 @@ use bailiwick_policy::schedule::ScheduleStatus;
 use bailiwick_rpc::api::ApiError;
 
 use super::pane::{Line, Link, Pane};
-use super::{LINT, SUMMARY, is_operator, summary};
-use crate::cli::cluster::{faults, quorum};
+use super::{LINT, SUMMARY, summary};
+use crate::api::CallError;
+use crate::cli::cluster::health::{Fault, faults};
+use crate::console::health;
 use crate::console::screens::followers;
 use crate::console::screens::prelude::*;
 
@@ -19,15 +21,15 @@ type Issue = (Tone, String, Option<Link>);
 /// How many schedules are listed. The rest are counted.
 const SCHEDULES_LISTED: usize = 3;
 
-/// The start of the alarm `schedule_failed`.
-const SCHEDULE_ALARM: &str = "a scheduled change has failed";
-
 /// Qualifies the list for a caller who sees only part of the org.
 const PARTLY: &str = "in your scope";
 
 pub fn pane(model: &Model) -> Pane {
-    let mut issues = connection_issues(model);
-    issues.extend(cluster_issues(model));
+    let mut issues = cluster_issues(model);
+    // In an outage, the errors of queries only repeat it.
+    if !health::is_outage(model) {
+        issues.extend(connection_issues(model));
+    }
     issues.extend(org_issues(model));
     issues.extend(
         followers::alert(model)
@@ -95,31 +97,34 @@ fn connection_issues(model: &Model) -> Vec<Issue> {
     let mut failed = failures.into_iter().filter_map(|(key, tone, what)| {
         Some((tone, format!("{what}: {}", model.requests.error(key)?), None))
     });
-    failed.next().into_iter().collect()
+    let mut issues = Vec::from_iter(failed.next());
+
+    let has_no_node = matches!(model.requests.error(QueryKey::Status), Some(CallError::NoNode(_)));
+    if has_no_node && health::may_be_operator(model) {
+        let advice = "if all nodes lost their data, restore a backup before you start them";
+        issues.push((Tone::Warn, advice.to_owned(), None));
+    }
+    issues
+}
+
+/// Whether the cluster has a serious fault that the user is shown.
+pub fn has_alarm(model: &Model) -> bool {
+    cluster_issues(model).iter().any(|(tone, ..)| *tone == Tone::Bad)
 }
 
 /// Operators see each fault. Other users see only what it means for them.
 fn cluster_issues(model: &Model) -> Vec<Issue> {
-    let Some(status) = &model.cluster.status else { return Vec::new() };
-    // Every node raises this alarm, for any organisation. It is no fault of a server.
-    let (schedules, mut faults): (Vec<_>, Vec<_>) =
-        faults(status).into_iter().partition(|(_, fault)| fault.contains(SCHEDULE_ALARM));
-    if is_operator(model).is_ok() {
-        faults.extend(schedules.into_iter().next());
-        let issue = |(is_bad, fault)| {
-            (if is_bad { Tone::Bad } else { Tone::Warn }, fault, Some(View::Cluster.into()))
-        };
-        return faults.into_iter().map(issue).collect();
-    }
-    let (tone, text) = if quorum(status).0 {
-        (Tone::Bad, "changes cannot be saved: too few servers are running")
-    } else if status.nodes.iter().any(|node| node.error.is_some()) {
-        // Alarms are left out: most are about credentials, quotas or other organisations.
-        (Tone::Warn, "a server is not responding: tell a platform operator if it lasts")
-    } else {
-        return Vec::new();
+    let status = model.cluster.status.as_ref().filter(|_| health::may_be_operator(model));
+    let Some(status) = status else {
+        let problem = health::summary(model).filter(|(tone, _)| *tone != Tone::Good);
+        let advise = |(tone, text)| (tone, format!("{text}: tell a platform operator"), None);
+        return Vec::from_iter(problem.map(advise));
     };
-    vec![(tone, text.to_owned(), None)]
+
+    let issue = |Fault { is_serious, text }| {
+        (if is_serious { Tone::Bad } else { Tone::Warn }, text, Some(View::Cluster.into()))
+    };
+    faults(status).into_iter().map(issue).collect()
 }
 
 fn org_issues(model: &Model) -> Vec<Issue> {

@@ -5,7 +5,7 @@ use bailiwick_rpc::api::{Event, OverviewReply};
 
 use super::pane::{Line, Link, Pane};
 use super::{changes, is_operator, summary};
-use crate::cli::cluster::{faults, quorum};
+use crate::cli::cluster::health::{faults, has_quorum};
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::figures::time_left;
@@ -98,7 +98,7 @@ pub fn tiles(model: &Model, overview: Option<&Overview>) -> Vec<Tile> {
 fn cluster_tile(model: &Model) -> Option<Tile> {
     is_operator(model).ok()?;
     let (theme, status) = (&model.theme, model.cluster.status.as_ref()?);
-    let (is_lost, _) = quorum(status);
+    let is_lost = !has_quorum(status);
     let answering = status.nodes.iter().filter(|node| node.error.is_none());
     let up = answering.clone().filter(|node| node.state != "shutdown").count();
     let nodes = format!("{up} of {}", counted(status.nodes.len() as u64, "node"));
@@ -115,7 +115,7 @@ fn cluster_tile(model: &Model) -> Option<Tile> {
     let detail = match leader {
         _ if model.requests.error(QueryKey::Status).is_some() => "retrying".to_owned(),
         _ if is_lost => "no quorum".to_owned(),
-        Some(leader) => format!("leader n{} · term {}", leader.id, leader.term),
+        Some(leader) => format!("node {} leads", leader.id),
         None => "no leader".to_owned(),
     };
     let (sign, style) = tone(theme, severity);

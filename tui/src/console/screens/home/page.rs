@@ -5,9 +5,9 @@ use bailiwick_rpc::api::OverviewReply;
 
 use super::pane::{GUTTER, Link, Pane};
 use super::{attention, content, first_steps, summary};
-use crate::console::abilities;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::chart::Frame;
+use crate::console::{abilities, health};
 
 /// Below this height, a compact page leaves out its bars and charts.
 const CHARTS_MIN_ROWS: u16 = 17;
@@ -29,8 +29,10 @@ impl Page {
         let is_set_up = steps.is_none();
 
         let rest = page.add_tiles(model, area, loaded.map(|(_, overview)| overview));
+        let steps = steps.filter(|_| !attention::has_alarm(model));
         let rest = steps.map_or(rest, |steps| page.add_first(rest, steps));
-        match (loaded.filter(|_| is_set_up), page.frame) {
+        // In an outage, the last figures would suggest that all is well.
+        match (loaded.filter(|_| is_set_up && !health::is_outage(model)), page.frame) {
             (Some((reply, overview)), Frame::Boxed) => page.add_wide(model, rest, reply, overview),
             (Some((reply, overview)), Frame::Rule) => {
                 page.add_compact(model, rest, reply, overview)
@@ -91,7 +93,7 @@ impl Page {
 
     fn add_wide(&mut self, model: &Model, area: Rect, reply: &OverviewReply, overview: &Overview) {
         let mut rest = area;
-        if model.sees_all() {
+        if model.sees_all() && !attention::has_alarm(model) {
             let [charts, below] = split_top(area, area.height * 3 / 10);
             (self.charts, rest) = (Some(charts), below);
         }
@@ -120,7 +122,7 @@ impl Page {
     ) {
         let mut rest = area;
         let has_all_lists = area.height >= ALL_LISTS_MIN_ROWS;
-        if area.height >= CHARTS_MIN_ROWS {
+        if area.height >= CHARTS_MIN_ROWS && !attention::has_alarm(model) {
             let [top, below] = split_top(area, if has_all_lists { 10 } else { 8 });
             let [left, right] =
                 Layout::horizontal([4, 5].map(Constraint::Fill)).spacing(1).areas(top);

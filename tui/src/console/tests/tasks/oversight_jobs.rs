@@ -63,13 +63,13 @@ fn job_a_node_is_down() {
     assert_shows(&operator, &[], &["unreachable"]);
     operator.world.dead.set(vec![3]);
     assert_shows(operator.seconds(2), &["node 3 is unreachable"], &[]);
-    assert_shows(operator.press("8 end"), &["Node 3 · unreachable", "Restart the node"], &[]);
+    assert_shows(operator.press("8 end"), &["Node 3 · unreachable", "data lost: run"], &[]);
     assert!(operator.sent.is_empty());
 
     // A zone admin is warned too, and can still take access away.
     let mut admin = console(busy().acting_as(id("nell-1")), (160, 45));
     admin.world.dead.set(vec![3]);
-    assert_shows(admin.seconds(2), &["not responding"], &[]);
+    assert_shows(admin.seconds(2), &["a server is down"], &[]);
     apply(admin.press("3 /").type_text("kit").press("enter t enter enter"));
     assert!(admin.world.org(ORG).users["kit"].more().sets.is_empty(), "{}", admin.screen());
     assert_eq!(admin.sent.len(), 1);
