@@ -23,6 +23,17 @@ static_resources:
           # Some servers read `X_Bailiwick_Subject` as `X-Bailiwick-Subject`. Bailiwick has Envoy
           # strip the variants that use other punctuation.
           common_http_protocol_options: { headers_with_underscores_action: REJECT_REQUEST }
+          # If the gateway's own key is refused, no call is decided. That is an outage, not a denial.
+          local_reply_config:
+            mappers:
+            - filter:
+                extension_filter:
+                  name: envoy.access_loggers.extension_filters.cel
+                  typed_config:
+                    "@type": type.googleapis.com/envoy.extensions.access_loggers.filters.cel.v3.ExpressionFilter
+                    expression: response.headers['x-bailiwick-reason'] == 'gateway_refused'
+              status_code: 503
+              body: { inline_string: '{"code":4001,"reason":"gateway_refused"}' }
           route_config:
             # Envoy normally appends to the caller's `x-forwarded-for`. Overwrite it, so that the
             # API receives only the caller's real address.

@@ -57,6 +57,10 @@ services:
         if not answer then
           return kong.response.exit(503, { code = 4001, reason = "gateway_unanswered" })
         end
+        -- If the gateway's own key is refused, no call is decided. That is an outage, not a denial.
+        if answer.headers["X-Bailiwick-Reason"] == "gateway_refused" then
+          return kong.response.exit(503, { code = 4001, reason = "gateway_refused" })
+        end
         if answer.status ~= 200 then
           return kong.response.exit(answer.status, answer.body, { ["Content-Type"] = "application/json" })
         end

@@ -62,6 +62,7 @@ fn kongs_function_retries_until_a_node_decides() {
         ("200", "1: forwarded, stale: no"),
         ("stale", "1: forwarded, stale: 7000"),
         ("403", "1: 403 from a node"),
+        ("refused", "1: 503 gateway_refused"),
         ("503 down 200", "3: forwarded, stale: no"),
         ("503 401", "2: 401 from a node"),
         ("503 down down", "3: 503 from a node"),

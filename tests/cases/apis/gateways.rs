@@ -333,6 +333,10 @@ async fn nginx_fails_over_and_then_fails_closed(
     retired: &Identity,
     good: &str,
 ) {
+    progress.phase("a refused key of the gateway is an outage");
+    let unknown = Proxy::nginx(cluster, &Token::generate(), "");
+    proxies::wait_for_outage(&unknown, ("Authorization", good), "gateway_refused").await;
+
     progress.phase("a node is killed: the others answer");
     let leader = cluster.leader().await;
     let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
@@ -347,16 +351,12 @@ async fn nginx_fails_over_and_then_fails_closed(
 
     progress.phase("the majority is gone: no call can be decided");
     cluster.node(last).process.kill();
-    // nginx reports the result of the last node that it tries, which may be a dead one.
-    let undecided = ["state_unavailable", "gateway_unanswered"]
-        .map(|reason| format!("{{\"code\":4001,\"reason\":\"{reason}\"}}\n"));
-    until("503 with 4001", BOUND, async || {
-        match nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await? {
-            (503, body) if undecided.contains(&body) => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    })
-    .await;
+    proxies::wait_for_outage(nginx, ("Authorization", good), "state_unavailable").await;
+    // nginx tries the nodes in turn, so the last one is often a dead one.
+    for _ in 0..10 {
+        let answer = nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await;
+        Proxy::seen(answer, 503, "state_unavailable");
+    }
     Proxy::seen(
         nginx.call("GET", CUSTOMER, &[("Authorization", &retired.bearer(600, till("t1")))]).await,
         503,

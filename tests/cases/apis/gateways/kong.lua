@@ -1,7 +1,8 @@
 -- Runs the function of contrib/kong/kong.yaml, read from standard input, against stand-ins for
 -- Kong's plugin API and `resty.http`.
 --
--- Each argument is the response to one attempt: a status, `stale` for a stale permit, or `down`.
+-- Each argument is the response to one attempt: a status, `stale` for a stale permit, `refused` for a
+-- refused gateway key, or `down`.
 -- Prints the number of attempts, the outcome, and the `X-Bailiwick-Stale` header for the API.
 
 local attempts, outcome = 0, "forwarded"
@@ -16,6 +17,9 @@ local function request_uri(_, _, request)
   local response = assert(arg[attempts], "too many attempts")
   if response == "down" then
     return nil, "connection refused"
+  end
+  if response == "refused" then
+    return { status = 403, headers = { ["X-Bailiwick-Reason"] = "gateway_refused" } }
   end
   local is_stale = response == "stale"
   return {

@@ -292,14 +292,15 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
 
-    let (directory, [port, api_port]) = configured(
-        &cluster,
-        Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name"),
-    );
+    let name = Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name");
+    let (directory, [port, api_port]) = configured(&cluster, name);
     api(api_port).await;
-    let mut command = Program::new(program);
-    command.args(arguments);
-    let gateway = Proxy::start(command, &key, directory, port);
+    let command = || {
+        let mut command = Program::new(program);
+        command.args(arguments);
+        command
+    };
+    let gateway = Proxy::start(command(), &key, directory, port);
     let good = identity.bearer(600, till("t1"));
     let token = ("Authorization", good.as_str());
     wait_for_status(&gateway, token, 200).await;
@@ -318,6 +319,14 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
 
     progress.phase("paths that the API may read differently from Bailiwick");
     ambiguous_paths_reach_no_other_endpoint(&gateway, token).await;
+
+    // Traefik cannot choose a status by a header.
+    if program != "traefik" {
+        progress.phase("a refused key of the gateway is an outage");
+        let (directory, [port, _api]) = configured(&cluster, name);
+        let unknown = Proxy::start(command(), &Token::generate(), directory, port);
+        wait_for_outage(&unknown, token, "gateway_refused").await;
+    }
 
     progress.phase("a node is killed: the others answer");
     let leader = cluster.leader().await;
@@ -342,6 +351,18 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
 
 /// The name and the value of an HTTP header.
 type Header<'a> = (&'a str, &'a str);
+
+/// Waits until the gateway answers 503 with this reason.
+pub async fn wait_for_outage(gateway: &Proxy, token: Header<'_>, reason: &str) {
+    let expected = format!(r#"{{"code":4001,"reason":"{reason}"}}"#);
+    until(&format!("the gateway to answer {expected}"), BOUND, async || {
+        match gateway.call("GET", CUSTOMER, &[token]).await? {
+            (503, body) if body.trim() == expected => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+}
 
 async fn wait_for_status(gateway: &Proxy, token: Header<'_>, status: u16) {
     until(&format!("the gateway to answer {status}"), BOUND, async || {
