@@ -575,6 +575,16 @@ tests:
               summary: bailiwick returns 503 for more than 1% of gateway requests
               runbook: docs/operations/troubleshooting.md#a-gateway-rejects-calls
 
+  - name: an outage of two minutes has ended
+    interval: 1m
+    input_series:
+      - series: 'bailiwick_gateway_answers_total{job="bailiwick", instance="n1", status="200"}'
+        values: 0+1000x30
+      - series: 'bailiwick_gateway_answers_total{job="bailiwick", instance="n1", status="503"}'
+        values: 0x10 1000 2000x19
+    alert_rule_test:
+      - { alertname: BailiwickGatewayErrors, eval_time: 16m }
+
   - name: a burst, and then lasting trouble
     interval: 1m
     input_series:

@@ -280,13 +280,14 @@ groups:
           summary: "{{ $labels.job }} rejects the credential of a gateway"
           runbook: docs/operations/troubleshooting.md#a-gateway-rejects-calls
 
+      # The window is shorter than the delay, so that an outage that has ended does not fire it.
       - alert: BailiwickGatewayErrors
         expr: |
           sum by (job, cluster, namespace, service) (
-            rate(bailiwick_gateway_answers_total{status="503"}[5m])
+            rate(bailiwick_gateway_answers_total{status="503"}[2m])
           )
           / sum by (job, cluster, namespace, service) (
-            rate(bailiwick_gateway_answers_total[5m])
+            rate(bailiwick_gateway_answers_total[2m])
           ) > 0.01
         for: 5m
         labels: { severity: critical }
