@@ -200,7 +200,7 @@ Examples:
         /// Set the hours on this date instead of the weekly hours
         #[arg(long, value_name = "DATE", value_parser = parse_calendar_day)]
         date: Option<Date>,
-        /// Window in which the place is open: 'Mon-Sat 08:00-20:00', or 08:00-12:00 with --date
+        /// Window in which the place is open: 'Mon-Sat 08:00-20:00', 24/7, or 08:00-12:00 with --date
         /// (repeatable)
         #[arg(long, value_name = "WINDOW")]
         open: Vec<String>,

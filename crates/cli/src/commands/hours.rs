@@ -20,8 +20,10 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a HoursVerb) -> Actio
         // `--closed` stands for no windows.
         HoursVerb::Set { place, date, open, closed: _ } => Action::command(async move {
             let opening = match *date {
-                Some(date) => Opening::Dated { date, windows: values("--open", open)? },
-                None => Opening::Weekly(values("--open", open)?),
+                Some(date) => {
+                    Opening::Dated { date, windows: values("--open", &spelled_out(open, ""))? }
+                }
+                None => Opening::Weekly(values("--open", &spelled_out(open, "Mon-Sun "))?),
             };
             command(context, place, HoursCommand::Set(opening)).await
         }),
@@ -47,6 +49,13 @@ pub(super) async fn show_place(context: &Context<'_>, place: Place) -> Result<It
     let filter = HoursFilter::Effective(place);
     let reply = rows::read_at_revision(context.api, &org, filter, view.at_revision).await?;
     Ok(ItemView { related: Some(Related::Hours { hours: HoursList::from(reply).hours }), ..view })
+}
+
+/// Accepts `24/7`, as an import does.
+fn spelled_out(windows: &[String], days: &str) -> Vec<String> {
+    let spell =
+        |it: &String| if it.trim() == "24/7" { format!("{days}00:00-24:00") } else { it.clone() };
+    windows.iter().map(spell).collect()
 }
 
 async fn command(

@@ -55,8 +55,8 @@ fn put_resource(draft: &mut Draft<'_>, org: &OrgCode, id: &ResourceId, descripti
     draft.put(Stored::Resource(Arc::new(resource)));
 }
 
-/// Warns of the custom access groups that already have cells for a new resource. Cells stay when a
-/// resource is removed, and grant access to the next one with its ID.
+/// Warns of the access groups that already have cells for a new resource. Built-in groups list
+/// resources by name, and the cells of a removed resource grant access to the next one with its ID.
 pub(crate) fn warn_of_cells(draft: &mut Draft<'_>) {
     let state = draft.state;
     let created = |change: &Delta| match (&change.before, &change.after) {
@@ -70,7 +70,7 @@ pub(crate) fn warn_of_cells(draft: &mut Draft<'_>) {
 
     let ids: BTreeSet<&ResourceId> = created.iter().map(|resource| &resource.id).collect();
     let mut groups_by_resource: BTreeMap<&ResourceId, BTreeSet<&str>> = BTreeMap::new();
-    for group in org.groups.values().filter(|group| group.kind == GroupKind::Custom) {
+    for group in org.groups.values() {
         for cell in group.grants.iter().filter(|cell| ids.contains(&cell.resource)) {
             groups_by_resource.entry(&cell.resource).or_default().insert(group.name.as_str());
         }

@@ -183,7 +183,7 @@ fn ag_10_whoever_creates_a_resource_learns_which_access_groups_open_it_already()
         PutMode::Import,
         vec![
             endpoint_row("POST", "/v2/refunds", "Refund"),
-            endpoint_row("GET", "/v2/cards", "Card"),
+            endpoint_row("GET", "/v2/payslips", "Payslip"),
         ],
     );
     for command in [create(), import] {

@@ -93,3 +93,19 @@ fn an_older_cluster_gets_no_part_of_such_a_file() {
     }
     assert_eq!(fake.revision(), revision);
 }
+
+#[test]
+fn a_store_is_opened_around_the_clock_as_in_an_import() {
+    let fake = shop();
+    done(&fake, "store hours set store:deal --open 24/7");
+    assert_has(&done(&fake, "store hours list store:deal").stdout, "00:00-24:00");
+}
+
+#[test]
+fn a_new_resource_that_a_built_in_group_lists_gets_a_warning() {
+    let fake = shop();
+    assert_has(&done(&fake, "endpoint resource create Staff").stderr, "its endpoints: `Instore`");
+    assert!(
+        !done(&fake, "endpoint resource create Payslips").stderr.contains("already have cells")
+    );
+}
