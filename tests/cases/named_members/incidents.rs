@@ -167,6 +167,9 @@ async fn a_restore_admits_the_first_operator_and_lists_what_it_undid() {
     );
     pods.start(&[0]).await;
 
+    let console = pods.holder("operator").with_flag("--org", "shop").console(SIZE);
+    console.expect("revoked access can be back, so run `bailiwick audit undone`");
+
     let undone = pods.succeed(&format!("audit undone {export}")).await;
     let commands = Vec::from_iter(
         undone.stdout.lines().flat_map(|it| it.strip_prefix("bailiwick --org shop ")),

@@ -28,6 +28,7 @@ pub const CHANGES_MAX: usize = 100;
 const SUMMARY: QueryKey = QueryKey::Data(View::Home, 0);
 const TRAFFIC: QueryKey = QueryKey::Data(View::Home, 1);
 const LINT: QueryKey = QueryKey::Data(View::Home, 2);
+const CLUSTER_HISTORY: QueryKey = QueryKey::Data(View::Home, 20);
 
 const ORG_CODE: FormField = FormField::parsed::<OrgCode>("Code", fields::PERMANENT);
 const OWNER: FormField =
@@ -139,6 +140,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = Vec::from_iter(summary_query(model));
     queries.extend(first_steps::queries(model));
     queries.extend(super::followers::query(model));
+    queries.extend(attention::restore_query(model));
     if model.sees_all() {
         queries.push(cluster::traffic_query(TRAFFIC, org.clone()));
         queries.push(Query::read(LINT, Read::Lint(org), Fresh::Every(LINT_EVERY_MS)));

@@ -6,10 +6,10 @@ use bailiwick_admin::schedule::describe_distance;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::overview::Overview;
 use bailiwick_policy::schedule::ScheduleStatus;
-use bailiwick_rpc::api::ApiError;
+use bailiwick_rpc::api::{ApiError, AuditQuery};
 
 use super::pane::{Line, Link, Pane};
-use super::{LINT, SUMMARY, summary};
+use super::{CLUSTER_HISTORY, LINT, LINT_EVERY_MS, SUMMARY, is_operator, summary};
 use crate::api::CallError;
 use crate::cli::cluster::health::{Fault, faults};
 use crate::console::health;
@@ -21,6 +21,11 @@ type Issue = (Tone, String, Option<Link>);
 /// How many schedules are listed. The rest are counted.
 const SCHEDULES_LISTED: usize = 3;
 
+/// How long operators are reminded of a restore, in milliseconds.
+const RESTORE_SHOWN_MS: u64 = 24 * 60 * 60 * 1_000;
+/// How many of the cluster's latest changes are searched for a restore.
+const CLUSTER_CHANGES: usize = 20;
+
 /// Qualifies the list for a caller who sees only part of the org.
 const PARTLY: &str = "in your scope";
 
@@ -30,6 +35,7 @@ pub fn pane(model: &Model) -> Pane {
     if !health::is_outage(model) {
         issues.extend(connection_issues(model));
     }
+    issues.extend(restore_issue(model));
     issues.extend(org_issues(model));
     issues.extend(
         followers::alert(model)
@@ -125,6 +131,24 @@ fn cluster_issues(model: &Model) -> Vec<Issue> {
         (if is_serious { Tone::Bad } else { Tone::Warn }, text, Some(View::Cluster.into()))
     };
     faults(status).into_iter().map(issue).collect()
+}
+
+/// The query for the latest changes of the cluster itself, which only operators see.
+pub fn restore_query(model: &Model) -> Option<Query> {
+    is_operator(model).ok()?;
+    let object = Some(ObjectId::Cluster);
+    let read = Read::Audit(AuditQuery { object, max: CLUSTER_CHANGES, ..AuditQuery::default() });
+    Some(Query::read(CLUSTER_HISTORY, read, Fresh::Every(LINT_EVERY_MS)))
+}
+
+/// A restored cluster looks healthy, although it may permit what had been revoked.
+fn restore_issue(model: &Model) -> Option<Issue> {
+    let (_, Response::Audit(reply)) = model.requests.reply(CLUSTER_HISTORY)? else { return None };
+    let restore = reply.entries.iter().find(|entry| entry.command == "cluster restore")?;
+
+    let text = "restored: revoked access can be back, so run `bailiwick audit undone`";
+    let is_recent = model.wall_ms.saturating_sub(restore.at.0) < RESTORE_SHOWN_MS;
+    is_recent.then(|| (Tone::Warn, text.to_owned(), None))
 }
 
 fn org_issues(model: &Model) -> Vec<Issue> {
