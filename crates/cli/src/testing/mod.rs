@@ -300,7 +300,8 @@ impl Fake {
     pub fn run_due_schedule(&self) -> Option<(ScheduleId, Option<Rejection>)> {
         let state = self.state.borrow().clone();
         let (org, schedule) = state.next_schedule().filter(|(_, it)| it.due <= Tick(self.now))?;
-        let (org, id) = (org.clone(), schedule.id);
+        let org = org.clone();
+        let id = schedule.id;
         let submit = |mutation: Mutation| {
             self.execute(
                 Actor::System,
