@@ -11,8 +11,9 @@
 //!    and the sheet by which of them gives a header that is recognised.
 //! 3. `recognising` knows the kinds of file, their columns and headers, and the caller's options.
 //!
-//! The layers share `error`, `limits` and `spelling`.
+//! The layers share `error`, `limits` and `spelling`. `causes` summarises the errors of a file.
 
+pub mod causes;
 mod converting;
 mod error;
 pub mod limits;

@@ -201,13 +201,12 @@ async fn start(
     if let Some(error) = &validation.incomplete {
         out.note(&format!("could not validate the remaining rows against the cluster: {error}"))?;
     }
-    let errors: Vec<LocatedError> =
-        validation.errors.into_iter().map(|error| LocatedError::new(source.path, error)).collect();
+    let errors = validation.errors;
     if let Some(path) = &args.errors {
-        write_errors(&errors, path, out.json)?;
+        write_errors(&LocatedError::all(source.path, &errors), path, out.json)?;
     }
     if !errors.is_empty() {
-        return Ok(ImportResult::Invalid(InvalidFile::new(errors, &file.notes)));
+        return Ok(ImportResult::Invalid(InvalidFile::new(source.path, errors, &file.notes)));
     }
 
     let batches = file.batches(&org).map_err(|error| csv_error(source.path, error))?;

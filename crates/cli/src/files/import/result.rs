@@ -1,8 +1,9 @@
 //! The results of an import, and their text form.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_admin::import::causes::{self, Cause};
 use bailiwick_admin::import::{Notes, RowError};
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_policy::ids::{RequestId, Revision};
@@ -15,8 +16,10 @@ use crate::output::render::{Render, Text};
 use crate::write::widening::note_warnings;
 use crate::write::{PreviewResult, Refusal, exit_code, rejection, serialize_outcome};
 
-/// Maximum number of errors printed as text; `--errors FILE` and `--json` have all.
-const ERRORS_SHOWN_MAX: usize = 1_000;
+/// How many causes with the same column and code are printed. `--errors FILE` and `--json` have all.
+const SIMILAR_CAUSES_SHOWN: usize = 20;
+/// How many of its lines a repeated error names.
+const LINES_NAMED: usize = 5;
 const NOTHING_APPLIED: &str = "nothing was applied";
 
 /// How an import ended.
@@ -65,8 +68,11 @@ pub(crate) struct InvalidFile {
     code: &'static str,
     message: &'static str,
     count: usize,
-    #[serde(rename = "faults")]
-    pub(super) errors: Vec<LocatedError>,
+    faults: Vec<LocatedError>,
+    #[serde(skip)]
+    pub(super) errors: Vec<RowError>,
+    #[serde(skip)]
+    path: PathBuf,
     /// How the header was understood.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     assumed: Vec<String>,
@@ -88,6 +94,10 @@ impl LocatedError {
         let RowError { line, column, message, .. } = error;
         Self { file: path.display().to_string(), line, column, cause: message }
     }
+
+    pub fn all(path: &Path, errors: &[RowError]) -> Vec<Self> {
+        errors.iter().map(|error| Self::new(path, error.clone())).collect()
+    }
 }
 
 impl std::fmt::Display for LocatedError {
@@ -97,31 +107,33 @@ impl std::fmt::Display for LocatedError {
 }
 
 impl InvalidFile {
-    pub(super) fn new(errors: Vec<LocatedError>, notes: &Notes) -> Self {
+    pub(super) fn new(path: &Path, errors: Vec<RowError>, notes: &Notes) -> Self {
         Self {
             code: "import_faulty",
             message: NOTHING_APPLIED,
             count: errors.len(),
+            faults: LocatedError::all(path, &errors),
             errors,
+            path: path.to_owned(),
             assumed: notes.describe_header(),
             unused_columns: notes.describe_unused_columns(),
         }
+    }
+
+    fn describe(&self, cause: &Cause<'_>) -> String {
+        let error = LocatedError::new(&self.path, cause.first.clone());
+        if cause.lines.len() == 1 {
+            return error.to_string();
+        }
+
+        let named = Vec::from_iter(cause.lines.iter().take(LINES_NAMED).map(u64::to_string));
+        let more = if cause.lines.len() > LINES_NAMED { ", …" } else { "" };
+        format!("{error} ({} times: lines {}{more})", cause.lines.len(), named.join(", "))
     }
 }
 
 impl Render for InvalidFile {
     fn render(&self, text: &mut Text) {
-        for error in self.errors.iter().take(ERRORS_SHOWN_MAX) {
-            text.note(error.to_string());
-        }
-        if self.count > ERRORS_SHOWN_MAX {
-            text.note(format!(
-                "and {} more: use --errors FILE to save all errors",
-                self.count - ERRORS_SHOWN_MAX
-            ));
-        }
-        text.note(format!("{}: {NOTHING_APPLIED}", counted(self.count as u64, "validation error")));
-
         for line in &self.assumed {
             text.note(line.clone());
         }
@@ -130,6 +142,19 @@ impl Render for InvalidFile {
             text.note(format!(
                 "{unused}; use `--map COLUMN=HEADER` to import one (`import --help` lists the \
                  columns)"
+            ));
+        }
+
+        // The causes come last, where a terminal still shows them.
+        text.note(format!("{}: {NOTHING_APPLIED}", counted(self.count as u64, "validation error")));
+        let (shown, omitted): (Vec<_>, Vec<_>) =
+            causes::of(&self.errors).into_iter().partition(|it| it.rank < SIMILAR_CAUSES_SHOWN);
+        shown.iter().for_each(|cause| text.note(self.describe(cause)));
+
+        let omitted: usize = omitted.iter().map(|cause| cause.lines.len()).sum();
+        if omitted > 0 {
+            text.note(format!(
+                "and {omitted} more like these: use --errors FILE to save all errors"
             ));
         }
     }

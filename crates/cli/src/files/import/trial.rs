@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_admin::import::{ColumnUse, Notes, RowError, Survey};
+use bailiwick_admin::import::{ColumnUse, Notes, RowError, Survey, causes};
 use bailiwick_rpc::api::PreviewReply;
 
 use super::result::ImportResult;
@@ -30,7 +30,7 @@ pub struct Trial {
 pub enum Verdict {
     /// No column provides these required fields.
     Missing(Vec<&'static str>),
-    /// The first errors, and the total number.
+    /// A sample of the errors, and the total number.
     Faulty(Vec<Fault>, usize),
     Valid(Box<Valid>),
 }
@@ -98,10 +98,10 @@ async fn dry_run(
         ImportResult::Validated(it) => (it.notes, it.batches, None),
         ImportResult::Invalid(file) => {
             let count = file.errors.len();
-            let faults = file.errors.into_iter().take(SHOWN_MAX).map(|error| Fault {
+            let faults = causes::sample(&file.errors, SHOWN_MAX).into_iter().map(|error| Fault {
                 line: error.line,
                 column: survey.column_of(&error.column),
-                message: error.cause,
+                message: error.message.clone(),
             });
             return Ok(Verdict::Faulty(faults.collect(), count));
         }

@@ -4,7 +4,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bailiwick_admin::backend::CallError;
-use bailiwick_admin::import::{ImportError, Layout, OptionSyntax};
+use bailiwick_admin::import::{ImportError, Layout, OptionSyntax, causes};
 use bailiwick_admin::parse::{parse_default, parse_delimiter, parse_encoding, parse_map};
 use bailiwick_admin::policy_file::PolicyFileError;
 use bailiwick_rpc::api::ApiError;
@@ -212,12 +212,13 @@ fn import_problem(error: ImportError) -> Problem {
             let count = errors.len() as u64;
             let first = errors.first().map(ToString::to_string).unwrap_or_default();
             let detail = format!("the file is invalid, and nothing was applied: line {first}");
-            let rows = errors.into_iter().take(LISTED_ERRORS_MAX).map(|error| RowProblem {
-                line: error.line,
-                column: error.column,
-                code: error.code.as_str().to_owned(),
-                detail: error.message,
-            });
+            let rows =
+                causes::sample(&errors, LISTED_ERRORS_MAX).into_iter().map(|error| RowProblem {
+                    line: error.line,
+                    column: error.column.clone(),
+                    code: error.code.as_str().to_owned(),
+                    detail: error.message.clone(),
+                });
             Problem::new(status, &code, detail).with_errors(rows.collect(), count)
         }
         ImportError::TooManyLeavers(_) | ImportError::RowTooLarge(_) => {

@@ -23,16 +23,13 @@ use crate::import::error::{RowError, RowErrorCode};
 use crate::import::recognising::columns::{END_DATE, GROUPS, PLACES, START_DATE};
 use crate::import::spelling::have_same_letters;
 
-/// How many errors get a suggestion, for which every store is compared.
-const ERRORS_WITH_SUGGESTION: usize = 20;
-
 /// A row whose names and dates are resolved.
 pub(super) struct Listed {
     pub line: u64,
     /// Empty if the row's groups apply at the person's own places.
     pub places: Vec<Place>,
     pub groups: Vec<UserGroupId>,
-    period: Bounds,
+    pub period: Bounds,
     /// False if the row is inactive or has ended, and so grants nothing.
     pub is_live: bool,
 }
@@ -48,7 +45,7 @@ pub(super) struct JobReader<'a> {
     pub pools_places: bool,
     periods: Periods,
     has_start_column: bool,
-    has_end_column: bool,
+    pub has_end_column: bool,
     administrative_groups: HashSet<UserGroupId>,
     has_placed_memberships: bool,
 }
@@ -110,8 +107,7 @@ impl<'a> JobReader<'a> {
         let mut errors_of_first = None;
         for job in &person.jobs {
             let mut errors = Vec::new();
-            let may_suggest = findings.errors.len() < ERRORS_WITH_SUGGESTION;
-            let places = self.places(job, may_suggest, &mut errors);
+            let places = self.places(job, &mut errors);
             errors_of_first.get_or_insert_with(|| errors.clone());
 
             let groups = self.groups(job, &mut errors);
@@ -200,11 +196,12 @@ impl<'a> JobReader<'a> {
         }
     }
 
-    fn places(&self, job: &JobRow, may_suggest: bool, errors: &mut Vec<RowError>) -> Vec<Place> {
+    fn places(&mut self, job: &JobRow, errors: &mut Vec<RowError>) -> Vec<Place> {
         let mut places = job.places.clone();
-        for name in job.stores.iter().flat_map(|text| self.stores.split(text)) {
-            match self.stores.find(name, may_suggest && !job.is_inactive) {
-                Ok(code) => places.push(Place::Store(code.clone())),
+        let names = Vec::from_iter(job.stores.iter().flat_map(|text| self.stores.split(text)));
+        for name in names {
+            match self.stores.find(name, !job.is_inactive) {
+                Ok(code) => places.push(Place::Store(code)),
                 Err(message) => {
                     errors.push(RowError::new(
                         job.line,

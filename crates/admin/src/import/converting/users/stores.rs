@@ -15,6 +15,8 @@ use crate::time::StoreZones;
 
 /// How many of the stores with the same name an error lists.
 const CODES_LISTED: usize = 3;
+/// How many unknown names get a suggestion, for which every store is compared.
+const NAMES_WITH_SUGGESTION: usize = 20;
 
 #[derive(Default)]
 pub(super) struct Stores {
@@ -23,6 +25,8 @@ pub(super) struct Stores {
     /// By folded code and by folded name.
     codes: HashMap<String, BTreeSet<StoreCode>>,
     parents: HashMap<Place, Vec<Place>>,
+    /// What each unknown name probably means, so that all of its rows get the same error.
+    suggestions: HashMap<String, Option<String>>,
 }
 
 impl Stores {
@@ -89,18 +93,18 @@ impl Stores {
         text.split(',').map(str::trim).collect()
     }
 
-    pub fn find(&self, text: &str, should_suggest: bool) -> Result<&StoreCode, String> {
+    pub fn find(&mut self, text: &str, should_suggest: bool) -> Result<StoreCode, String> {
         let quoted = abbreviate(text);
         let Some(codes) = self.codes.get(&fold(text)) else {
-            let remedy = match should_suggest.then(|| self.similar(text)).flatten() {
-                Some(known) => format!("did you mean `{}`?", abbreviate(known)),
+            let remedy = match should_suggest.then(|| self.suggest(text)).flatten() {
+                Some(known) => format!("did you mean `{}`?", abbreviate(&known)),
                 None => "write a store's code or name, or a place such as `zone:CODE`".to_owned(),
             };
             return Err(format!("store `{quoted}` not found: {remedy}"));
         };
 
         if let (Some(only), 1) = (codes.first(), codes.len()) {
-            return Ok(only);
+            return Ok(only.clone());
         }
         let places = codes.iter().take(CODES_LISTED).map(|code| format!("`store:{code}`"));
         Err(format!(
@@ -108,6 +112,13 @@ impl Stores {
             codes.len(),
             Vec::from_iter(places).join(" or ")
         ))
+    }
+
+    fn suggest(&mut self, text: &str) -> Option<String> {
+        if !self.suggestions.contains_key(text) && self.suggestions.len() < NAMES_WITH_SUGGESTION {
+            self.suggestions.insert(text.to_owned(), self.similar(text).map(str::to_owned));
+        }
+        self.suggestions.get(text).cloned().flatten()
     }
 
     fn similar(&self, text: &str) -> Option<&str> {
