@@ -5,6 +5,7 @@ pub(super) mod columns;
 pub(super) mod dates;
 mod guess;
 pub(super) mod header;
+pub(super) mod idle_options;
 pub(super) mod kind;
 pub(super) mod layout;
 pub(super) mod providers;

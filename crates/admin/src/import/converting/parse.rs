@@ -13,6 +13,7 @@ use super::{labels, openapi, openings};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::reading::table::{self, Record, Table};
 use crate::import::recognising::columns::{ACTIVE, Column, END_DATE, GROUPS, PLACES, START_DATE};
+use crate::import::recognising::idle_options;
 use crate::import::recognising::kind::ImportKind;
 use crate::import::recognising::layout::Layout;
 use crate::import::recognising::providers::{self, FOREIGN};
@@ -111,6 +112,7 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
     notes.has_unread_staff_columns = !header.unread_staff_headers(columns, layout).is_empty();
     notes.has_unread_jobs = header.has_unread_jobs(columns, layout);
     notes.warnings = header.warn_of_unread_ends(columns, layout);
+    notes.warnings.extend(idle_options::warnings(header, layout));
 
     let read = header.indexes.iter().map(|(column, _)| *column);
     notes.columns = read.filter_map(|it| Some((it, header.name_of(it)?.to_owned()))).collect();
