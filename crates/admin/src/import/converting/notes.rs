@@ -49,6 +49,8 @@ pub enum UserNote {
     Mover,
     Leaver,
     Rehire,
+    StillSuspended,
+    EndLifted,
     LoansEnded,
     Skipped,
 }
@@ -59,7 +61,7 @@ impl UserNote {
             Self::Suspended => "suspended",
             Self::CreatedSuspended => "created_suspended",
             Self::Reactivated => "reactivated",
-            Self::LeftSuspended => "left_suspended",
+            Self::LeftSuspended | Self::StillSuspended => "left_suspended",
             Self::IdKept => "id_kept",
             Self::AddressKept => "address_kept",
             Self::AddressChanged => "address_changed",
@@ -74,6 +76,7 @@ impl UserNote {
             Self::Mover => "movers",
             Self::Leaver => "leavers",
             Self::Rehire => "rehires",
+            Self::EndLifted => "end_lifted",
             Self::LoansEnded => "loans_ended",
             Self::Skipped => "skipped",
         }
@@ -99,6 +102,8 @@ impl UserNote {
             Self::Mover => "movers",
             Self::Leaver => "leavers",
             Self::Rehire => "rehires, who stay suspended",
+            Self::StillSuspended => "have a job in the file, but stay suspended",
+            Self::EndLifted => "get a job without an end, in place of a membership that had one",
             Self::LoansEnded => "a loan ends, or ends earlier",
             Self::Skipped => "skipped, as an owner, a service account or a removed user",
         }

@@ -27,7 +27,7 @@ pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut 
         (Some(Status::Active), Some(false)) if findings.layout.users.reactivate => {
             (UserNote::Reactivated, true)
         }
-        // A sync lists such a user as a rehire.
+        // A sync has its own notes for such a user.
         (Some(Status::Active), Some(false)) if findings.layout.users.sync.is_some() => return,
         (Some(Status::Active), Some(false)) => return findings.note(UserNote::LeftSuspended, row),
         _unchanged => return,

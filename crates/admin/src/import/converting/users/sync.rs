@@ -3,6 +3,7 @@
 
 mod changes;
 mod loans;
+mod periods;
 
 use std::collections::HashSet;
 
@@ -103,6 +104,9 @@ pub(super) async fn compare(
     }
     jobs.finish(findings);
 
+    let remedy = "to limit them, add the column `End date`, or delete their rows";
+    findings.notes.warn_of(UserNote::EndLifted, remedy);
+
     let mut leavers = Leavers::among(people, jobs.existing);
     if let Some(selector) = &options.suspend_missing {
         leavers.add_missing(reader, org, selector, people, jobs.existing, findings.notes).await?;
@@ -158,8 +162,7 @@ impl Sync<'_> {
             person.row.places = Field::To(places.clone());
         }
         let jobs = reader.jobs(rows, &places, |group, place| {
-            let is_own = reader.stores.cover(&before.places, place);
-            before.memberships.periods(group, place, is_own || takes_along(group, &before, rows))
+            Vec::from_iter(self.continuing_period(group, place, &before, rows, &places, reader))
         });
 
         let mut memberships = before.memberships.clone();
@@ -172,8 +175,8 @@ impl Sync<'_> {
 
         let after = Position { places, memberships };
         person.effect.changes = changes::of_person(self.org, person, &after, reader);
-        if jobs.iter().any(|job| !has_time_left(job.period, reader.now)) {
-            findings.note(UserNote::PeriodKept, person);
+        if jobs.iter().any(|job| periods::lifts_end(job, &before, rows, reader)) {
+            findings.note(UserNote::EndLifted, person);
         }
         if let Some(note) = self.classify(person, &before, &after, &jobs, reader) {
             findings.note(note, person);
@@ -196,12 +199,17 @@ impl Sync<'_> {
         let Some(user) = reader.existing.user(person) else {
             return (has_job && !is_being_suspended).then_some(UserNote::Joiner);
         };
-        if !user.active {
-            return has_job.then_some(UserNote::Rehire);
-        }
 
         let [had, has] = [before, after].map(|it| it.memberships.unexpired(&it.places, reader.now));
         let had_job = had.iter().any(|it| !self.kept_groups.contains(&it.group));
+
+        // Someone who was suspended with a job may be under investigation.
+        if !user.active {
+            let is_rehire = !had_job && has.iter().any(|it| !self.kept_groups.contains(&it.group));
+            let note = if is_rehire { UserNote::Rehire } else { UserNote::StillSuspended };
+            return has_job.then_some(note);
+        }
+
         if is_being_suspended || (had_job && !has_job) {
             return Some(UserNote::Leaver);
         }
@@ -248,16 +256,10 @@ fn add_jobs(
     }
 }
 
-/// Whether a person moves a group away from all their own places, and so takes its period along.
-fn takes_along(group: &UserGroupId, before: &Position, rows: &[Listed]) -> bool {
-    let of_group = rows.iter().filter(|row| row.is_live && row.groups.contains(group));
-    !of_group.flat_map(|row| &row.places).any(|place| before.places.contains(place))
-}
-
 fn warn_of_rehire(person: &UserImport) -> String {
     let id = &person.row.id;
     format!(
-        "rehire `{id}` has a job, but stays suspended: to resume them, run `bailiwick user resume \
-         {id}`"
+        "rehire `{id}` has a job again, but stays suspended: check why they were suspended, and to \
+         resume them, run `bailiwick user resume {id}`"
     )
 }
