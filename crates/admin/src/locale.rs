@@ -8,6 +8,7 @@ mod codes;
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Field, StoreRow};
+use bailiwick_policy::condition::intended_zone;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::StoreDetails;
 
@@ -47,7 +48,9 @@ impl Setting {
             Self::Language => "a BCP 47 language tag, such as `en-GB`",
             Self::Currency => "an ISO 4217 currency code, such as `GBP`",
         };
-        format!("`{}` is not {expected}, and is stored as written", abbreviate(text))
+        let intended = intended_zone(text).filter(|_| self == Self::TimeZone);
+        let hint = intended.map(|zone| format!(": did you mean `{zone}`?")).unwrap_or_default();
+        format!("`{}` is not {expected}, and is stored as written{hint}", abbreviate(text))
     }
 
     /// The setting's field in a row.

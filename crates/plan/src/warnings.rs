@@ -20,6 +20,7 @@ use super::identity::{
     sign_ins,
 };
 use super::invariants::Transition;
+use super::places;
 use super::staff::{exclusions, may_assign, periods, placed_memberships, sets, users};
 use super::workflow::proposals;
 use super::{Origin, Plan};
@@ -49,6 +50,7 @@ pub(super) fn of_plan(
     // A later part of a compound change can change the same objects again.
     if !matches!(origin, Origin::Part) {
         all.extend(of_changes(state, after, &plan.changes, actor));
+        all.extend(users::warn_of_recreation(state, mutation, &plan.changes));
     }
     deduplicated(all)
 }
@@ -94,5 +96,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(sign_in_risks::warnings(org, changes));
     all.extend(placed_memberships::warn_of_idle_places(org, changes));
     all.extend(placed_memberships::warnings(org, changes, actor));
+    all.extend(places::warnings::of_fixed_time_zones(org, changes));
+    all.extend(places::warnings::of_divided_users(before, org, changes, actor));
     all
 }

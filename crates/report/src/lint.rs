@@ -175,6 +175,8 @@ codes! {
         ExclusionBypassed = "exclusion_bypassed",
         /// An action table or a rule tests the time, but a store has no valid time zone.
         TimeZoneMissing = "time_zone_missing",
+        /// A store's time zone has a fixed offset, although its name reads like a region.
+        TimeZoneFixed = "time_zone_fixed",
         /// A test compares a property with a text that reads like a person or another property.
         TestMisleading = "test_misleading",
         /// A rule or a row of an action table has an upper limit, and no lower one.
@@ -435,6 +437,7 @@ pub fn all_without(state: &State, of: &OrgState, unused: &UnusedBuiltIns) -> Vec
     found.extend(issuers(state, of));
     found.extend(conditions::violations(state, of));
     found.extend(conditions::time_zones(state, of));
+    found.extend(conditions::fixed_time_zones(of));
     found.extend(conditions::missing_hours(state, of));
     found.extend(conditions::flawed_hours(of));
     found.extend(conditions::flawed_rows(of));

@@ -10,6 +10,7 @@ mod nested;
 mod parse;
 mod properties;
 mod rule_test;
+mod time_zone;
 mod window;
 mod written;
 
@@ -30,7 +31,8 @@ pub use self::nested::{is_object, nested_properties, read_scalar};
 pub use self::parse::split_tests;
 pub use self::properties::{Properties, PropertyMap};
 pub use self::rule_test::RuleTest;
-pub use self::window::{DayWindow, MinuteOfWeek, Window, is_time_zone};
+pub use self::time_zone::{fixed_offset_advice, intended_zone, is_time_zone};
+pub use self::window::{DayWindow, MinuteOfWeek, Window};
 pub use self::written::{WrittenTest, is_misleading, parse_all};
 use crate::limits::PROPERTY_BYTES_MAX;
 use crate::place::Place;

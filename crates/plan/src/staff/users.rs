@@ -15,12 +15,13 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Stored;
+use bailiwick_model::stored::{Delta, Stored};
 
 use super::temporary_places;
 use crate::draft::Draft;
 use crate::identity::credentials;
 use crate::invariants::Transition;
+use crate::objects::list_items;
 use crate::{org as org_of, rows};
 
 /// Creates, edits or imports users. Either all rows are applied, or none.
@@ -111,6 +112,37 @@ pub(crate) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserId) -> Resul
         revoke(draft, credential);
     }
     Ok(())
+}
+
+/// Warns that a file can bring removed users back. Only their IDs are retired, and a row that has
+/// another ID, or none, is a new person to an import.
+pub(crate) fn warn_of_recreation(
+    state: &State,
+    mutation: &Mutation,
+    changes: &[Delta],
+) -> Option<Arc<str>> {
+    // An undo only reverses a creation, and an approval has the warnings of its change.
+    if matches!(mutation, Mutation::Basic(Command::Revert { .. } | Command::Approve { .. })) {
+        return None;
+    }
+
+    let mut removed = Vec::new();
+    for change in changes {
+        let (Some(Stored::User(user)), None) = (&change.before, &change.after) else { continue };
+        let id = ObjectId::User(user.org.clone(), user.id.clone());
+        let has_external_id = state.orgs.get(&user.org)?.attachments.external_id(&id).is_some();
+        if user.more().email.is_some() || has_external_id {
+            removed.push(id);
+        }
+    }
+
+    let warning = format!(
+        "an import or a sync can create {} again under another ID, if its file still lists their \
+         email address or external ID: delete their rows first, or suspend users instead of \
+         removing them",
+        list_items(&removed)
+    );
+    (!removed.is_empty()).then(|| warning.into())
 }
 
 /// Checks that users whose creation is undone have no valid credentials (UM-1).

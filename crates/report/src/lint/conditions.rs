@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::action_table_lint::RowFlaw;
-use bailiwick_model::condition::is_time_zone;
+use bailiwick_model::condition::{fixed_offset_advice, is_time_zone};
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::report::lint::Finding;
@@ -33,6 +33,13 @@ pub(super) fn time_zones(state: &State, org: &OrgState) -> impl Iterator<Item = 
 
     let text = "the store has no valid time zone, so no test of the time holds there: set one";
     stores.into_iter().map(move |store| NewerLintCode::TimeZoneMissing.at(store.to_string(), text))
+}
+
+pub(super) fn fixed_time_zones(org: &OrgState) -> impl Iterator<Item = Finding> {
+    org.stores.values().filter_map(|store| {
+        let advice = fixed_offset_advice(store.details.as_ref()?.time_zone.as_deref()?)?;
+        Some(NewerLintCode::TimeZoneFixed.at(format!("store:{}", store.code), advice))
+    })
 }
 
 pub(super) fn missing_hours(state: &State, org: &OrgState) -> impl Iterator<Item = Finding> {

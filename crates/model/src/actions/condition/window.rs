@@ -4,8 +4,6 @@ use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
-use jiff::tz::TimeZoneDatabase;
-
 use super::Date;
 use super::parse::as_text;
 use crate::ids::Tick;
@@ -36,11 +34,6 @@ pub struct DayWindow {
     from: u16,
     /// The first minute after the window.
     to: u16,
-}
-
-/// The bundled database makes every node of a build read a zone in the same way.
-pub fn is_time_zone(name: &str) -> bool {
-    TimeZoneDatabase::bundled().get(name).is_ok()
 }
 
 impl MinuteOfWeek {
