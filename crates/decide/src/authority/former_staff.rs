@@ -2,12 +2,12 @@
 //! of a store had dismissed.
 
 use bailiwick_model::command::Actor;
-use bailiwick_model::ids::Revision;
+use bailiwick_model::ids::{ObjectId, Revision, UserId};
 use bailiwick_model::object::{CredentialKind, User};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::stored::{Delta, RecordValue, Stored};
 
 use crate::authority::rights::AdminRights;
 
@@ -30,22 +30,31 @@ impl<'a> FormerStaff<'a> {
         }
     }
 
-    /// Whether a change is about a user who is now elsewhere, or who was removed from a place that
-    /// may have been someone else's then.
+    /// Whether a change is about a user who is now elsewhere, or who was removed or suspended at a
+    /// place that may have been someone else's then.
     pub fn hides(&self, change: &Delta) -> bool {
+        if self.rights.reaches(&Place::Org) {
+            return false;
+        }
+
+        // An attachment or a reviewed right does not say where its user was.
+        if let Some(user) = subject_of(change).and_then(|id| self.rights.org.users.get(&id)) {
+            return self.hides_user(user);
+        }
         let mut versions = change.before.iter().chain(&change.after);
-        !self.rights.reaches(&Place::Org)
-            && versions.any(|it| matches!(it, Stored::User(user) if self.hides_user(user)))
+        versions.any(|it| matches!(it, Stored::User(user) if self.hides_user(user)))
     }
 
     fn hides_user(&self, then: &User) -> bool {
-        match self.rights.org.users.get(&then.id) {
-            Some(now) => !now.more().places.iter().all(|place| self.rights.reaches(place)),
-            None if self.is_own_entry => false,
-            None => {
-                self.predates_viewer || then.more().places.iter().any(|it| self.has_changed(it))
-            }
+        let now = self.rights.org.users.get(&then.id);
+        if now.is_some_and(|now| !now.more().places.iter().all(|it| self.rights.reaches(it))) {
+            return true;
         }
+
+        let has_left = now.is_none_or(|now| !now.active);
+        let may_be_from_before_a_sale =
+            || self.predates_viewer || then.more().places.iter().any(|it| self.has_changed(it));
+        has_left && !self.is_own_entry && may_be_from_before_a_sale()
     }
 
     /// The state does not record when a place moved, so any later edit counts as a move.
@@ -57,6 +66,17 @@ impl<'a> FormerStaff<'a> {
         revision > self.revision
             || parents.iter().any(|it| is_below_own(it) && self.has_changed(it))
     }
+}
+
+/// The user to whom a changed attachment or reviewed right belongs.
+fn subject_of(change: &Delta) -> Option<UserId> {
+    if let Some((_, ObjectId::User(_, user))) = change.attachment_key() {
+        return Some(user);
+    }
+    let RecordValue::ReviewedUser(reviewed) = &change.object()?.record()?.value else {
+        return None;
+    };
+    Some(reviewed.user.clone())
 }
 
 fn is_author(rights: &AdminRights<'_>, actor: &Actor) -> bool {
