@@ -13,5 +13,5 @@ impl Read for AbilitiesRequest {
 }
 
 fn reply(snapshot: &Snapshot, _: AbilitiesRequest) -> Result<AbilitiesReply, Error> {
-    Ok(AbilitiesReply { abilities: abilities(snapshot.state(), &snapshot.viewer()?) })
+    Ok(AbilitiesReply { abilities: abilities(snapshot.whole_state(), &snapshot.viewer()?) })
 }

@@ -27,7 +27,9 @@ impl Read for ActionMatrixRequest {
 fn of_subject(snapshot: &Snapshot, request: ActionsRequest) -> Result<ActionsReply, Error> {
     let (code, subject) = resolve_org_and_subject(snapshot, request.org, &request.subject)?;
     let subject = Subject::parse(&subject).map_err(Error::BadRequest)?;
-    let (state, place) = (snapshot.state(), request.place.as_deref());
+
+    let state = &snapshot.access().state;
+    let place = request.place.as_deref();
     let is_visible = place.is_none_or(|place| snapshot.caller.viewer.knows_place(state, place));
     let Some(org) = state.orgs.get(&code).filter(|_| is_visible) else { return Ok(Vec::new()) };
 

@@ -1,11 +1,12 @@
 //! Collects the inputs of a read from its host.
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::authn::past_viewer;
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_policy::authority::rule_view::RuleView;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
@@ -43,7 +44,13 @@ impl Context {
         let read = self.read(at).await?;
         // The wait can bring in a change of the caller's rights, so they are looked up after it.
         let is_past = matches!(at, At::AtExactly(_));
-        Ok(Snapshot { read, caller: self.caller(), now: self.now(), is_past })
+        Ok(Snapshot {
+            read,
+            caller: self.caller(),
+            now: self.now(),
+            is_past,
+            filtered: OnceLock::new(),
+        })
     }
 
     /// Computes a reply from a state that satisfies `at`.
@@ -99,11 +106,33 @@ pub struct Snapshot {
     pub caller: Caller,
     pub now: Tick,
     is_past: bool,
+    /// The state without the rules that are hidden from the caller, if there can be any.
+    filtered: OnceLock<Option<State>>,
 }
 
 impl Snapshot {
+    /// The state for reports. It lacks the rules of other people's places.
     pub fn state(&self) -> &State {
+        let whole = self.whole_state();
+        let filtered = self.filtered.get_or_init(|| Some(self.rule_view()?.definitions(whole)));
+        filtered.as_ref().unwrap_or(whole)
+    }
+
+    /// The view for reports of what people may do, in which rules apply only at the caller's places.
+    pub fn access(&self) -> Arc<PolicyView> {
+        let whole = &self.read.view;
+        let Some(rules) = self.rule_view() else { return whole.clone() };
+        Arc::new(PolicyView::with_index(whole.index.clone(), rules.access(&whole.state)))
+    }
+
+    /// The state from which to plan or decide. A reply must not describe its rules.
+    pub fn whole_state(&self) -> &State {
         &self.read.view.state
+    }
+
+    /// The caller's present rights also limit which rules of the past they see.
+    fn rule_view(&self) -> Option<RuleView> {
+        RuleView::of(&self.caller.viewer, &self.caller.latest.state)
     }
 
     pub fn revision(&self) -> Revision {

@@ -19,7 +19,7 @@ impl Read for FollowersRequest {
 
     async fn serve(self, cx: Context) -> Result<FollowersReply, Error> {
         let snapshot = cx.snapshot(&self.at).await?;
-        list_visible(&cx, snapshot.state(), &snapshot.caller.resolve_org(self.org)?).await
+        list_visible(&cx, snapshot.whole_state(), &snapshot.caller.resolve_org(self.org)?).await
     }
 }
 

@@ -118,7 +118,7 @@ fn decision_history(
 ) -> Result<DecisionHistoryReply, Error> {
     let action = normalize_action(&request.action);
     let parsed = parse(&org, &request, &action)?;
-    let (read, state, viewer) = (&snapshot.read, snapshot.state(), snapshot.viewer()?);
+    let (read, state, viewer) = (&snapshot.read, snapshot.whole_state(), snapshot.viewer()?);
     let target = parsed.target(state, || snapshot.now);
     let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
     // The caller must be able to ask about the subject at both ends of the period.

@@ -60,7 +60,9 @@ fn page(snapshot: &Snapshot, request: HoldersRequest) -> Result<HoldersReply, Er
     let kind = request.kind.as_deref().map(SubjectKind::from_prefix);
     let kind = kind.transpose().map_err(Error::BadRequest)?;
     let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
-    let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
+
+    let view = &snapshot.access();
+    let viewer = snapshot.viewer()?;
     let org = snapshot.caller.resolve_org(request.org.clone())?;
     let query = Sought { org: org.as_str(), asked, context: request.context.read() };
     let after = cursor.map(|cursor| cursor.after.into());

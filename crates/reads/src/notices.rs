@@ -24,7 +24,7 @@ impl Read for NoticesRequest {
 }
 
 fn reply(snapshot: &Snapshot, request: NoticesRequest) -> Result<NoticesReply, Error> {
-    let (caller, state, now) = (&snapshot.caller, snapshot.state(), snapshot.now);
+    let (caller, state, now) = (&snapshot.caller, snapshot.whole_state(), snapshot.now);
     let org = match request.org {
         org if caller.viewer.user().is_some() => Some(caller.resolve_whole_org(org)?),
         Some(org) if !state.orgs.contains_key(&org) => return Err(Error::org_not_found(org)),

@@ -39,7 +39,7 @@ impl Read for PreviewRequest {
         }
         let at = self.at_least.clone().map_or(At::Local, At::AtLeast);
         let snapshot = cx.snapshot(&at).await?;
-        let (state, with_impact) = (snapshot.state().clone(), !self.without_impact);
+        let (state, with_impact) = (snapshot.whole_state().clone(), !self.without_impact);
         let (mut reply, changes) =
             cx.read_audit(move |audit| preview(&snapshot, audit, self)).await?;
         if with_impact && reply.rejected.is_none() {
@@ -62,7 +62,7 @@ impl Read for FaultsRequest {
 }
 
 fn validate_rows(snapshot: &Snapshot, request: FaultsRequest) -> Result<FaultsReply, Error> {
-    let (state, viewer) = (snapshot.state(), snapshot.viewer()?);
+    let (state, viewer) = (snapshot.whole_state(), snapshot.viewer()?);
     let command = decode_command(&request.command)?;
     if let Some(org) = command.org()
         && !viewer.sees_org(org.as_str())
@@ -91,7 +91,7 @@ fn preview(
     audit: &dyn AuditLog,
     request: PreviewRequest,
 ) -> Result<(PreviewReply, Vec<Delta>), Error> {
-    let (state, viewer) = (snapshot.state(), &snapshot.viewer()?);
+    let (state, viewer) = (snapshot.whole_state(), &snapshot.viewer()?);
     let (now, with_impact) = (snapshot.now, !request.without_impact);
     let commands = request
         .commands

@@ -17,7 +17,10 @@ impl Read for RightsRequest {
 /// A subject that the caller may not see, now or at the requested revision, is reported as not
 /// found (UM-2).
 fn reply(snapshot: &Snapshot, request: RightsRequest) -> Result<RightsReply, Error> {
-    let (view, viewer, caller) = (&snapshot.read.view, snapshot.viewer()?, &snapshot.caller);
+    let view = snapshot.access();
+    let viewer = snapshot.viewer()?;
+    let caller = &snapshot.caller;
+
     let org = caller.resolve_org(request.org)?;
     let subject = Subject::parse(&request.subject).map_err(Error::BadRequest)?;
     let is_visible_now = caller.viewer.may_check(&caller.latest.state, org.as_str(), subject, None);

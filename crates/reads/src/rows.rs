@@ -1,7 +1,6 @@
 //! What the reads that answer a [`RowsRequest`] share: visibility and paging.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserId};
 use bailiwick_policy::object::User;
@@ -39,11 +38,6 @@ impl<'a> Listing<'a> {
 
     pub fn code(&self) -> &'a OrgCode {
         &self.org.org.org
-    }
-
-    /// `None` unless the caller is a user.
-    pub fn admin_rights(&self) -> Option<AdminRights<'a>> {
-        self.viewer.admin_rights(self.state)
     }
 
     pub fn sees(&self, id: &ObjectId) -> bool {

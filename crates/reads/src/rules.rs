@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::authority::visibility::is_out_of_reach;
 use bailiwick_policy::ids::{RuleId, UserId};
 use bailiwick_policy::model::access_rule::{AccessRule, RuleAction};
 use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::model::local_limits::LocalLimits;
 use bailiwick_policy::object::{Meta, Object};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
@@ -62,22 +62,17 @@ fn rules(snapshot: &Snapshot, request: RowsRequest<RuleFilter>) -> Result<Object
 
     // A rule and its limits count as one row, so that no page separates them.
     let page = listing.page(rules, |rule| {
-        let limits = as_written.then(|| visible_limits(&listing, &rule)).flatten();
+        let limits = as_written.then(|| written_limits(org, &rule)).flatten();
         Vec::from_iter([Stored::Rule(rule)].into_iter().chain(limits).map(Object::from))
     });
     Ok(RowsReply::new(page.rows.concat(), page.next, page.revision))
 }
 
-/// The attachment with a rule's limits at the places in, around and across the caller's own.
-fn visible_limits(listing: &Listing<'_>, rule: &AccessRule) -> Option<Stored> {
-    let all = listing.org.local_limits(&rule.id)?;
-    let rights = listing.admin_rights().filter(|rights| !rights.reads_all());
-    let seen = all.filtered(|limit| {
-        let reach = Reach::of_places(std::slice::from_ref(&limit.place));
-        rights.as_ref().is_none_or(|rights| !is_out_of_reach(rights, &reach))
-    });
+/// The attachment with a rule's limits, without what is derived from them.
+fn written_limits(org: &OrgState, rule: &AccessRule) -> Option<Stored> {
+    let limits = LocalLimits::new(org.local_limits(&rule.id)?.limits.iter().cloned());
 
-    (!seen.limits.is_empty()).then(|| seen.into_stored(&rule.org, &rule.id, Meta::default()))
+    (!limits.limits.is_empty()).then(|| limits.into_stored(&rule.org, &rule.id, Meta::default()))
 }
 
 /// The rules that a user holds at some place, now or later.

@@ -3,15 +3,18 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::rule_view::RuleView;
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::codec::IdKind;
 use bailiwick_model::command::{Actor, Command, Envelope};
 use bailiwick_model::ids::{ObjectId, RequestId, Revision, Tick};
+use bailiwick_model::memberships::PlacedMembership;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::report::impact::Impact;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentKind, Delta, RecordId};
+use bailiwick_model::stored::{AttachmentKind, Delta, RecordId, Stored};
+use bailiwick_model::temporary_places::has_time_left;
 use bailiwick_plan::{Plan, plan, plan_outcome};
 
 use crate::cancel;
@@ -44,6 +47,19 @@ impl Preview {
         self.warnings.splice(..0, notes.warnings());
         self.impact = impact;
         self.examples = notes.examples;
+    }
+
+    /// Like [`Self::add_impact`], without the rules that are hidden from a viewer.
+    fn add_visible_impact(&mut self, rules: Option<&RuleView>, before: &State, after: &State) {
+        let Some(rules) = rules else { return self.add_impact(before, after) };
+        self.add_impact(&rules.access(before), &rules.access(after));
+
+        let mut changed = self.changes.iter().filter_map(Delta::id).map(ObjectId::subject);
+        if changed.any(|id| hidden_work(rules, before, &id) != hidden_work(rules, after, &id)) {
+            let warning = "the change also concerns work at places that you cannot see, and the \
+                           impact omits what rules permit there";
+            self.warnings.insert(0, warning.into());
+        }
     }
 
     /// Drops duplicate reads, and reads of revisions that `state` lacks because an earlier command
@@ -124,14 +140,25 @@ pub fn preview(
     result.remove_hidden_objects(state, actor);
 
     if with_impact && result.rejected.is_none() {
-        result.add_impact(state, &after);
+        let rules = Viewer::of_actor(state, actor).and_then(|viewer| RuleView::of(&viewer, state));
+        result.add_visible_impact(rules.as_ref(), state, &after);
 
         // A proposal or a schedule may reverse the earlier commands, which still take effect.
         if result.impact.is_none() && settled.revision != after.revision {
-            result.add_impact(state, &settled);
+            result.add_visible_impact(rules.as_ref(), state, &settled);
         }
     }
     result
+}
+
+/// The placed memberships that an active user has where the viewer sees no rules.
+fn hidden_work(rules: &RuleView, state: &State, id: &ObjectId) -> Vec<PlacedMembership> {
+    let Some(Stored::User(user)) = state.get(id) else { return Vec::new() };
+    let Some(org) = state.orgs.get(&user.org).filter(|_| user.active) else { return Vec::new() };
+
+    let placed = org.attachments.placed_memberships(&user.id).iter();
+    let unexpired = placed.filter(|it| has_time_left(it.bounds, state.clock));
+    unexpired.filter(|it| rules.hides(org, &it.place)).cloned().collect()
 }
 
 fn preview_envelope(actor: &Actor, command: &Command, now: Tick) -> Envelope {

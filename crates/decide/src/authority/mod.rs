@@ -4,7 +4,7 @@
 //! Start at `authorize`, which checks a command twice. Before planning, it compares what the
 //! command needs (`requirements`) with what the actor holds (`rights`). After planning,
 //! `authorize::check_plan` passes the changed objects to `delegation` and to the files that guard
-//! one kind of object each. Reads are filtered by `visibility`.
+//! one kind of object each. Reads are filtered by `visibility`, and their rules by `rule_view`.
 
 mod action_tables;
 mod attachments;
@@ -25,6 +25,8 @@ mod requirements;
 #[doc(hidden)]
 pub mod reviews;
 pub mod rights;
+#[doc(hidden)]
+pub mod rule_view;
 mod rules;
 mod temporary_places;
 pub mod visibility;

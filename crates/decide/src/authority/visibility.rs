@@ -389,24 +389,14 @@ fn sees_encoded_id(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
 
 /// A rule is visible with its user group, unless it applies only at other people's places.
 fn sees_rule(rights: &AdminRights<'_>, id: &RuleId) -> bool {
+    let applies_at_own_places = |rule: &AccessRule| {
+        let shared = rule.terms.reach().and(rights.org, &Reach::of_user(rights.user));
+        !shared.places(rights.org).is_empty()
+    };
     let rule = rights.org.rules.get(id.as_str());
 
     sees_bundles(rights, AdminModule::UserGroups)
-        && (rights.reaches(&Place::Org) || rule.is_some_and(|it| !is_elsewhere(rights, it)))
-}
-
-/// Whether a rule applies only at other people's places.
-#[doc(hidden)]
-pub fn is_elsewhere(rights: &AdminRights<'_>, rule: &AccessRule) -> bool {
-    is_out_of_reach(rights, &rule.terms.reach())
-}
-
-/// Whether a user acts at none of some places.
-#[doc(hidden)]
-pub fn is_out_of_reach(rights: &AdminRights<'_>, reach: &Reach) -> bool {
-    let shared = reach.and(rights.org, &Reach::of_user(rights.user));
-
-    !rights.reaches(&Place::Org) && shared.places(rights.org).is_empty()
+        && (rights.reaches(&Place::Org) || rule.is_some_and(|it| applies_at_own_places(it)))
 }
 
 /// Hours are visible with their place, and to those who see a store that inherits them.

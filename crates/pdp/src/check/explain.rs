@@ -2,17 +2,16 @@
 
 use std::time::Instant;
 
-use bailiwick_policy::authority::visibility::{Viewer, is_elsewhere};
+use bailiwick_policy::authority::rule_view::RuleView;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Decision, Request};
-use bailiwick_policy::decide::target::Selected;
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::{
     Explanation, Remedy, as_request, explain_selected, without_approval,
 };
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::assumed::state_at;
 use bailiwick_policy::state::State;
@@ -21,7 +20,8 @@ use bailiwick_rpc::identity::CallerIdentity;
 
 use super::record::hidden_reason;
 use super::{
-    authorize_check, build_reply, is_historical, normalize_action, parse_request, request_size,
+    Parsed, authorize_check, build_reply, is_historical, normalize_action, parse_request,
+    request_size,
 };
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use crate::authn::Authenticated;
@@ -107,40 +107,27 @@ pub fn explain_at(
     }
     let reply = build_reply(decision, read, state, &selected);
 
-    let explanation = match without_hidden_rules(viewer, state, &selected, decision) {
-        None => explain_selected(state, &parsed.asked, &selected),
-        Some(seen) => {
-            let target = parsed.target(&seen, || now);
-            let nearest =
-                target.select(parsed.org, parsed.subject, |it| evaluate::decide(&seen, it));
-
-            let mut explanation = explain_selected(&seen, &parsed.asked, &nearest);
-            explanation.reason = decision.reason;
-            explanation
-        }
-    };
+    let as_seen = RuleView::of(viewer, present).filter(|_| target.has_rules()).and_then(|rules| {
+        explain_without_hidden_rules(&rules.definitions(state), &parsed, decision, now)
+    });
+    let explanation = as_seen.unwrap_or_else(|| explain_selected(state, &parsed.asked, &selected));
     Ok(ExplainReply { reply, explanation: Some(limit_fixes(viewer, present, explanation, now)) })
 }
 
-/// The state without other places' rules, if the explanation of a denial would name one of them.
-fn without_hidden_rules(
-    viewer: &Viewer,
-    state: &State,
-    selected: &Selected<'_>,
+/// Explains a decision with the rules that the viewer sees. `None` if these have another verdict,
+/// as they can for a request that names no store.
+fn explain_without_hidden_rules(
+    seen: &State,
+    parsed: &Parsed<'_>,
     decision: Decision,
-) -> Option<State> {
-    let rights = viewer.admin_rights(state)?;
-    let nearest = selected.origin?.rule()?;
-    let is_held = selected.denial(decision).is_none_or(|it| it == DecisionReason::ConditionFailed);
-    if is_held || !is_elsewhere(&rights, nearest) {
-        return None;
-    }
+    now: Tick,
+) -> Option<Explanation> {
+    let target = parsed.target(seen, || now);
+    let selected = target.select(parsed.org, parsed.subject, |it| evaluate::decide(seen, it));
 
-    let mut seen = state.clone();
-    for rule in rights.org.rules.iter().filter(|rule| is_elsewhere(&rights, rule)) {
-        seen.remove(&AccessRule::object_id(&rule.org, &rule.id));
-    }
-    Some(seen)
+    let explanation = explain_selected(seen, &parsed.asked, &selected);
+    let agrees = explanation.reason.verdict() == decision.verdict();
+    agrees.then_some(Explanation { reason: decision.reason, ..explanation })
 }
 
 /// The state after the request's hypothetical commands, or `None` if it has none.

@@ -17,7 +17,7 @@ impl Read for RetentionRequest {
     }
 
     async fn serve(self, cx: Context) -> Result<RetentionReply, Error> {
-        let retention = cx.snapshot(&At::Linearizable).await?.state().retention();
+        let retention = cx.snapshot(&At::Linearizable).await?.whole_state().retention();
         Ok(RetentionReply::new(retention.days, retention.floor.map(|floor| floor.revision)))
     }
 }

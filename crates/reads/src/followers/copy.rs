@@ -27,7 +27,7 @@ impl Read for FollowerRequest {
         let snapshot = cx.snapshot(&self.at).await?;
         let org = snapshot.caller.resolve_org(self.org)?;
 
-        let fleet = list_visible(&cx, snapshot.state(), &org).await?;
+        let fleet = list_visible(&cx, snapshot.whole_state(), &org).await?;
         let Some(row) = fleet.all().find(|row| row.id == self.id).cloned() else {
             return Err(Error::NotFound(format!(
                 "follower `{}` not found: see `bailiwick follower list`",
@@ -53,7 +53,7 @@ impl Read for OfflineAccessRequest {
         let snapshot = cx.snapshot(&At::Local).await?;
         let org = snapshot.caller.resolve_org(self.org)?;
         let id = ObjectId::User(org.clone(), self.user.clone());
-        let state = snapshot.state().clone();
+        let state = snapshot.whole_state().clone();
         let viewer = snapshot.viewer()?;
         let user = state.orgs.get(&org).and_then(|org| org.users.get(&self.user));
         let Some(user) = user.filter(|_| visible(&viewer, &state, &id)) else {
@@ -98,7 +98,7 @@ fn compare(
     org: &OrgCode,
     row: &FollowerRow,
 ) -> Result<Option<FollowerCopy>, Error> {
-    let state = snapshot.state();
+    let state = snapshot.whole_state();
     let viewer = snapshot.viewer()?;
     let Some(copy) = OldCopy::new(then, state, org, row) else { return Ok(None) };
 

@@ -25,7 +25,7 @@ impl Read for UndeliveredRequest {
         let snapshot = cx.snapshot(&At::Linearizable).await?;
         let org = snapshot.caller.resolve_org(self.org)?;
 
-        let mut reply = list(&cx, snapshot.state(), &org).await?;
+        let mut reply = list(&cx, snapshot.whole_state(), &org).await?;
         for rows in [&mut reply.followers, &mut reply.revoked] {
             rows.retain(|row| !row.has_received(self.last));
             if let Some(first) = self.first {

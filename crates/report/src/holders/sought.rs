@@ -17,6 +17,7 @@ use bailiwick_model::ids::Tick;
 use bailiwick_model::limits::PAGE_ROWS_MAX;
 use bailiwick_model::object::User;
 use bailiwick_model::place::Place;
+use bailiwick_model::reach::Reach;
 use bailiwick_model::report::holders::Holder;
 use bailiwick_model::request::{Context, Decision, Subject, Verdict};
 use bailiwick_model::state::{OrgState, State};
@@ -29,7 +30,7 @@ use super::sources::Describer;
 use super::users::{UserSearch, candidates_after};
 use super::{Holders, PAGE_PLACES, holders};
 use crate::cancel;
-use crate::split::outside;
+use crate::split::places_of_rule;
 use crate::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 
 /// The obligation of a holder who is permitted only under the conditions that its grants list.
@@ -394,7 +395,7 @@ impl<'a> RequestSearch<'a> {
 
         let mut parts = Vec::new();
         for (place, decision) in permits {
-            let places = outside(self.org, &place, &rule.terms.except);
+            let places = places_of_rule(self.org, &rule.terms, &Reach::of_places(&[place]));
             parts.extend(places.into_iter().map(|part| (part, decision)));
         }
         parts
