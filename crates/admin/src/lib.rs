@@ -14,7 +14,6 @@ pub mod locale;
 pub mod parse;
 pub mod policy_file;
 pub mod policy_tests;
-pub mod proposal;
 pub mod request_id;
 pub mod results;
 pub mod reviews;

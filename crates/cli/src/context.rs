@@ -6,6 +6,7 @@ pub mod built_ins;
 pub mod group_sets;
 pub(crate) mod instants;
 pub mod machine;
+pub mod names;
 pub(crate) mod read;
 pub mod rows;
 pub(crate) mod selection;

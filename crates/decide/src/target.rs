@@ -91,6 +91,8 @@ struct Gap {
     failed_selectors: usize,
     is_excepted: bool,
     met_selectors: Reverse<usize>,
+    /// Decides between the alternatives for several currencies if the request names none of them.
+    excludes_store_currency: bool,
     failed_tests: usize,
     /// The largest distance of a number from its bound.
     distance: u128,
@@ -324,7 +326,7 @@ impl<'a> Action<'a> {
             Candidate { origin, request, decision: decide(&request), is_met }
         });
         candidates.min_by_key(|candidate| {
-            let gap = (!is_met).then(|| Gap::new(candidate.origin, facts));
+            let gap = (!is_met).then(|| Gap::new(candidate.origin, facts, self.facts.currency));
             candidate.rank(gap)
         })
     }
@@ -463,7 +465,7 @@ impl<'a> Selected<'a> {
 }
 
 impl Gap {
-    fn new(origin: Origin<'_>, facts: &impl Facts) -> Self {
+    fn new(origin: Origin<'_>, facts: &impl Facts, currency: Option<&str>) -> Self {
         let mut gap = Self { is_excepted: origin.excepts(facts), ..Self::default() };
         for test in origin.tests() {
             let selectors = usize::from(test.is_selector());
@@ -471,6 +473,8 @@ impl Gap {
                 gap.met_selectors.0 += selectors;
             } else {
                 gap.failed_selectors += selectors;
+                gap.excludes_store_currency |=
+                    currency.is_some_and(|it| test.excludes_currency(it));
                 gap.failed_tests += 1;
                 gap.distance = gap.distance.max(test.distance(facts));
             }

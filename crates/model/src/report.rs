@@ -16,6 +16,7 @@ pub mod limit;
 pub mod lint;
 pub mod list;
 pub mod matrix;
+pub mod names;
 pub mod notices;
 pub mod overview;
 pub mod reviews;

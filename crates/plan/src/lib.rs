@@ -63,7 +63,7 @@ pub use events::ClusterEvent;
 pub use rows::{RowFault, endpoint_id, faults};
 #[doc(hidden)]
 pub use staff::periods::union as union_of_periods;
-pub use workflow::deferred::targets;
+pub use workflow::deferred::{Forecast, forecast, targets};
 #[doc(hidden)]
 pub use workflow::proposals::could_decide;
 pub use workflow::requests::can_be_requested;

@@ -4,6 +4,8 @@ mod layouts;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::decide::names;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::built_ins::UnusedBuiltIns;
 use bailiwick_policy::report::matrix::{
@@ -76,6 +78,8 @@ impl Source {
                 .map_err(to_error);
         }
 
+        let column_filter = self.with_user_ids(&query.column_filter);
+        let query = &MatrixQuery { column_filter, ..query.clone() };
         let layout =
             self.layouts.get(&self.org, query, current, earlier, &self.unused).map_err(to_error)?;
         layout.window(&self.org, query, current, earlier).map_err(to_error)
@@ -94,6 +98,20 @@ impl Source {
             revision: self.current.revision(),
             staleness_ms: self.current.staleness_ms(),
         })
+    }
+
+    /// Extends a filter of users with the ID for each term that is an external ID or an address.
+    fn with_user_ids(&self, filter: &str) -> String {
+        let mut extended = filter.to_owned();
+        let Some(org) = self.current.state().orgs.get(&self.org) else { return extended };
+
+        for term in filter.split(',').map(|term| term.trim().trim_start_matches('=')) {
+            let found = names::unique(names::users(org, term).into_iter().flatten());
+            if let Some(Subject::User(id)) = found.filter(|it| *it != Subject::User(term)) {
+                extended += &format!(",={id}");
+            }
+        }
+        extended
     }
 
     fn viewpoints(&self) -> (Viewpoint<'_>, Option<Viewpoint<'_>>) {

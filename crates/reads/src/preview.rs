@@ -1,7 +1,7 @@
 //! Dry runs: what commands would change, and which rows of an import are invalid.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::authority::visibility::{reduced, visible};
+use bailiwick_policy::authority::visibility::{Viewer, reduced, visible};
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::plan;
@@ -110,6 +110,17 @@ fn preview(
     }
     let digest =
         if with_impact { preview_digest(state, &commands, &planned) } else { String::new() };
+    Ok(to_reply(snapshot, viewer, planned, digest))
+}
+
+/// Returns the reply with what the viewer may see of a preview, and all planned changes.
+pub(crate) fn to_reply(
+    snapshot: &Snapshot,
+    viewer: &Viewer,
+    mut planned: Preview,
+    digest: String,
+) -> (PreviewReply, Vec<Delta>) {
+    let state = snapshot.whole_state();
     planned.examples.append_to(&mut planned.impact.people);
     redact::impact(viewer, state, &mut planned.impact);
     let rejected = planned.rejected.as_ref().map(|(index, rejection)| {
@@ -144,7 +155,7 @@ fn preview(
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
     };
     abridge::preview(&mut reply);
-    Ok((reply, planned.changes))
+    (reply, planned.changes)
 }
 
 /// The digest of some commands and their whole impact, including what the examples omit. A change

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_decide::evaluate::people::named_place;
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
-use bailiwick_model::ids::{EntityId, ObjectId, ScopeId, Tick};
+use bailiwick_model::ids::{EntityId, ObjectId, ScopeId, StoreCode, Tick};
 use bailiwick_model::local_limits::Derivation;
 use bailiwick_model::object::{User, UserGroup};
 use bailiwick_model::place::{Bounds, Place, cover};
@@ -48,7 +48,20 @@ pub fn of_subject(
     }
 
     all.retain(|right| place.as_ref().is_none_or(|place| cover(&right.places, org, place)));
+    if let Some(Place::Store(store)) = &place {
+        all.sort_by_cached_key(|right| excludes_currency_of(org, store, right));
+    }
     all
+}
+
+/// Whether a rule is for another currency than a store's, so that it is listed last there.
+fn excludes_currency_of(org: &OrgState, store: &StoreCode, right: &ActionRight) -> bool {
+    let currency = org.stores.get(store).and_then(|it| it.details.as_ref()?.currency.as_deref());
+    let rule = right.rule.as_ref().and_then(|id| org.rules.get(id.as_str()));
+
+    rule.zip(currency).is_some_and(|(rule, currency)| {
+        rule.terms.lowered().any(|test| test.excludes_currency(currency))
+    })
 }
 
 /// The user groups that an admin may assign, anywhere or at a place.

@@ -13,9 +13,9 @@ use bailiwick_model::stored::{Delta, Stored};
 pub use bailiwick_plan::undoes;
 use bailiwick_plan::{inverse_changes, rebased};
 
-/// Every credential that a person has or had, in one org or in all: by the person's id, name or
-/// address. A removed user is found by the labels of their credentials too: if they chose no
-/// others, these are their name.
+/// Every credential that a person has or had, in one org or in all: by the person's ID, external ID,
+/// name or address. A removed user is found by the labels of their credentials too: if they chose
+/// no others, these are their name.
 pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec<CredentialId> {
     let wanted = fold(person);
     let is_meant = |of: &OrgCode, id: &UserId| {
@@ -29,7 +29,11 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
                 .credentials_of(ObjectId::User(of.clone(), id.clone()))
                 .any(|one| fold(one.label.as_str()) == wanted)
         };
-        id.as_str() == person || user.map_or_else(labelled, |user| called(user))
+        let external =
+            state.orgs.get(of).and_then(|it| it.attachments.user_with_external_id(person));
+        id.as_str() == person
+            || external == Some(id)
+            || user.map_or_else(labelled, |user| called(user))
     };
     let theirs = state.credentials.values().filter(|one| {
         holder(&one.kind)

@@ -25,6 +25,8 @@ pub mod lint;
 pub mod list;
 mod managers;
 pub mod matrix;
+#[doc(hidden)]
+pub mod names;
 pub mod overview;
 pub mod preview;
 #[doc(hidden)]

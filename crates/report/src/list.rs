@@ -405,8 +405,10 @@ fn list_users(
     is_wanted: impl Fn(&User) -> bool,
 ) -> Window {
     let text = search_form(&query.text);
+    let by_external_id = org.attachments.user_with_external_id(query.text.trim());
     let has_text = |user: &User| {
-        hit(&text, user.id.as_str())
+        by_external_id == Some(&user.id)
+            || hit(&text, user.id.as_str())
             || hit(&text, user.name.as_str())
             || user.more().email.as_deref().is_some_and(|email| hit(&text, email))
     };

@@ -15,7 +15,7 @@ use bailiwick_model::report::impact::Impact;
 use bailiwick_model::state::State;
 use bailiwick_model::stored::{AttachmentKind, Delta, RecordId, Stored};
 use bailiwick_model::temporary_places::has_time_left;
-use bailiwick_plan::{Plan, plan, plan_outcome};
+use bailiwick_plan::{Forecast, Plan, plan, plan_outcome};
 
 use crate::cancel;
 use crate::impact::{RelevantExamples, impact_with_notes};
@@ -147,6 +147,22 @@ pub fn preview(
         if result.impact.is_none() && settled.revision != after.revision {
             result.add_visible_impact(rules.as_ref(), state, &settled);
         }
+    }
+    result
+}
+
+/// Previews pending work for a reader of `state`.
+#[doc(hidden)]
+pub fn of_forecast(state: &State, reader: &Viewer, forecast: Forecast) -> Preview {
+    let Plan { changes, warnings, after, .. } = match forecast.plan {
+        Ok(plan) => plan,
+        Err(rejection) => return Preview { rejected: Some((0, rejection)), ..Preview::default() },
+    };
+
+    let mut result = Preview { changes, warnings, ..Preview::default() };
+    result.remove_hidden_objects(state, &Actor::Credential(reader.credential.clone()));
+    if let Some(after) = after {
+        result.add_visible_impact(RuleView::of(reader, state).as_ref(), &forecast.before, &after);
     }
     result
 }

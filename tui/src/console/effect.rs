@@ -21,14 +21,15 @@ use bailiwick_rpc::api::{
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
-    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FailedNode,
-    FollowerReply, FollowerRequest, FollowersReply, FollowersRequest, OfflineAccessRequest,
-    ScheduleObjectsReply, ScheduleObjectsRequest, SummariesRequest, TenuresReply, ZoneGroupsReply,
-    ZoneGroupsRequest,
+    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, DeferredPreviewReply,
+    DeferredPreviewRequest, FailedNode, FollowerReply, FollowerRequest, FollowersReply,
+    FollowersRequest, OfflineAccessRequest, ScheduleObjectsReply, ScheduleObjectsRequest,
+    SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
 };
 use bailiwick_rpc::token::Token;
 use crossterm::event::Event;
 
+use super::lookup::Lookup;
 use super::query::Ticket;
 use super::screens::rights::FullRights;
 use crate::api::{CallError, Health, SubmitOutcome};
@@ -56,6 +57,12 @@ pub enum Read {
     LastBackup,
     FailedNodes,
     Preview(PreviewRequest),
+    /// What a pending proposal or schedule will do.
+    Forecast(DeferredPreviewRequest),
+    /// What a schedule warned of when it ran.
+    RunWarnings(ObjectId),
+    /// The one object that a typed name means.
+    Lookup(Lookup),
     Explain(CheckRequest),
     WhoCan(WhoCanRequest),
     Audit(AuditQuery),
@@ -122,6 +129,10 @@ pub enum Response {
     PlacedMembers(RowsReply<PlacedMemberRow>),
     /// With a request id under which what was previewed can be sent.
     Preview(RequestId, PreviewReply),
+    Forecast(Box<DeferredPreviewReply>),
+    RunWarnings(Vec<String>),
+    /// An ID with its kind.
+    Lookup(String),
     Explain(ExplainReply),
     WhoCan(WhoCanReply),
     Audit(AuditReply),
@@ -169,6 +180,7 @@ impl Response {
             Self::Rights(reply) => (reply.rights.revision, reply.staleness_ms),
             Self::Schedules(reply) => (reply.revision, reply.staleness_ms),
             Self::Preview(_, reply) => (reply.revision, 0),
+            Self::Forecast(reply) => (reply.preview.revision, 0),
             Self::Audit(reply) => (reply.revision, 0),
             Self::History(reply) => (reply.page.revision, 0),
             Self::Watch(reply) => {

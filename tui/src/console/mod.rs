@@ -17,6 +17,7 @@ mod health;
 mod keys;
 mod links;
 mod listing;
+mod lookup;
 mod model;
 mod mouse;
 mod names;

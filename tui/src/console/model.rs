@@ -14,6 +14,7 @@ use ratatui::layout::Rect;
 use super::command_line::Asked;
 use super::keys::Keymap;
 use super::listing::Listing;
+use super::lookup::WaitingForm;
 use super::query::{Load, QueryKey, Requests};
 use super::screen::View;
 use super::screens::*;
@@ -147,6 +148,7 @@ pub struct Model {
     pub import: import::Wizard,
     /// The command lines whose answers are awaited, by their queries.
     pub asked: BTreeMap<QueryKey, Asked>,
+    pub waiting_form: Option<Box<WaitingForm>>,
     /// The forms that staged edits come from, and the one that was left last. If an edit is refused
     /// or discarded, its form opens again with its texts.
     pub forms: BTreeMap<StagedId, Box<Form>>,

@@ -21,7 +21,7 @@ use super::screens::{matrices, records};
 use super::stage::together;
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
-use super::{abilities, built_ins, command_line, names};
+use super::{abilities, built_ins, command_line, lookup, names};
 use crate::api::CallError;
 
 /// Milliseconds that a query waits for the next key while something is being typed, and a detail
@@ -60,6 +60,8 @@ pub enum QueryKey {
     Concepts,
     /// The names of the objects that the screen refers to.
     Names,
+    /// The meaning of a name in a submitted form.
+    Lookup,
     /// What a command line changes or prints.
     Words,
     Picker,
@@ -362,6 +364,7 @@ fn common_queries(model: &Model) -> Vec<Query> {
     }
 
     queries.extend(names::query(model));
+    queries.extend(lookup::query(model));
     queries.extend(together::query(model));
     queries.extend(abilities::queries(model));
     queries.extend(command_line::queries(model));

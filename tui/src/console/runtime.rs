@@ -38,6 +38,7 @@ use super::widgets::canvas::width;
 use crate::api::{Api, CallError};
 use crate::built_ins::BuiltIns;
 use crate::cli::answer::{Request, answer, run_confirmed};
+use crate::cli::deferred;
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::{attachments, denies, list_all, rows};
 
@@ -376,6 +377,14 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Preview(request) => {
             api.call(request).await.map(|reply| Response::Preview(api.new_request_id(), reply))
         }
+        Read::Forecast(request) => {
+            deferred::preview(api, request).await.map(Box::new).map(Response::Forecast)
+        }
+        Read::RunWarnings(id) => {
+            let run = deferred::recall(api, id, api.default_at()).await?;
+            Ok(Response::RunWarnings(run.map(|run| run.preview.warnings).unwrap_or_default()))
+        }
+        Read::Lookup(lookup) => lookup.resolve(api).await.map(Response::Lookup),
         Read::Explain(request) => {
             api.call(ExplainRequest::new(request)).await.map(Response::Explain)
         }

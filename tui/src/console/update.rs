@@ -21,7 +21,7 @@ use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
 use super::widgets::dialog::{self, Overlay};
 use super::widgets::table::first_shown;
-use super::{abilities, command_line, mouse, signed_out, tour};
+use super::{abilities, command_line, lookup, mouse, signed_out, tour};
 use crate::api::{CallError, Health};
 
 /// Maximum number of keys and pastes that wait for a list.
@@ -172,6 +172,7 @@ pub fn on_response(
         }
         (QueryKey::Status, Ok(Response::Status(status))) => cluster::on_status(model, status),
         (QueryKey::Watch, Ok(Response::Watch(reply))) => on_watch(model, read, reply),
+        (QueryKey::Lookup, result) => lookup::on_response(model, result),
         (key, result) if model.asked.contains_key(&key) => {
             command_line::on_answer(model, key, result)
         }

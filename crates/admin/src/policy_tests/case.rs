@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::action_resource::parse_time;
-use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::moment::moment;
 use bailiwick_rpc::api::{AssumedAnswer, AssumedCheck, CheckContext, CheckReply, TestFindings};
@@ -86,7 +85,9 @@ impl TestCase {
         if let Some(field) = self.missing_field() {
             return Err(format!("missing field {field}"));
         }
-        Subject::parse(&self.subject).map_err(|error| format!("subject: {error}"))?;
+        if self.subject.trim().is_empty() {
+            return Err("missing field `subject`: add who the test is about".to_owned());
+        }
         let time = self.time.as_deref().map(parse_time).transpose()?;
 
         let properties = Flattened::new(&self.properties, scalars);
@@ -122,6 +123,9 @@ impl TestCase {
             notes.push(OLD_NODE.to_owned());
         }
         let findings = findings.unwrap_or_default();
+        if findings.ambiguity.is_some() {
+            return Verdict { failure: findings.ambiguity, notes };
+        }
         notes.extend(clock_note(&findings));
 
         let faults = self.accidents(check, &findings);

@@ -1,10 +1,11 @@
 //! Scheduled changes.
 
+use std::fmt;
 use std::sync::Arc;
 
 use bailiwick_policy::report::overview::ScheduleSummary;
 use bailiwick_policy::schedule::Schedule;
-use bailiwick_rpc::call::ScheduleObjects;
+use bailiwick_rpc::call::{PreviewBasis, ScheduleObjects};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -55,6 +56,27 @@ pub struct ScheduleRecord {
     /// The number of those objects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub objects_total: Option<u64>,
+}
+
+/// What a proposal or a schedule was planned for.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct BasisRecord {
+    /// With whose rights it runs: `user:ID`, or the label of another credential.
+    pub rights_of: String,
+    /// The time for which it was planned.
+    pub time: Timestamp,
+}
+
+impl From<PreviewBasis> for BasisRecord {
+    fn from(basis: PreviewBasis) -> Self {
+        Self { rights_of: basis.rights_of, time: basis.time.into() }
+    }
+}
+
+impl fmt::Display for BasisRecord {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "for {}, with the rights of {}", self.time, self.rights_of)
+    }
 }
 
 impl ScheduleRecord {

@@ -1,18 +1,17 @@
 //! Arguments for assignments: what is assigned, at which places, and for which period.
 
-use bailiwick_policy::place::Place;
 use clap::{Args, ValueEnum};
 
-use crate::parse::parse_place;
+use super::PlaceName;
 use crate::time::{TimeSpec, parse_ahead, parse_until};
 
 /// The places at which an assignment applies.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Places {
-    /// Place at which the assignment applies, including its descendants: org, zone:CODE,
+    /// Place at which the assignment applies, including its descendants: a code, org, zone:CODE,
     /// concept:CODE or store:CODE (repeatable)
-    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
-    pub places: Vec<Place>,
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',')]
+    pub places: Vec<PlaceName>,
 }
 
 /// The period during which an assignment is in effect.
@@ -85,10 +84,10 @@ pub enum WidenWhen {
 pub struct BundlesAddition {
     #[command(flatten)]
     pub assignment: Bundles,
-    /// Place to add to the user's own, for as long as the assignment lasts: org, zone:CODE,
+    /// Place to add to the user's own, for as long as the assignment lasts: a code, org, zone:CODE,
     /// concept:CODE or store:CODE (repeatable)
-    #[arg(long, value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
-    pub widen_to: Vec<Place>,
+    #[arg(long, value_name = "PLACE", value_delimiter = ',')]
+    pub widen_to: Vec<PlaceName>,
 }
 
 /// The arguments that give the holders of one bundle another one instead.

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bailiwick_policy::place::Place;
 use clap::{ArgGroup, Args, Subcommand};
 
 use super::LayoutFlags;
-use crate::parse::{parse_lifetime, parse_place};
+use super::PlaceName;
+use crate::parse::parse_lifetime;
 
 /// Options for a new key of a directory, which its provider calls a token.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -38,10 +38,10 @@ pub enum DirectoryVerb {
         /// Display name [default: the ID]
         #[arg(long)]
         name: Option<String>,
-        /// Place of the users that the directory creates: org, zone:CODE, concept:CODE or
+        /// Place of the users that the directory creates: a code, org, zone:CODE, concept:CODE or
         /// store:CODE (repeatable)
-        #[arg(long = "place", value_name = "PLACE", required = true, value_delimiter = ',', value_parser = parse_place)]
-        places: Vec<Place>,
+        #[arg(long = "place", value_name = "PLACE", required = true, value_delimiter = ',')]
+        places: Vec<PlaceName>,
         /// Options for the first key.
         #[command(flatten)]
         key: DirectoryKeyFlags,
@@ -64,8 +64,8 @@ pub enum DirectoryVerb {
         #[arg(long)]
         name: Option<String>,
         /// Replace the places of the users that the directory creates with these (repeatable)
-        #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
-        places: Vec<Place>,
+        #[arg(long = "place", value_name = "PLACE", value_delimiter = ',')]
+        places: Vec<PlaceName>,
     },
     /// Create a new key, and revoke the older keys immediately or after --overlap; this cannot be
     /// undone

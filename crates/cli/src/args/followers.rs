@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bailiwick_policy::place::Place;
 use bailiwick_policy::selector::Selector;
 use clap::{ArgGroup, Args, Subcommand};
 
-use crate::parse::{parse_lifetime, parse_place, parse_switch};
+use super::PlaceName;
+use crate::parse::{parse_lifetime, parse_switch};
 
 /// Subcommands of `follower`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -137,9 +137,9 @@ pub struct Enrol {
 /// The settings of a follower.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct FollowerFlags {
-    /// Place that the copy covers: org, zone:CODE, concept:CODE or store:CODE
-    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-    pub place: Option<Place>,
+    /// Place that the copy covers: a code, org, zone:CODE, concept:CODE or store:CODE
+    #[arg(long, value_name = "PLACE")]
+    pub place: Option<PlaceName>,
     /// Enforcement point that may call the follower (repeatable); an edit replaces the list, and ''
     /// clears it
     #[arg(long = "enforcement-point", value_name = "ID", value_delimiter = ',')]

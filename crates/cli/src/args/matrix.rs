@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
-use bailiwick_policy::place::Place;
 use bailiwick_policy::report::matrix::MatrixKind;
 use bailiwick_policy::selector::Selector;
 use clap::{Args, Subcommand};
 
-use crate::parse::{parse_delimiter, parse_place};
+use super::PlaceName;
+use crate::parse::parse_delimiter;
 
 /// Subcommands of `matrix`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -117,8 +117,8 @@ pub struct MatrixFlags {
     #[arg(long)]
     pub built_in: bool,
     /// Show only what is in use within a place: zone:CODE, concept:CODE or store:CODE
-    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-    pub place: Option<Place>,
+    #[arg(long, value_name = "PLACE")]
+    pub place: Option<PlaceName>,
     /// For access groups: show only those of the stores that match a selector
     #[arg(long = "where", value_name = "SELECTOR")]
     pub selector: Option<Selector>,

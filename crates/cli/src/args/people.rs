@@ -1,12 +1,12 @@
 //! Arguments for user groups.
 
 use bailiwick_policy::object::Audience;
-use bailiwick_policy::place::Place;
 use clap::{Args, Subcommand};
 
 use super::Listing;
+use super::PlaceName;
 use super::assign::{Bundles, BundlesAddition, Placed, Transfer};
-use crate::parse::{parse_audience, parse_place};
+use crate::parse::parse_audience;
 
 /// Subcommands of `user-group`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -158,10 +158,15 @@ Examples:
 pub struct MembersAddition {
     #[command(flatten)]
     pub addition: BundlesAddition,
-    /// Place at which the membership applies, regardless of the user's own places: org, zone:CODE,
+    /// Place at which the membership applies, regardless of the user's own places: a code, org, zone:CODE,
     /// concept:CODE or store:CODE (repeatable)
-    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place, conflicts_with = "widen_to")]
-    pub places: Vec<Place>,
+    #[arg(
+        long = "place",
+        value_name = "PLACE",
+        value_delimiter = ',',
+        conflicts_with = "widen_to"
+    )]
+    pub places: Vec<PlaceName>,
 }
 
 /// Arguments of `user-group members remove`.
@@ -170,8 +175,8 @@ pub struct MembersRemoval {
     #[command(flatten)]
     pub assignment: Bundles,
     /// End only the membership that was added with this --place (repeatable)
-    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place, conflicts_with_all = ["from", "until"])]
-    pub places: Vec<Place>,
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', conflicts_with_all = ["from", "until"])]
+    pub places: Vec<PlaceName>,
 }
 
 /// Subcommands of `user-group may-assign`.

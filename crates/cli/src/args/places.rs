@@ -1,11 +1,11 @@
 //! Arguments for organisations and for places: zones, concepts, stores, tills.
 
 use bailiwick_policy::labels::{LabelKey, LabelValue, parse_edit};
-use bailiwick_policy::place::Place;
 use bailiwick_policy::selector::Selector;
 use clap::{Args, Subcommand};
 
-use crate::parse::{parse_place, parse_switch};
+use super::PlaceName;
+use crate::parse::parse_switch;
 
 /// The filter and the row limit of a list.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -232,8 +232,8 @@ pub enum StoreVerb {
         /// Store code
         code: String,
         /// Destination: zone:CODE or concept:CODE
-        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-        to: Place,
+        #[arg(long, value_name = "PLACE")]
+        to: PlaceName,
     },
     /// Remove a store; its code cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev store remove north-40 --force --dry-run")]

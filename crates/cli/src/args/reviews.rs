@@ -2,13 +2,12 @@
 
 use bailiwick_policy::ids::ReviewId;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::place::Place;
-use bailiwick_policy::report::reviews::{ItemFilter, ItemStatus, Target as ReviewTarget};
+use bailiwick_policy::report::reviews::ItemStatus;
 use bailiwick_policy::review::RightKey;
 use clap::Args;
 
 use super::Destination;
-use crate::parse::parse_place;
+use super::PlaceName;
 use crate::time::{TimeSpec, parse_until};
 
 /// Subcommands of `review`.
@@ -21,9 +20,9 @@ pub enum ReviewVerb {
     Create {
         /// ID of the new review
         id: ReviewId,
-        /// Place to review: org, zone:CODE, concept:CODE or store:CODE
-        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-        place: Place,
+        /// Place to review: a code, org, zone:CODE, concept:CODE or store:CODE
+        #[arg(long, value_name = "PLACE")]
+        place: PlaceName,
         /// Display name [default: the ID]
         #[arg(long, value_name = "NAME")]
         name: Option<Name>,
@@ -117,7 +116,7 @@ pub struct DecideRights {
 pub struct RightsFlags {
     /// A user, or one right of a user, such as bob/permission-set:desk
     #[arg(value_name = "USER[/RIGHT]")]
-    pub targets: Vec<ReviewTarget>,
+    pub targets: Vec<String>,
     /// Only this right: permission-set:ID, user-group:ID, role:ID or user-type:admin
     #[arg(long, value_name = "RIGHT")]
     pub right: Option<RightKey>,
@@ -127,16 +126,4 @@ pub struct RightsFlags {
     /// Only rights known to be unused for this many days; 0 means never seen in use
     #[arg(long, value_name = "DAYS")]
     pub unused: Option<u32>,
-}
-
-impl RightsFlags {
-    pub fn filter(&self) -> ItemFilter {
-        ItemFilter {
-            targets: self.targets.clone(),
-            right: self.right.clone(),
-            status: None,
-            text: self.text.as_deref().unwrap_or_default().trim().to_owned(),
-            unused_days: self.unused,
-        }
-    }
 }

@@ -3,10 +3,9 @@
 use bailiwick_policy::condition::{Date, Decimal, RuleTest};
 use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::model::access_rule::RuleAction;
-use bailiwick_policy::place::Place;
 use clap::{ArgGroup, Args, Subcommand};
 
-use crate::parse::parse_place;
+use super::PlaceName;
 use crate::time::{TimeSpec, parse_ahead, parse_calendar_day, parse_until};
 
 /// Subcommands of `rule`.
@@ -90,11 +89,11 @@ pub struct RuleLimits {
     pub tests: Vec<RuleTest>,
     /// Place at which the rule applies, including its descendants: org (the default for `create`),
     /// zone:CODE, concept:CODE or store:CODE (repeatable)
-    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
-    pub places: Vec<Place>,
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',')]
+    pub places: Vec<PlaceName>,
     /// Place at whose stores the rule does not apply; requests must then name a store (repeatable)
-    #[arg(long = "except-place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
-    pub except: Vec<Place>,
+    #[arg(long = "except-place", value_name = "PLACE", value_delimiter = ',')]
+    pub except: Vec<PlaceName>,
     /// Start of the rule: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration from now
     /// (8h, 7d)
     #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
@@ -146,8 +145,8 @@ pub struct LimitRule {
     /// ID of the rule that has the general limit
     pub id: RuleId,
     /// Place: zone:CODE, concept:CODE or store:CODE
-    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-    pub place: Place,
+    #[arg(long, value_name = "PLACE")]
+    pub place: PlaceName,
     /// Highest amount at that place
     #[arg(long, value_name = "AMOUNT", value_parser = parse_amount, required_unless_present = "remove")]
     pub up_to: Option<Decimal>,
@@ -175,8 +174,8 @@ pub struct ListRules {
     #[arg(long, value_name = "ID")]
     pub user: Option<String>,
     /// List only the rules that apply somewhere within this place
-    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-    pub place: Option<Place>,
+    #[arg(long, value_name = "PLACE")]
+    pub place: Option<PlaceName>,
 }
 
 /// Subcommands of `hours`.
@@ -194,9 +193,8 @@ Examples:
   bailiwick --dev store hours set store:north-7 --date 2027-12-24 --open 08:00-12:00
   bailiwick --dev store hours set org --date 2027-12-25 --closed")]
     Set {
-        /// Place: org, zone:CODE or store:CODE
-        #[arg(value_parser = parse_place)]
-        place: Place,
+        /// Place: a code, org, zone:CODE or store:CODE
+        place: PlaceName,
         /// Set the hours on this date instead of the weekly hours
         #[arg(long, value_name = "DATE", value_parser = parse_calendar_day)]
         date: Option<Date>,
@@ -213,9 +211,8 @@ Examples:
         after_help = "Examples:\n  bailiwick --dev store hours list\n  bailiwick --dev store hours list store:north-7"
     )]
     List {
-        /// Place: org, zone:CODE or store:CODE
-        #[arg(value_parser = parse_place)]
-        place: Option<Place>,
+        /// Place: a code, org, zone:CODE or store:CODE
+        place: Option<PlaceName>,
         /// Leave out the hours that the place inherits
         #[arg(long, requires = "place")]
         own: bool,
@@ -225,9 +222,8 @@ Examples:
         after_help = "Example:\n  bailiwick --dev store hours remove store:north-7 --date 2027-12-24 --dry-run"
     )]
     Remove {
-        /// Place: org, zone:CODE or store:CODE
-        #[arg(value_parser = parse_place)]
-        place: Place,
+        /// Place: a code, org, zone:CODE or store:CODE
+        place: PlaceName,
         /// Remove the hours on this date instead of the weekly hours
         #[arg(long, value_name = "DATE", value_parser = parse_calendar_day)]
         date: Option<Date>,

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bailiwick_policy::object::{Audience, UserType};
-use bailiwick_policy::place::Place;
 use bailiwick_policy::selector::UserSelector;
 use clap::{Args, Subcommand};
 
+use super::PlaceName;
 use super::assign::{Bundles, BundlesAddition, Placed, SetsAddition};
 use super::{Listing, Smtp, When};
-use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
+use crate::parse::{parse_audience, parse_lifetime, parse_switch, parse_user_type};
 
 /// The optional fields of a user. An empty string clears a field.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
@@ -19,10 +19,15 @@ pub struct UserFields {
     /// Email, unique in the organisation
     #[arg(long, value_name = "EMAIL")]
     pub email: Option<String>,
-    /// Place to which the user's access is limited: org, zone:CODE, concept:CODE or store:CODE
+    /// Place to which the user's access is limited: a code, org, zone:CODE, concept:CODE or store:CODE
     /// (repeatable); naming a temporary place makes it permanent
-    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place, conflicts_with = "no_place")]
-    pub places: Vec<Place>,
+    #[arg(
+        long = "place",
+        value_name = "PLACE",
+        value_delimiter = ',',
+        conflicts_with = "no_place"
+    )]
+    pub places: Vec<PlaceName>,
     /// Give the user no places, so that they cannot act anywhere
     #[arg(long)]
     pub no_place: bool,
@@ -61,7 +66,8 @@ A selector has terms, separated by spaces, that must all match:
   inactive:*     the user has a permission set outside their own places
   KEY:A,B*       id, name, email, type or status is A, or starts with B
   !TERM          the term does not match
-  TEXT           the ID, name, email, a place or a permission set contains it
+  TEXT           the ID, name, email, a place or a permission set contains it, or it is
+                 the external ID
 
 Examples:
   bailiwick --dev user list hale
@@ -106,14 +112,14 @@ pub enum UserVerb {
         /// Filter by a selector, such as `zone:north !status:suspended`
         #[arg(long = "where", value_name = "SELECTOR")]
         selector: Option<UserSelector>,
-        /// Show only the users with an own place within this store, zone:CODE or concept:CODE
-        #[arg(long, alias = "store", value_name = "PLACE", conflicts_with = "selector", value_parser = select_place)]
-        place: Option<UserSelector>,
+        /// Show only the users with an own place within this one: a code, zone:CODE or concept:CODE
+        #[arg(long, alias = "store", value_name = "PLACE", conflicts_with = "selector")]
+        place: Option<PlaceName>,
     },
     /// Show a user with their groups, permission sets and roles
     #[command(after_help = "Example:\n  bailiwick --dev user show bob")]
     Show {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
     },
     /// Edit a user
@@ -121,7 +127,7 @@ pub enum UserVerb {
         after_help = "Examples:\n  bailiwick --dev user edit bob --type admin --place zone:north,zone:east\n  bailiwick --dev user edit bob --external-id 00u4f2k9"
     )]
     Edit {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
         /// New name
         #[arg(long)]
@@ -138,20 +144,20 @@ pub enum UserVerb {
         after_help = "Examples:\n  bailiwick --dev user move bob --to zone:east\n  bailiwick --dev user move bob --from-place zone:north --to zone:east --when 'next monday'"
     )]
     Move {
-        /// User IDs
+        /// Users, by ID, external ID or email address
         #[arg(required = true, value_name = "ID", value_delimiter = ',')]
         ids: Vec<String>,
         /// The place that the users leave [default: the only place of the first user]
-        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
-        from_place: Option<Place>,
+        #[arg(long, value_name = "PLACE")]
+        from_place: Option<PlaceName>,
         /// Their new place
-        #[arg(long = "to", alias = "to-place", value_name = "PLACE", value_parser = parse_place)]
-        to_place: Place,
+        #[arg(long = "to", alias = "to-place", value_name = "PLACE")]
+        to_place: PlaceName,
     },
     /// Remove a user; this cannot be undone, and the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev user remove bob --dry-run")]
     Remove {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
         /// Also remove all of the user's assignments
         #[arg(long)]
@@ -163,7 +169,7 @@ pub enum UserVerb {
         after_help = "Examples:\n  bailiwick --dev user erase bob --dry-run\n  bailiwick --dev user erase bob --reason 'Request HR-2291'"
     )]
     Erase {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
     },
     /// Manage a user's permission sets and the places at which they apply
@@ -175,14 +181,14 @@ pub enum UserVerb {
     /// List a user's scopes, with the user group and access control that grant each one
     #[command(after_help = "Example:\n  bailiwick --dev user scopes bob")]
     Scopes {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
     },
     /// Create a one-time code with which a user signs in using `login`; the code is printed once
     /// and is not stored
     #[command(after_help = "Example:\n  bailiwick --dev user invite bob --ttl 3d")]
     Invite {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
         /// Time until the code expires, such as 2h or 7d
         #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", default_value = "7d", value_parser = parse_lifetime)]
@@ -229,14 +235,6 @@ pub enum RolesVerb {
     /// Remove roles from a user
     #[command(after_help = "Example:\n  bailiwick --dev user roles remove bob 'CS Agent'")]
     Remove(Bundles),
-}
-
-fn select_place(text: &str) -> Result<UserSelector, String> {
-    let place = parse_place(text).or_else(|_| parse_place(&format!("store:{text}")));
-    match place.map_err(|error| error.to_string())? {
-        Place::Org => Err("omit --place to list everyone".to_owned()),
-        place => place.to_string().parse::<UserSelector>().map_err(|error| error.to_string()),
-    }
 }
 
 /// The assignments of a new user.

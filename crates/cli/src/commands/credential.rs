@@ -114,9 +114,10 @@ async fn create(
 ) -> Result<Command, CliError> {
     let kind = match holder {
         CredentialOf::Operator(_) => CredentialKind::Operator,
-        CredentialOf::Owner { user, .. } => {
-            CredentialKind::User { org: context.org().await?, user: build::value("--user", user)? }
-        }
+        CredentialOf::Owner { user, .. } => CredentialKind::User {
+            org: context.org().await?,
+            user: context.names().user(user).await?,
+        },
         CredentialOf::EnforcementPoint { .. } => {
             CredentialKind::EnforcementPoint { org: context.org().await? }
         }

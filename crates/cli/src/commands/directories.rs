@@ -9,14 +9,13 @@ use bailiwick_admin::directories::DirectoryRef;
 use bailiwick_admin::keys::{self, Lifetime, Rotation};
 use bailiwick_policy::command::{Command, NewKey};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::{Attachment, AttachmentKind};
 use bailiwick_rpc::api::{ApiError, AttachmentsRequest, DirectoriesRequest};
 use bailiwick_rpc::token::Token;
 
 use super::{ms, nothing_to_change};
 use crate::api::CallError;
-use crate::args::{DirectoryKeyFlags, DirectoryVerb};
+use crate::args::{DirectoryKeyFlags, DirectoryVerb, PlaceName};
 use crate::context::versions::require_version_2;
 use crate::context::{Context, attachments};
 use crate::exit::CliError;
@@ -56,25 +55,25 @@ async fn create(
     context: &Context<'_>,
     id: &str,
     name: Option<&str>,
-    places: &[Place],
+    places: &[PlaceName],
     key: &DirectoryKeyFlags,
 ) -> Result<(Command, NewSecret), CliError> {
     let directory = named(context, id).await?;
     let name = build::value("--name", name.unwrap_or(directory.id.as_str()))?;
     let (key, secret) = generate_key(context, &directory, key).await?;
-    Ok((directory.create(name, places.to_vec(), key), secret))
+    Ok((directory.create(name, context.names().places(places).await?, key), secret))
 }
 
 async fn edit(
     context: &Context<'_>,
     id: &str,
     name: Option<&str>,
-    places: &[Place],
+    places: &[PlaceName],
 ) -> Result<Command, CliError> {
     if name.is_none() && places.is_empty() {
         return Err(nothing_to_change("--name or --place"));
     }
-    let places = (!places.is_empty()).then(|| places.to_vec());
+    let places = Some(context.names().places(places).await?).filter(|it| !it.is_empty());
     Ok(existing(context, id).await?.edit(build::optional("--name", name)?, places))
 }
 

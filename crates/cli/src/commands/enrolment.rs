@@ -160,7 +160,8 @@ async fn selected_stores(
     org: &OrgCode,
     args: &Enrol,
 ) -> Result<Vec<StoreCode>, CliError> {
-    match (&args.selector, &args.settings.place) {
+    let place = context.names().optional_place(args.settings.place.as_ref()).await?;
+    match (&args.selector, &place) {
         (Some(selector), _) => selection::matching(context, org, selector).await,
         (None, Some(Place::Store(store))) => {
             let id = ObjectId::Store(org.clone(), store.clone());

@@ -35,8 +35,8 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a FollowerVerb) -> Ac
             token_out: Some(directory),
         } => Action::secret(create_many(context, id, selector, settings, directory)),
         FollowerVerb::Create { id, settings, token_out, .. } => Action::secret(async {
-            let place =
-                settings.place.clone().ok_or(CliError::Usage("--place is required".to_owned()))?;
+            let place = context.names().optional_place(settings.place.as_ref()).await?;
+            let place = place.ok_or(CliError::Usage("--place is required".to_owned()))?;
             let token = Token::generate();
             let new = (
                 build::value("ID", id)?,
@@ -126,7 +126,11 @@ async fn edit(
             AttachmentKind::Follower.id(&org, &ObjectId::Credential(row.id.clone())),
             row.edited,
         ));
-        attachments.push(apply(flags, row.settings)?.into_edit(row.id));
+        let mut settings = apply(flags, row.settings)?;
+        if let Some(place) = context.names().optional_place(flags.place.as_ref()).await? {
+            settings.place = place;
+        }
+        attachments.push(settings.into_edit(row.id));
     }
     let command = |edits: &[_]| {
         Compound { org: org.clone(), commands: Vec::new(), attachments: edits.to_vec() }
@@ -157,8 +161,9 @@ pub(super) async fn find(
     }
 }
 
+/// Applies the flags other than `--place`.
 pub(super) fn apply(flags: &FollowerFlags, mut follower: Follower) -> Result<Follower, CliError> {
-    let FollowerFlags { place, enforcement_points, offline_for, org_wide_users, emails } =
+    let FollowerFlags { place: _, enforcement_points, offline_for, org_wide_users, emails } =
         flags.clone();
     if let Some(ids) = enforcement_points {
         let ids = ids
@@ -167,7 +172,6 @@ pub(super) fn apply(flags: &FollowerFlags, mut follower: Follower) -> Result<Fol
             .map(|id| build::value("--enforcement-point", id));
         follower.enforcement_points = ids.collect::<Result<_, _>>()?;
     }
-    follower.place = place.unwrap_or(follower.place);
     follower.offline_seconds = offline_for.map_or(follower.offline_seconds, |it| it.as_secs());
     follower.org_wide_users = org_wide_users.unwrap_or(follower.org_wide_users);
     follower.emails = emails.unwrap_or(follower.emails);

@@ -68,15 +68,19 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> A
                 Action::command(assign_members(context, Verb::Set, args, &[]))
             }
             MembersVerb::Add(args) => Action::command(async {
-                let places = [&args.places[..], &args.addition.widen_to].concat();
+                let places = context.names().places(&args.places).await?;
+                let widen_to = context.names().places(&args.addition.widen_to).await?;
+
+                let concerned = [&places[..], &widen_to].concat();
                 let command =
-                    assign_members(context, Verb::Add, &args.addition.assignment, &places).await?;
-                let command = at_places(context, command, &args.places).await?;
-                widening::to_places(context, command, &args.addition.widen_to).await
+                    assign_members(context, Verb::Add, &args.addition.assignment, &concerned)
+                        .await?;
+                let command = at_places(context, command, &places).await?;
+                widening::to_places(context, command, &widen_to).await
             }),
             MembersVerb::Remove(args) => Action::command(async {
                 let command = assign_members(context, Verb::Remove, &args.assignment, &[]).await?;
-                at_places(context, command, &args.places).await
+                at_places(context, command, &context.names().places(&args.places).await?).await
             }),
         },
         UserGroupVerb::MayAssign(verb) => may_assign::action(context, verb),
@@ -93,13 +97,14 @@ async fn assign_controls(
     args: &Placed,
 ) -> Result<Command, CliError> {
     let org = context.org().await?;
-    let bounds = context.bounds(&args.when, &Concerned::at(&args.places.places)).await?;
+    let places = context.names().places(&args.places.places).await?;
+    let bounds = context.bounds(&args.when, &Concerned::at(&places)).await?;
     require_names(verb, &args.bundles, "access control")?;
     Ok(Command::AssignControls {
         org,
         group: Reference::from(args.holder.as_str()),
         verb,
-        controls: assignments(&args.bundles, &args.places.places, bounds),
+        controls: assignments(&args.bundles, &places, bounds),
         users: Vec::new(),
     })
 }
@@ -110,11 +115,12 @@ async fn assign_sets(
     args: &Placed,
 ) -> Result<Command, CliError> {
     let org = context.org().await?;
-    let bounds = context.bounds(&args.when, &Concerned::at(&args.places.places)).await?;
+    let places = context.names().places(&args.places.places).await?;
+    let bounds = context.bounds(&args.when, &Concerned::at(&places)).await?;
     require_names(verb, &args.bundles, "permission set")?;
     versions::require_version_2(context, "a user group with permission sets").await?;
     let group = Reference::from(args.holder.as_str());
-    let sets = assignments(&args.bundles, &args.places.places, bounds);
+    let sets = assignments(&args.bundles, &places, bounds);
     Ok(Mutation::AssignGroupSets {
         org: org.clone(),
         request: AssignGroupSets { group, verb, sets },
@@ -131,14 +137,17 @@ async fn assign_members(
 ) -> Result<Command, CliError> {
     let org = context.org().await?;
     require_names(verb, &args.bundles, "user")?;
-    let (mut users, mut applications) = (Vec::new(), Vec::new());
+
+    let mut users = Vec::new();
+    let mut applications = Vec::new();
     for member in args.bundles.iter().flat_map(|members| members.split(',')) {
         match member.trim().strip_prefix("application:") {
             Some(id) => applications.push(build::value("application", id)?),
-            None => users.push(build::value("user", member.trim().trim_start_matches("user:"))?),
+            None => users.push(member),
         }
     }
 
+    let users = context.names().users(users).await?;
     let concerned = Concerned { places: places.to_vec(), users: users.clone() };
     let bounds = context.bounds(&args.when, &concerned).await?;
     let group = Reference::from(args.holder.as_str());

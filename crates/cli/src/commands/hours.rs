@@ -5,11 +5,11 @@ use bailiwick_admin::results::rules::HoursList;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::model::hours::{HoursCommand, Opening};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::place::Place;
+use bailiwick_policy::place::{Place, PlaceLevel};
 use bailiwick_rpc::api::{ClusterVersion, HoursFilter};
 
 use super::values;
-use crate::args::HoursVerb;
+use crate::args::{HoursVerb, PlaceName};
 use crate::context::{Context, read, rows, versions};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
@@ -30,14 +30,14 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a HoursVerb) -> Actio
         HoursVerb::Remove { place, date } => {
             Action::command(command(context, place, HoursCommand::Remove { date: *date }))
         }
-        HoursVerb::List { place, own } => {
-            let filter = match place.clone() {
+        HoursVerb::List { place, own } => Action::query(async {
+            let filter = match context.names().optional_place(place.as_ref()).await? {
                 Some(place) if *own => HoursFilter::Own(place),
                 Some(place) => HoursFilter::Effective(place),
                 None => HoursFilter::All,
             };
-            Action::query(rows::list::<HoursList, _, _>(context, filter))
-        }
+            rows::list::<HoursList, _, _>(context, filter).await
+        }),
     }
 }
 
@@ -60,11 +60,12 @@ fn spelled_out(windows: &[String], days: &str) -> Vec<String> {
 
 async fn command(
     context: &Context<'_>,
-    place: &Place,
+    place: &PlaceName,
     request: HoursCommand,
 ) -> Result<Command, CliError> {
     versions::require_version(context, ClusterVersion::V4, "changing opening hours").await?;
-    Ok(Mutation::Hours { org: context.org().await?, place: place.clone(), request }.into_command())
+    let place = context.names().place_among(place, &[PlaceLevel::Store, PlaceLevel::Zone]).await?;
+    Ok(Mutation::Hours { org: context.org().await?, place, request }.into_command())
 }
 
 impl Render for HoursList {

@@ -7,6 +7,7 @@ pub(crate) mod allocate;
 pub mod applications;
 pub mod bundle;
 pub(crate) mod credential;
+pub mod deferred;
 pub mod directories;
 pub mod endpoints;
 pub mod enrolment;
@@ -73,7 +74,7 @@ async fn transfer(
     args: &Transfer,
 ) -> Result<Command, CliError> {
     let (from, to) = (args.from.trim().into(), args.to.trim().into());
-    let users = args.users.iter().map(|id| users::user_id(id)).collect::<Result<_, _>>()?;
+    let users = context.names().users(&args.users).await?;
     Ok(Reassignment::Transfer { kind, from, to, users }.into_command(context.org().await?))
 }
 

@@ -3,7 +3,7 @@
 use bailiwick_admin::locale::normalize_store;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::place::Place;
+use bailiwick_policy::place::{Place, PlaceLevel};
 use bailiwick_policy::report::list::{GroupFilter, List};
 
 use super::{bundle, hours};
@@ -62,6 +62,8 @@ pub(crate) fn store_action<'a>(context: &'a Context<'_>, verb: &'a StoreVerb) ->
             Action::plan(put_store(context, PutMode::Edit, code, name.as_deref(), fields))
         }
         StoreVerb::Move { code, to } => Action::plan(async {
+            let to =
+                context.names().place_among(to, &[PlaceLevel::Zone, PlaceLevel::Concept]).await?;
             let destination = Some(to.code().to_owned());
             let fields = match to {
                 Place::Zone(_) => StoreFields { zone: destination, ..StoreFields::default() },
@@ -124,7 +126,12 @@ pub(crate) fn till_action<'a>(context: &'a Context<'_>, verb: &'a TillVerb) -> A
         TillVerb::Move { id, to } => Action::command(async {
             let (store, till) = build::till(id)?;
             let org = context.org().await?;
-            Ok(Command::MoveTill { org, store, till, to: build::value("--to", to)? })
+            Ok(Command::MoveTill {
+                org,
+                store,
+                till,
+                to: build::value("--to", build::without_kind("store", to))?,
+            })
         }),
         TillVerb::Remove { id } => Action::command(async {
             Ok(Command::Remove { target: till_id(context, id).await?, force: false })

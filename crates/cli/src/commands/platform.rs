@@ -30,9 +30,7 @@ pub(crate) async fn break_glass(
 ) -> Result<Vec<Command>, CliError> {
     require_reason(context)?;
 
-    let stores: Vec<String> =
-        args.stores.iter().map(|text| text.trim_start_matches("store:").to_owned()).collect();
-    let stores = values("store", &stores)?;
+    let stores = values("store", &args.stores)?;
     let command = |org, stores| Command::BreakGlass {
         org,
         stores,

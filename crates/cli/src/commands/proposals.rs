@@ -3,18 +3,20 @@
 use std::slice;
 use std::sync::Arc;
 
-use bailiwick_admin::proposal::substitute_for_approval;
 use bailiwick_admin::request_id;
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::results::item::ItemRecord;
 use bailiwick_admin::results::object::ProposalRecord;
+use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_policy::object::Proposal;
 use bailiwick_policy::report::list::Item;
-use bailiwick_rpc::api::{At, PreviewReply, SubmitRequest, encode_command};
+use bailiwick_rpc::api::{ApiError, At, SubmitRequest, encode_command};
+use bailiwick_rpc::call::DeferredPreviewRequest;
 use serde::Serialize;
 
+use super::deferred;
 use crate::api::CallError;
 use crate::args::Approve;
 use crate::context::Context;
@@ -92,24 +94,43 @@ pub(crate) struct ProposalView {
     /// The value for `approve --expect`; `None` if the approval would be rejected.
     digest: Option<String>,
     preview: PreviewResult,
+    planned: Option<BasisRecord>,
+    #[serde(skip)]
+    is_withheld: bool,
+    #[serde(skip)]
+    obstacle: Option<String>,
     #[serde(skip)]
     summary: ProposalRecord,
 }
 
-/// Reads a proposal and previews its approval.
+/// Reads a proposal, and previews it as it will run.
 pub(crate) async fn show(context: &Context<'_>, id: RequestId) -> Result<ProposalView, CliError> {
-    let (item, revision) = context.get(ObjectId::Proposal(context.org().await?, id)).await?;
+    let object = ObjectId::Proposal(context.org().await?, id);
+    let (item, revision) = match context.get(object.clone()).await {
+        Err(error) if error.code() == ApiError::NOT_FOUND => {
+            return Err(describe_approval(context, object).await?.unwrap_or(error));
+        }
+        found => found?,
+    };
     let Item::Proposal { proposal } = &item else {
         return Err(CliError::Local(format!("`proposal:{id}` is not a proposal")));
     };
-    let reply = preview_approval(context, proposal, revision).await?;
+
+    let request = DeferredPreviewRequest::new(object, At::AtExactly(revision));
+    let reply = deferred::preview(context.api, request).await?;
+    let is_withheld = deferred::is_withheld(&reply);
+    let obstacle = deferred::obstacle(&reply);
+    let is_valid = reply.preview.rejected.is_none() && !is_withheld;
     Ok(ProposalView {
         record: (&item).into(),
         change: describe(context, proposal).await,
         asked: proposal.command.clone(),
         at_revision: revision,
-        digest: reply.rejected.is_none().then(|| reply.digest.clone()),
-        preview: PreviewResult(reply),
+        digest: is_valid.then(|| reply.preview.digest.clone()),
+        preview: PreviewResult(reply.preview),
+        planned: reply.basis.map(Into::into),
+        is_withheld,
+        obstacle,
         summary: proposal.as_ref().into(),
     })
 }
@@ -120,22 +141,19 @@ async fn describe(context: &Context<'_>, proposal: &Proposal) -> String {
     sentence::instruction(&proposal.command, &names, proposal.meta.created_at)
 }
 
-/// Previews the approval, or a command with the same effect if the caller may not approve.
-async fn preview_approval(
+/// The error for a proposal that no longer exists because it was approved, with its warnings.
+async fn describe_approval(
     context: &Context<'_>,
-    proposal: &Proposal,
-    revision: Revision,
-) -> Result<PreviewReply, CliError> {
-    let newest = match &context.common.at {
-        Some(At::Linearizable) => context.newest().await,
-        _ => revision,
+    id: ObjectId,
+) -> Result<Option<CliError>, CliError> {
+    let Some(run) = deferred::recall(context.api, id.clone(), context.at()).await? else {
+        return Ok(None);
     };
-    let approve = Command::Approve { org: proposal.org.clone(), proposal: proposal.id };
-    let reply = write::ask_preview(context, &[approve], false, newest).await?;
-    match substitute_for_approval(proposal, &reply) {
-        Some(propose) => write::ask_preview(context, &[propose], false, newest).await,
-        None => Ok(reply),
-    }
+
+    let revision = run.ran_at.unwrap_or_default();
+    let mut message = format!("`{id}` not found: it was approved at revision {revision}");
+    message.extend(run.preview.warnings.iter().map(|warning| format!("; warning: {warning}")));
+    Ok(Some(CallError::new(ApiError::NOT_FOUND, message).into()))
 }
 
 impl Render for ProposalView {
@@ -150,6 +168,13 @@ impl Render for ProposalView {
         text.line(format!("expires   {}", proposal.until));
         text.lines(proposal.reason.iter().map(|reason| format!("reason    “{reason}”")));
         text.lines(self.digest.iter().map(|digest| format!("digest    {digest}")));
-        self.preview.render(text);
+        text.lines(self.planned.iter().map(|basis| format!("planned   {basis}")));
+
+        if self.is_withheld {
+            text.line(deferred::WITHHELD);
+        } else {
+            self.preview.render(text);
+        }
+        self.obstacle.iter().for_each(|obstacle| text.note(obstacle));
     }
 }

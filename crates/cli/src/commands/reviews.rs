@@ -8,17 +8,18 @@ use bailiwick_admin::results::reviews::{ReviewList, ReviewReport};
 use bailiwick_admin::reviews::{self, Batched};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ReviewId;
-use bailiwick_policy::report::reviews::ItemFilter;
+use bailiwick_policy::report::reviews::{ItemFilter, Target};
 use bailiwick_policy::review::{ReviewCommand, Verdict};
 use bailiwick_rpc::api::{At, ReviewReply, ReviewRequest, ReviewsRequest};
 use serde::Serialize;
 
 use crate::api::CallError;
-use crate::args::{Breakdown, DecideRights, Destination, ReviewVerb, ShowReview};
+use crate::args::{Breakdown, DecideRights, Destination, ReviewVerb, RightsFlags, ShowReview};
 use crate::context::instants::Concerned;
 use crate::context::{Context, versions};
 use crate::escape::safe_json;
 use crate::exit::CliError;
+use crate::input::build;
 use crate::output::new_file::{self, NewFile};
 use crate::output::show;
 use crate::write::action::{Action, Plan};
@@ -54,9 +55,11 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ReviewVerb) -> Acti
     match verb {
         ReviewVerb::Create { id, place, name, due } => Action::command(async move {
             versions::require_version_2(context, "an access review").await?;
-            let concerned = Concerned::at(std::slice::from_ref(place));
+            let place = context.names().place(place).await?;
+            let concerned = Concerned::at(std::slice::from_ref(&place));
             let due = context.instant("--due", due.as_ref(), &concerned).await?;
-            let (id, name, place) = (id.clone(), name.clone(), place.clone());
+            let id = id.clone();
+            let name = name.clone();
             Ok(ReviewCommand::Create { id, name, place, due }.into_command(&context.org().await?))
         }),
         ReviewVerb::List => Action::query(list(context)),
@@ -75,7 +78,7 @@ async fn list(context: &Context<'_>) -> Result<ReviewList, CliError> {
 }
 
 async fn show_review(context: &Context<'_>, args: &ShowReview) -> Result<ReviewView, CliError> {
-    let filter = ItemFilter { status: args.decision, ..args.rights.filter() };
+    let filter = ItemFilter { status: args.decision, ..item_filter(context, &args.rights).await? };
     let limit = if args.by.is_some() { 0 } else { args.limit.unwrap_or(usize::MAX) };
     let mut report =
         ReviewReport::from(read(context, &args.id, filter, limit, context.at()).await?);
@@ -84,12 +87,34 @@ async fn show_review(context: &Context<'_>, args: &ShowReview) -> Result<ReviewV
     Ok(ReviewView { report, by: args.by })
 }
 
+async fn item_filter(context: &Context<'_>, flags: &RightsFlags) -> Result<ItemFilter, CliError> {
+    let parts = flags.targets.iter().map(|text| match text.split_once('/') {
+        Some((user, right)) => (user, Some(right)),
+        None => (text.as_str(), None),
+    });
+    let (users, rights): (Vec<&str>, Vec<Option<&str>>) = parts.unzip();
+
+    let mut targets = Vec::new();
+    for (user, right) in context.names().users(users).await?.into_iter().zip(rights) {
+        targets.push(Target { user, right: build::optional("RIGHT", right)? });
+    }
+
+    Ok(ItemFilter {
+        targets,
+        right: flags.right.clone(),
+        status: None,
+        text: flags.text.as_deref().unwrap_or_default().trim().to_owned(),
+        unused_days: flags.unused,
+    })
+}
+
 async fn decide(
     context: &Context<'_>,
     args: &DecideRights,
     verdict: Verdict,
 ) -> Result<Plan, CliError> {
-    let (id, filter) = (&args.id, args.rights.filter());
+    let id = &args.id;
+    let filter = item_filter(context, &args.rights).await?;
     if filter == ItemFilter::default() && !args.all {
         return Err(CliError::Usage(
             "no rights specified: name users, or pass --right, --text, --unused or --all"

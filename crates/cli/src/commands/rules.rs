@@ -13,10 +13,10 @@ use bailiwick_policy::model::access_rule::{
 };
 use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
 
-use super::users::user_id;
 use super::{bundle, nothing_to_change};
 use crate::api::CallError;
 use crate::args::{EditRule, LimitRule, ListRules, NewRule, RuleLimits, RuleVerb, When};
@@ -65,6 +65,8 @@ async fn command(
 
 async fn terms(context: &Context<'_>, args: &NewRule) -> Result<RuleTerms<Reference>, CliError> {
     let RuleLimits { tests, places, except, from, until } = args.limits.clone();
+    let places = context.names().places(&places).await?;
+    let except = context.names().places(&except).await?;
     let bounds = context.bounds(&When { from, until }, &Concerned::at(&places)).await?;
 
     let group = args.group.trim().into();
@@ -73,7 +75,10 @@ async fn terms(context: &Context<'_>, args: &NewRule) -> Result<RuleTerms<Refere
 
 async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> {
     let limits = &args.limits;
-    let concerned = concerned_by_edit(context, args).await?;
+    let places = context.names().places(&limits.places).await?;
+    let except = context.names().places(&limits.except).await?;
+
+    let concerned = concerned_by_edit(context, args, &places).await?;
     let from = context.instant("--from", limits.from.as_ref(), &concerned).await?;
     let until = context.instant("--until", limits.until.as_ref(), &concerned).await?;
 
@@ -81,8 +86,8 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> 
         group: args.group.as_deref().map(|group| group.trim().into()),
         allow: args.allow.clone(),
         tests: new_list(&limits.tests, args.no_if),
-        at: new_list(&limits.places, false),
-        except: new_list(&limits.except, args.no_except_place),
+        at: new_list(&places, false),
+        except: new_list(&except, args.no_except_place),
         from: new_time_limit(from, args.no_from),
         until: new_time_limit(until, args.no_until),
     };
@@ -109,6 +114,7 @@ async fn amend(context: &Context<'_>, id: &RuleId, amendment: Amendment) -> Resu
 
 async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Plan, CliError> {
     let LimitRule { id, place, up_to, remove: _, from, until } = args.clone();
+    let place = context.names().place(&place).await?;
     let concerned = Concerned::at(std::slice::from_ref(&place));
     let bounds = context.bounds(&When { from, until }, &concerned).await?;
     let request = match up_to {
@@ -123,8 +129,12 @@ async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Plan, CliError
 }
 
 /// The rule's places after the edit. They are read only if a time is `local`.
-async fn concerned_by_edit(context: &Context<'_>, args: &EditRule) -> Result<Concerned, CliError> {
-    let RuleLimits { places, from, until, .. } = &args.limits;
+async fn concerned_by_edit(
+    context: &Context<'_>,
+    args: &EditRule,
+    places: &[Place],
+) -> Result<Concerned, CliError> {
+    let RuleLimits { from, until, .. } = &args.limits;
     if !places.is_empty() || !from.iter().chain(until).any(TimeSpec::is_local) {
         return Ok(Concerned::at(places));
     }
@@ -145,8 +155,8 @@ async fn list(context: &Context<'_>, args: &ListRules) -> Result<RowsView<RuleLi
     let org = context.org().await?;
     let mut filter = RuleFilter {
         allow: args.allow.clone(),
-        user: args.user.as_deref().map(user_id).transpose()?,
-        place: args.place.clone(),
+        user: context.names().users(&args.user).await?.pop(),
+        place: context.names().optional_place(args.place.as_ref()).await?,
         ..RuleFilter::written()
     };
     if let Some(group) = &args.group {

@@ -1,25 +1,24 @@
 //! The commands `schedule list`, `schedule show` and `schedule cancel`.
 
-use std::slice;
-
-use bailiwick_admin::results::schedules::ScheduleRecord;
-use bailiwick_admin::schedule::{
-    describe_distance, describe_due, local_time, substitute_for_preview,
-};
+use bailiwick_admin::results::schedules::{BasisRecord, ScheduleRecord};
+use bailiwick_admin::schedule::{describe_distance, describe_due, local_time};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{OrgCode, Revision, Tick};
+use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
-use bailiwick_rpc::api::{ApiError, PreviewReply, SchedulesReply, SchedulesRequest};
-use bailiwick_rpc::call::{ScheduleObjectsReply, ScheduleObjectsRequest};
+use bailiwick_policy::stored::RecordId;
+use bailiwick_rpc::api::{ApiError, At, SchedulesReply, SchedulesRequest};
+use bailiwick_rpc::call::{DeferredPreviewRequest, ScheduleObjectsReply, ScheduleObjectsRequest};
 use serde::Serialize;
 
+use super::deferred;
 use crate::api::CallError;
 use crate::args::ScheduleVerb;
 use crate::context::{Context, versions};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
+use crate::write::PreviewResult;
 use crate::write::action::Action;
-use crate::write::{self, PreviewResult};
+use crate::write::widening::note_warnings;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ScheduleVerb) -> Action<'a> {
     match verb {
@@ -119,8 +118,11 @@ struct ScheduleView {
     /// The scheduled command.
     asked: Box<Command>,
     at_revision: Revision,
-    /// What the caller's submitting the command would do now. `None` unless it is pending.
+    /// What its run will do if nothing else changes. `None` unless it is pending.
     preview: Option<PreviewResult>,
+    planned: Option<BasisRecord>,
+    /// What its run warned of, if it is done.
+    warnings: Vec<String>,
     #[serde(skip)]
     now: Tick,
 }
@@ -128,32 +130,34 @@ struct ScheduleView {
 async fn show(context: &Context<'_>, id: ScheduleId) -> Result<ScheduleView, CliError> {
     let reply = read(context, Some(id)).await?;
     let SchedulesReply { schedules, command, revision, .. } = reply.schedules;
-    let is_pending = schedules.iter().any(|schedule| schedule.status == ScheduleStatus::Pending);
+    let status = schedules.first().map(|schedule| schedule.status);
     let record = ScheduleRecord::all(schedules, reply.objects).pop();
     let Some((record, command)) = record.zip(command) else {
         let message = format!("schedule {id} not found: see `bailiwick schedule list`");
         return Err(CallError::new(ApiError::NOT_FOUND, message).into());
     };
-    let preview = if is_pending && context.common.as_of.is_none() {
-        Some(PreviewResult(preview(context, &context.org().await?, &command, revision).await?))
-    } else {
-        None
+    let mut view = ScheduleView {
+        record,
+        asked: command,
+        at_revision: revision,
+        preview: None,
+        planned: None,
+        warnings: Vec::new(),
+        now: context.now().await?,
     };
-    let now = context.now().await?;
-    Ok(ScheduleView { record, asked: command, at_revision: revision, preview, now })
-}
 
-async fn preview(
-    context: &Context<'_>,
-    org: &OrgCode,
-    command: &Command,
-    revision: Revision,
-) -> Result<PreviewReply, CliError> {
-    let reply = write::ask_preview(context, slice::from_ref(command), false, revision).await?;
-    match substitute_for_preview(org, command, &reply) {
-        Some(propose) => write::ask_preview(context, &[propose], false, revision).await,
-        None => Ok(reply),
+    let object = RecordId::Schedule(id).object_id(&context.org().await?);
+    let at = At::AtExactly(revision);
+    if status == Some(ScheduleStatus::Pending) && context.common.as_of.is_none() {
+        let reply = deferred::preview(context.api, DeferredPreviewRequest::new(object, at)).await?;
+        view.planned = reply.basis.map(Into::into);
+        view.preview = Some(PreviewResult(reply.preview));
+    } else if status == Some(ScheduleStatus::Done)
+        && let Some(run) = deferred::recall(context.api, object, at).await?
+    {
+        view.warnings = run.preview.warnings;
     }
+    Ok(view)
 }
 
 impl Render for ScheduleView {
@@ -161,8 +165,11 @@ impl Render for ScheduleView {
         text.line(format!("schedule  {}", self.record.fields.id));
         let details = details(&self.record, self.now).into_iter();
         text.lines(details.map(|(label, value)| format!("{label:8}  {value}")));
+        text.lines(self.planned.iter().map(|basis| format!("planned   {basis}")));
+
         if let Some(preview) = &self.preview {
             preview.render(text);
         }
+        note_warnings(text, &self.warnings);
     }
 }

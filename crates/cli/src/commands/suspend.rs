@@ -29,7 +29,9 @@ pub(crate) async fn commands(
             let id = id.as_deref().unwrap_or_default();
             ObjectId::Store(context.org().await?, build::value("store", id)?)
         }
-        Target::User { id } => ObjectId::User(context.org().await?, build::value("user", id)?),
+        Target::User { id } => {
+            ObjectId::User(context.org().await?, context.names().user(id).await?)
+        }
         Target::Application { id } => {
             ObjectId::Application(context.org().await?, build::value("application", id)?)
         }

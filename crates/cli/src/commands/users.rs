@@ -13,6 +13,7 @@ use bailiwick_policy::permission::Permission;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::report::names::NameKind;
 use bailiwick_policy::selector::UserSelector;
 use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::RuleFilter;
@@ -21,7 +22,7 @@ use bailiwick_rpc::token::Token;
 use super::{assignments, ms, nothing_to_change, require_names, rules};
 use crate::args::Smtp;
 use crate::args::{
-    Bundles, Job, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, When, WidenWhen,
+    Bundles, Job, PlaceName, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, When, WidenWhen,
 };
 use crate::context::attachments::Edits;
 use crate::context::instants::Concerned;
@@ -39,7 +40,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
     match verb {
         UserVerb::Create { id, name, user_type, audience, like, fields, job } => {
             Action::command(async {
-                let mut row = row(id, fields)?;
+                let mut row = row(context, new_id(id)?, fields).await?;
                 row.name = Some(build::value("--name", name.as_deref().unwrap_or(id))?);
                 (row.user_type, row.audience) = (*user_type, *audience);
                 let org = context.org().await?;
@@ -47,8 +48,11 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
                     edits(Edits::of_new(ObjectId::User(org.clone(), row.id.clone())), fields)?;
                 let assignments = job_commands(context, &row, job).await?;
                 let command = match like {
-                    Some(like) => Reassignment::Copy { row: Box::new(row), like: user_id(like)? }
-                        .into_command(org.clone()),
+                    Some(like) => Reassignment::Copy {
+                        row: Box::new(row),
+                        like: context.names().user(like).await?,
+                    }
+                    .into_command(org.clone()),
                     None => Command::PutUsers {
                         org: org.clone(),
                         mode: PutMode::Create,
@@ -59,9 +63,10 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
             })
         }
         UserVerb::Edit { id, name, user_type, fields } => Action::plan(async {
-            let mut row = row(id, fields)?;
+            let id = context.names().user(id).await?;
+            let mut row = row(context, id.clone(), fields).await?;
             (row.name, row.user_type) = (build::optional("--name", name.as_deref())?, *user_type);
-            let changes_user = row != UserRow::new(user_id(id)?);
+            let changes_user = row != UserRow::new(id.clone());
             if !changes_user && fields.external_id.is_none() && fields.service_account.is_none() {
                 return Err(nothing_to_change(
                     "--name, --type, --email, --place, --no-place, --designation, --title, \
@@ -71,7 +76,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
             // A profile is replaced as a whole, so the parts that aren't given are read first.
             let mut reads = Vec::new();
             if row.profile.is_some() {
-                let target = object_id(context, id).await?;
+                let target = ObjectId::User(context.org().await?, id);
                 let (item, _) = context.get_at(target.clone(), context.at_for_change()).await?;
                 if let Item::User { user } = item {
                     row.profile = Some(edited_profile(user.more().profile.clone(), fields));
@@ -87,20 +92,20 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
             Ok(Plan { reads, ..Plan::from(vec![command]) })
         }),
         UserVerb::Move { ids, from_place, to_place } => Action::command(async {
-            let users = ids.iter().map(|id| user_id(id)).collect::<Result<_, _>>()?;
+            let users = context.names().users(ids.iter()).await?;
+            let to = context.names().place(to_place).await?;
             let from = match from_place {
-                Some(place) => place.clone(),
+                Some(place) => context.names().place(place).await?,
                 None => only_place(context, ids.first().map_or("", String::as_str)).await?,
             };
-            Ok(Reassignment::Move { users, from, to: to_place.clone() }
-                .into_command(context.org().await?))
+            Ok(Reassignment::Move { users, from, to }.into_command(context.org().await?))
         }),
         UserVerb::Remove { id, force } => Action::command(async {
             Ok(Command::Remove { target: object_id(context, id).await?, force: *force })
         }),
-        UserVerb::Erase { id } => {
-            Action::command(async { erase::command(context, user_id(id)?).await })
-        }
+        UserVerb::Erase { id } => Action::command(async {
+            erase::command(context, context.names().user(id).await?).await
+        }),
         UserVerb::Sets(verb) => Action::commands(match verb {
             SetsVerb::Set(args) => assign_sets(context, Verb::Set, args, None),
             SetsVerb::Add(args) => {
@@ -118,14 +123,17 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
         UserVerb::Invite { id, lasts, code_out, send, smtp } => {
             Action::secret(invite(context, id, *lasts, code_out.as_deref(), send.then_some(smtp)))
         }
-        UserVerb::List { listing, selector, place } => Action::query(read::list(
-            context,
-            selector.as_ref().or(place.as_ref()).map_or(List::Users, UserSelector::list),
-            listing,
-        )),
+        UserVerb::List { listing, selector, place } => Action::query(async {
+            let selector = match place {
+                Some(place) => Some(select_place(context, place).await?),
+                None => selector.clone(),
+            };
+            read::list(context, selector.as_ref().map_or(List::Users, UserSelector::list), listing)
+                .await
+        }),
         UserVerb::Show { id } => Action::query(show(context, id)),
         UserVerb::Scopes { id } => Action::query(async {
-            who_can::scopes(context, format!("user:{}", user_id(id)?)).await
+            who_can::scopes(context, format!("user:{}", context.names().user(id).await?)).await
         }),
     }
 }
@@ -140,21 +148,41 @@ async fn only_place(context: &Context<'_>, id: &str) -> Result<Place, CliError> 
     Err(CliError::Usage(format!("user `{id}` does not have exactly one place: pass --from-place")))
 }
 
-pub(super) fn user_id(id: &str) -> Result<UserId, CliError> {
+/// A bare code has always meant a store here, so it means another place only if no store has it.
+async fn select_place(context: &Context<'_>, name: &PlaceName) -> Result<UserSelector, CliError> {
+    let place = match name {
+        PlaceName::Typed(Place::Org) => {
+            return Err(CliError::Usage("omit --place to list everyone".to_owned()));
+        }
+        PlaceName::Typed(place) => place.to_string(),
+        PlaceName::Code(code) => {
+            let store = format!("store:{code}");
+            let meanings = context.names().meanings_of(NameKind::Place, code).await?;
+            if meanings.is_empty() || meanings.contains(&store) {
+                store
+            } else {
+                context.names().place(name).await?.to_string()
+            }
+        }
+    };
+    build::value("--place", &place)
+}
+
+fn new_id(id: &str) -> Result<UserId, CliError> {
     build::value("user", id.trim().trim_start_matches("user:"))
 }
 
-async fn object_id(context: &Context<'_>, id: &str) -> Result<ObjectId, CliError> {
-    Ok(ObjectId::User(context.org().await?, user_id(id)?))
+async fn object_id(context: &Context<'_>, name: &str) -> Result<ObjectId, CliError> {
+    Ok(ObjectId::User(context.org().await?, context.names().user(name).await?))
 }
 
-fn row(id: &str, fields: &UserFields) -> Result<UserRow, CliError> {
-    let mut row = UserRow::new(user_id(id)?);
+async fn row(context: &Context<'_>, id: UserId, fields: &UserFields) -> Result<UserRow, CliError> {
+    let mut row = UserRow::new(id);
     row.email = text_field(fields.email.as_deref());
     row.places = match (fields.no_place, fields.places.is_empty()) {
         (true, _) => Field::Clear,
         (false, true) => Field::Keep,
-        (false, false) => Field::To(fields.places.clone()),
+        (false, false) => Field::To(context.names().places(&fields.places).await?),
     };
     row.designation = match fields.designation.as_deref().map(str::trim) {
         None => Field::Keep,
@@ -240,7 +268,8 @@ async fn assign_sets(
     widen: Option<WidenWhen>,
 ) -> Result<Vec<Command>, CliError> {
     let org = context.org().await?;
-    let bounds = context.bounds(&args.when, &concerned(&args.holder, &args.places.places)?).await?;
+    let concerned = concerned(context, &args.holder, &args.places.places).await?;
+    let bounds = context.bounds(&args.when, &concerned).await?;
     require_names(verb, &args.bundles, "permission set")?;
     let (mut names, mut permissions) = (Vec::new(), Vec::new());
     for name in &args.bundles {
@@ -249,27 +278,34 @@ async fn assign_sets(
             _ => names.push(name.clone()),
         }
     }
-    let sets = assignments(&names, &args.places.places, bounds);
+    let sets = assignments(&names, &concerned.places, bounds);
     let mut commands = Vec::new();
-    for user in args.holder.split(',') {
+    for user in concerned.users {
         let (org, sets, permissions) = (org.clone(), sets.clone(), permissions.clone());
-        let command = Command::AssignSets { org, user: user_id(user)?, verb, sets, permissions };
+        let command = Command::AssignSets { org, user, verb, sets, permissions };
         commands.push(widening::to_own_places(context, command, widen).await?);
     }
     Ok(combined(&org, commands))
 }
 
-fn concerned(users: &str, places: &[Place]) -> Result<Concerned, CliError> {
-    let users = users.split(',').map(user_id).collect::<Result<_, _>>()?;
-    Ok(Concerned { places: places.to_vec(), users })
+/// Resolves a list of users, which commas separate, and some places.
+async fn concerned(
+    context: &Context<'_>,
+    users: &str,
+    places: &[PlaceName],
+) -> Result<Concerned, CliError> {
+    let users = context.names().users(users.split(',')).await?;
+    Ok(Concerned { places: context.names().places(places).await?, users })
 }
 
 /// Reads a user with the permission sets and the rules of their groups.
 async fn show(context: &Context<'_>, id: &str) -> Result<ItemView, CliError> {
-    let filter = RuleFilter { user: Some(user_id(id)?), ..RuleFilter::written() };
-    let id = object_id(context, id).await?;
-    let view = read::show(context, id.clone()).await?;
     let org = context.org().await?;
+    let user = context.names().user(id).await?;
+    let filter = RuleFilter { user: Some(user.clone()), ..RuleFilter::written() };
+    let id = ObjectId::User(org.clone(), user);
+
+    let view = read::show(context, id.clone()).await?;
     let inherited_sets =
         group_sets::inherited(context.api, org, id.to_string(), view.at_revision).await?;
     let rules = rules::related(context, filter, view.at_revision).await?;
@@ -280,21 +316,18 @@ async fn assign_roles(
     context: &Context<'_>,
     verb: Verb,
     args: &Bundles,
-    widen_to: &[Place],
+    widen_to: &[PlaceName],
 ) -> Result<Vec<Command>, CliError> {
     let org = context.org().await?;
-    let bounds = context.bounds(&args.when, &concerned(&args.holder, widen_to)?).await?;
+    let concerned = concerned(context, &args.holder, widen_to).await?;
+    let bounds = context.bounds(&args.when, &concerned).await?;
     require_names(verb, &args.bundles, "role")?;
     let roles = assignments(&args.bundles, &[], bounds);
     let mut commands = Vec::new();
-    for user in args.holder.split(',') {
-        let command = Command::AssignUserRoles {
-            org: org.clone(),
-            user: user_id(user)?,
-            verb,
-            roles: roles.clone(),
-        };
-        commands.push(widening::to_places(context, command, widen_to).await?);
+    for user in concerned.users {
+        let command =
+            Command::AssignUserRoles { org: org.clone(), user, verb, roles: roles.clone() };
+        commands.push(widening::to_places(context, command, &concerned.places).await?);
     }
     Ok(combined(&org, commands))
 }
@@ -316,20 +349,21 @@ async fn invite(
     file: Option<&Path>,
     smtp: Option<&Smtp>,
 ) -> Result<(Command, NewSecret), CliError> {
+    let user = context.names().user(user).await?;
     let token = Token::generate();
     let mail = match smtp {
         Some(smtp) => {
-            Some(Box::new(Invitation::prepare(context, smtp, user_id(user)?, lifetime).await?))
+            Some(Box::new(Invitation::prepare(context, smtp, user.clone(), lifetime).await?))
         }
         None => None,
     };
     let command = Command::Invite {
-        user: user_id(user)?,
-        id: secret::id(None, user, "invitation", &token)?,
+        user: user.clone(),
+        id: secret::id(None, user.as_str(), "invitation", &token)?,
         secret: secret::hash(&token),
         lasts_ms: ms(lifetime),
         org: context.org().await?,
     };
-    let purpose = Purpose::Invitation { user: user.to_owned(), mail };
+    let purpose = Purpose::Invitation { user: user.to_string(), mail };
     Ok((command, NewSecret { token, purpose, file: file.map(Path::to_owned) }))
 }

@@ -19,6 +19,7 @@ use bailiwick_policy::moment::Moment;
 use bailiwick_policy::object::{ApplicationType, Audience, UserType};
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Place;
+use bailiwick_policy::report::reviews::Target as ReviewTarget;
 use bailiwick_policy::selector::Selector;
 use encoding_rs::Encoding;
 use sha2::{Digest, Sha256};
@@ -142,7 +143,9 @@ fn review(verb: &ReviewVerb) -> Option<String> {
     let decision = |args: &DecideRights| {
         let DecideRights { id, rights, all, comment } = args;
         let RightsFlags { targets, right, text, unused } = rights;
-        let targets: Vec<String> = targets.iter().map(ToString::to_string).collect();
+        let canonical =
+            |text: &String| text.parse().map_or(text.clone(), |it: ReviewTarget| it.to_string());
+        let targets: Vec<String> = targets.iter().map(canonical).collect();
         record!("DecideRights",
             "id": id.to_string(), "targets": targets, "right": right.as_ref().map(ToString::to_string),
             "text": text, "unused": unused.map(|days| days.to_string()), "all": all,
@@ -478,6 +481,10 @@ encode! {
     ApplicationType => |kind| match kind {
         ApplicationType::Application => "Application",
         ApplicationType::Extension => "Extension",
+    };
+    PlaceName => |name| match name {
+        PlaceName::Typed(place) => place.encode(),
+        PlaceName::Code(code) => format!("Code({code})"),
     };
     Place => |place| match place {
         Place::Org => "Org".to_owned(),

@@ -19,13 +19,27 @@ use crate::args::*;
 use crate::exit::CliError;
 use crate::parse::{ParseError, parse_object, parse_permissions, parse_scopes};
 
+const PLACE_KINDS: [&str; 4] = ["zone", "concept", "store", "till"];
+
 /// Converts a duration to milliseconds.
 pub fn ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Parses a value. An error is a usage error.
+/// Removes the kind from a code such as `store:north-7`, if it is the expected one.
+pub fn without_kind<'a>(kind: &str, text: &'a str) -> &'a str {
+    match text.split_once(':') {
+        Some((given, code)) if PLACE_KINDS.contains(&kind) && given.eq_ignore_ascii_case(kind) => {
+            code
+        }
+        _other => text,
+    }
+}
+
+/// Parses a value. An error is a usage error. If the flag is named after a kind of place, the value
+/// may start with that kind.
 pub fn value<T: FromStr<Err: Display>>(flag: &str, text: &str) -> Result<T, CliError> {
+    let text = without_kind(flag.trim_start_matches("--"), text);
     text.parse().map_err(|error| CliError::Usage(format!("{flag}: {error}")))
 }
 
@@ -92,7 +106,7 @@ pub fn endpoint_id(method: &str, path: &str) -> Result<EndpointId, CliError> {
 
 /// The id of an object in an org, from its kind and id, as in `kind:id`.
 pub fn object_id(org: OrgCode, kind: &str, id: &str) -> Result<ObjectId, CliError> {
-    parse_object(&format!("{kind}:{id}"), Some(&org))
+    parse_object(&format!("{kind}:{}", without_kind(kind, id)), Some(&org))
         .map_err(|error| CliError::Usage(error.to_string()))
 }
 
@@ -106,6 +120,7 @@ pub fn put_place(
     parent: Option<&str>,
 ) -> Result<Command, CliError> {
     let name = new_name.map(name).transpose()?;
+    let parent = parent.map(|parent| without_kind(kind, parent));
     Ok(if kind == "zone" {
         Command::PutZones {
             org,
@@ -285,12 +300,10 @@ pub fn named(args: &Allocate) -> Result<Named, CliError> {
     let (mut stores, mut tills) = (Vec::new(), Vec::new());
     for text in args.targets.iter().chain(&args.stores) {
         let text = text.trim();
-        if let Some(id) = text.strip_prefix("till:") {
-            tills.push(till(id)?);
-        } else if text.contains('/') {
+        if text.starts_with("till:") || text.contains('/') {
             tills.push(till(text)?);
         } else {
-            stores.push(value("store", text.strip_prefix("store:").unwrap_or(text))?);
+            stores.push(value("store", text)?);
         }
     }
     Ok((stores, tills))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_policy::condition::{Clause, RuleTest, split_tests};
+use bailiwick_policy::condition::{Clause, Properties, RuleTest, Test, split_tests};
 use bailiwick_policy::ids::EntityId;
 use bailiwick_policy::model::ceiling::Ceiling;
 use bailiwick_policy::place::Place;
@@ -81,6 +81,18 @@ pub fn clause(right: &ActionRight) -> Option<Clause> {
     let written = parse_tests(&right.conditions).ok()?;
     let tests = written.iter().flat_map(RuleTest::lowered).cloned().collect();
     Some(Clause { tests, is_own: right.own_only, ..Clause::default() })
+}
+
+/// Compares the amount of a request with a limit, as in `80 is outside: up to 50 GBP`. Also returns
+/// whether it is within. `None` if the request has no amount that the limit bounds.
+pub fn compare_amount(right: &ActionRight, properties: &Properties) -> Option<(String, bool)> {
+    let tests = clause(right)?.tests;
+    let bounds = Vec::from_iter(tests.iter().filter(|test| matches!(test, Test::Compare(..))));
+    let amount = bounds.iter().find_map(|test| properties.get(test.property()?))?;
+
+    let is_within = bounds.iter().all(|test| test.result(properties) != Some(false));
+    let relation = if is_within { "within" } else { "outside" };
+    Some((format!("{amount} is {relation}: {}", right.words()), is_within))
 }
 
 fn lines_at(matrix: &ActionMatrix, action: &(EntityId, Arc<str>), place: &LimitPlace) -> Vec<Line> {

@@ -1,6 +1,10 @@
 //! Answers a question that was asked in words, with names instead of codes.
 
 use bailiwick_admin::results::decision::Decision;
+use bailiwick_policy::action_resource::ActionResource;
+use bailiwick_policy::condition::Test;
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::moment::moment;
 use bailiwick_policy::report::actions::ActionRight;
 use bailiwick_rpc::api::{At, CheckRequest};
 use bailiwick_rpc::call::{ActionsRequest, ExplainRequest};
@@ -8,17 +12,53 @@ use bailiwick_rpc::call::{ActionsRequest, ExplainRequest};
 use super::who_can::read_actions;
 use crate::args::{Asked, Question};
 use crate::context::Context;
+use crate::output::limit_table::{clause, compare_amount};
 
 /// The first line, such as `deny: Kit Arden may not apply discount at north-7`.
-pub(super) fn headline(decision: &Decision, name: &str, asked: &Asked) -> String {
+pub(super) fn headline(
+    decision: &Decision,
+    name: &str,
+    asked: &Asked,
+    time: Option<Tick>,
+) -> String {
     let may = match decision.decision.as_str() {
         "permit" => "may",
         "deny" => "may not",
         _ => "may or may not",
     };
     let place = asked.place.as_deref().map(|it| format!(" at {}", it.trim_start_matches("store:")));
+    let circumstances = [place, time.map(|time| format!(" on {}", moment(time)))];
 
-    format!("{}: {name} {may} {}{}", decision.decision, deed(asked), place.unwrap_or_default())
+    let circumstances = String::from_iter(circumstances.into_iter().flatten());
+    format!("{}: {name} {may} {}{circumstances}", decision.decision, deed(asked))
+}
+
+/// If a test has failed and the request lacks a value, compares its amount with each limit that the
+/// subject has at the place. The failed test alone would not mention them.
+pub(super) async fn limits(
+    context: &Context<'_>,
+    request: &CheckRequest,
+    decision: &Decision,
+) -> Vec<String> {
+    let asked = ActionResource::parse(&request.resource).ok().flatten();
+    let Some(asked) = asked.filter(|_| decision.detail.is_some()) else { return Vec::new() };
+
+    let place = request.context.place.clone();
+    let at = At::AtExactly(decision.revision);
+    let held = ActionsRequest::new(context.org.clone(), request.subject.clone(), place, at);
+    let mut rights = read_actions(context.api, held.with_rules()).await.unwrap_or_default();
+    rights.retain(|it| it.entity.as_str() == asked.entity && *it.action == *asked.action);
+
+    let selects_by_missing_value =
+        |test: &Test| test.is_selector() && test.result(&asked.properties).is_none();
+    if !rights.iter().filter_map(clause).any(|it| it.tests.iter().any(selects_by_missing_value)) {
+        return Vec::new();
+    }
+    rights
+        .iter()
+        .filter_map(|it| compare_amount(it, &asked.properties))
+        .map(|(text, _)| text)
+        .collect()
 }
 
 /// Why a request was decided so. Only its code is known to a caller who may not explain it.

@@ -4,7 +4,7 @@
 use bailiwick_admin::check::{Target, unknown_target};
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision};
 use bailiwick_admin::results::denies::CurrentDecision;
-use bailiwick_policy::action_resource::parse_time;
+use bailiwick_policy::action_resource::{ActionResource, parse_time};
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::moment::moment;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
@@ -50,6 +50,12 @@ pub(crate) struct DecisionView {
     /// The error message if the request named a place or a sub-module that does not exist.
     #[serde(skip)]
     unknown_target: Option<String>,
+    /// Whom a question in words was found to be about.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
+    /// The time that a question in words names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time: Option<String>,
     /// The place of a question in words, which may be its subject's only store.
     #[serde(skip_serializing_if = "Option::is_none")]
     place: Option<String>,
@@ -86,8 +92,9 @@ pub(crate) async fn check(
     let stale = is_decided && context.api.is_stale(reply.staleness_ms);
     let mut view = DecisionView { stale, ..DecisionView::new(&reply, &question) };
     if let Some(name) = name.filter(|_| is_decided) {
-        view.start_answer(&name, &question.asked);
+        view.start_answer(&name, &question.asked, &request);
         if !context.common.json {
+            view.answer.extend(answers::limits(context, &request, &view.decision).await);
             view.answer.push(answers::cause(context, request, &view.decision).await);
         }
     }
@@ -111,12 +118,18 @@ pub(crate) async fn explain(
         ..DecisionView::new(&reply.reply, question)
     };
     if let (Some(name), Some(explanation)) = (name, view.explanation.clone()) {
-        view.start_answer(name, &question.asked);
+        view.start_answer(name, &question.asked, &request);
+
         // The subject's present rules say nothing about an assumed change.
-        if request.given.is_empty() && !context.common.json {
+        let shows_rules = request.given.is_empty() && !context.common.json;
+        if shows_rules {
+            view.answer.extend(answers::limits(context, &request, &view.decision).await);
+        }
+        view.answer.push(answers::as_typed(&explanation.sentence));
+        if shows_rules {
             view.answer.extend(answers::held_rules(context, question, &view.decision).await);
         }
-        view.answer.insert(1, answers::as_typed(&explanation.sentence));
+
         // The first two lines say the same with codes.
         view.answer.extend(explanation.lines.into_iter().skip(2));
     }
@@ -190,7 +203,7 @@ pub(crate) async fn request(
     })
 }
 
-pub(crate) fn validate_subject(text: &str) -> Result<(), CliError> {
+fn validate_subject(text: &str) -> Result<(), CliError> {
     Subject::parse(text).map(drop).map_err(|error| CliError::Usage(format!("--subject: {error}")))
 }
 
@@ -265,9 +278,14 @@ impl CheckResult {
 }
 
 impl DecisionView {
-    fn start_answer(&mut self, name: &str, asked: &Asked) {
+    fn start_answer(&mut self, name: &str, asked: &Asked, request: &CheckRequest) {
+        let action = ActionResource::parse(&request.resource).ok().flatten();
+        let time = action.and_then(|action| action.time);
+
+        self.subject = Some(request.subject.clone());
         self.place = asked.place.clone();
-        self.answer = vec![answers::headline(&self.decision, name, asked)];
+        self.time = time.map(moment);
+        self.answer = vec![answers::headline(&self.decision, name, asked, time)];
     }
 
     fn new(reply: &CheckReply, question: &Question) -> Self {
@@ -280,6 +298,8 @@ impl DecisionView {
             now: None,
             now_error: None,
             is_explain: false,
+            subject: None,
+            time: None,
             place: None,
             answer: Vec::new(),
             unknown_target: unknown_target(

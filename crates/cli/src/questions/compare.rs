@@ -5,7 +5,6 @@ use bailiwick_admin::rights;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{CheckContext, WhatCanRequest};
 
-use super::words;
 use crate::args::Compare;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -17,9 +16,9 @@ pub(crate) async fn compare(
     context: &Context<'_>,
     args: &Compare,
 ) -> Result<SubjectComparison, CliError> {
-    let first = words::subject(context, &args.first).await?;
-    let second = words::subject(context, &args.second).await?;
-    let place = words::place(context, args.place.as_deref()).await?;
+    let first = context.names().subject(&args.first).await?;
+    let second = context.names().subject(&args.second).await?;
+    let place = context.names().asked_place(args.place.as_deref()).await?;
 
     let request = WhatCanRequest {
         org: Some(context.org().await?),

@@ -113,7 +113,7 @@ async fn read(
         folding: Folding { all: flags.unfold.then_some(false), ..Folding::default() },
         granted_only: flags.granted_only,
         differences_only: flags.differences_only,
-        place: flags.place.clone(),
+        place: context.names().optional_place(flags.place.as_ref()).await?,
         stores: flags.selector.as_ref().map(ToString::to_string),
         ..MatrixQuery::default()
     });

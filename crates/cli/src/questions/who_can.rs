@@ -11,14 +11,12 @@ use bailiwick_rpc::call::{ActionsReply, ActionsRequest, WhoAmIRequest};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::words;
 use crate::api::Api;
 use crate::args::WhatCan;
 use crate::context::{Context, group_sets};
 use crate::exit::{CliError, Exit};
 use crate::output::render::{Render, Text};
 use crate::output::show;
-use crate::questions::check::validate_subject;
 
 /// The columns of a table of scopes.
 pub const SCOPE_COLUMNS: [&str; 7] =
@@ -42,14 +40,11 @@ pub(crate) async fn what_can(
     context: &Context<'_>,
     args: &WhatCan,
 ) -> Result<WhatCanView, CliError> {
-    if let Some(subject) = &args.subject {
-        validate_subject(subject)?;
-    }
-    let subject = match &args.who {
-        Some(who) => words::subject(context, who).await?,
-        None => args.subject.clone().unwrap_or_default(),
+    let subject = match args.who.as_ref().or(args.subject.as_ref()) {
+        Some(who) => context.names().subject(who).await?,
+        None => String::new(),
     };
-    let place = words::place(context, args.place.as_deref()).await?;
+    let place = context.names().asked_place(args.place.as_deref()).await?;
 
     let request = WhatCanRequest {
         org: Some(context.org().await?),

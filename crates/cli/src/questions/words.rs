@@ -1,26 +1,21 @@
 //! Resolves a question in words, such as `kit refund/issue amount=80`, to its flags.
 
 use bailiwick_admin::check::Target;
-use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::name::fold;
 use bailiwick_policy::object::User;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::report::list::{Item, List};
-use bailiwick_rpc::api::ApiError;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 
-use crate::api::CallError;
 use crate::args::{Asked, Question, WhoCan};
 use crate::context::Context;
+use crate::context::names::is_unseen;
 use crate::exit::CliError;
 use crate::parse::parse_object;
 
 const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
 /// The parts of a request that have properties.
 const SOURCES: [&str; 3] = ["resource", "action", "context"];
-/// How many of the users that contain an address or a name are compared with it.
-const CANDIDATES_MAX: usize = 200;
 
 /// A question with only flags, and the name of its subject if it was asked in words.
 pub(crate) struct Resolved {
@@ -33,7 +28,12 @@ pub(crate) async fn question(
     typed: &Question,
 ) -> Result<Resolved, CliError> {
     if typed.asked.words.is_empty() {
-        return Ok(Resolved { question: typed.clone(), name: None });
+        let subject = match typed.subject.as_str() {
+            "" => String::new(),
+            who => context.names().subject(who).await?,
+        };
+        let asked = asked(context, &typed.asked).await?;
+        return Ok(Resolved { question: Question { subject, asked, ..typed.clone() }, name: None });
     }
 
     let (who, what) = match typed.asked.words.split_first() {
@@ -43,7 +43,7 @@ pub(crate) async fn question(
     };
     let mut asked = asked(context, &Asked { words: what.to_vec(), ..typed.asked.clone() }).await?;
     let subject = match who {
-        Some(who) => subject(context, who).await?,
+        Some(who) => context.names().subject(who).await?,
         None => caller(context).await?,
     };
 
@@ -70,10 +70,13 @@ pub(crate) async fn who_can(context: &Context<'_>, typed: &WhoCan) -> Result<Who
 
 /// Resolves `WHAT [NAME=VALUE]…`, and a place that is given by its code.
 async fn asked(context: &Context<'_>, typed: &Asked) -> Result<Asked, CliError> {
-    if typed.words.is_empty() {
-        return Ok(typed.clone());
-    }
+    let mut asked = if typed.words.is_empty() { typed.clone() } else { as_flags(typed)? };
 
+    asked.place = context.names().asked_place(asked.place.as_deref()).await?;
+    Ok(asked)
+}
+
+fn as_flags(typed: &Asked) -> Result<Asked, CliError> {
     let (values, what): (Vec<&str>, Vec<&str>) =
         typed.words.iter().map(String::as_str).partition(|word| is_value(word));
     let what = what.join(" ");
@@ -94,47 +97,7 @@ async fn asked(context: &Context<'_>, typed: &Asked) -> Result<Asked, CliError> 
     for (name, value) in values.into_iter().filter_map(|word| word.split_once('=')) {
         add_value(&mut asked, name, value)?;
     }
-
-    asked.place = place(context, asked.place.as_deref()).await?;
     Ok(asked)
-}
-
-/// Adds the kind to a bare ID, an email address or a user's name.
-pub(crate) async fn subject(context: &Context<'_>, text: &str) -> Result<String, CliError> {
-    if Subject::parse(text).is_ok() {
-        return Ok(text.to_owned());
-    }
-    if text.contains('/') {
-        return Ok(format!("till:{text}"));
-    }
-
-    let mut found = existing(context, &["user", "application", "store"], text).await?;
-    if found.is_empty() {
-        found = users_called(context, text).await?;
-    }
-    only_one(text, found)?.ok_or_else(|| {
-        let message = format!(
-            "no user, application or store `{text}` that you can see: search with `bailiwick user \
-             list TEXT`, or add the kind, as in `user:ID`"
-        );
-        CliError::Usage(message)
-    })
-}
-
-/// Adds the kind to a bare code. An unknown one is left for the cluster to report.
-pub(crate) async fn place(
-    context: &Context<'_>,
-    text: Option<&str>,
-) -> Result<Option<String>, CliError> {
-    let Some(code) = text.filter(|text| *text != "org" && !text.contains(':')) else {
-        return Ok(text.map(str::to_owned));
-    };
-    if code.contains('/') {
-        return Ok(Some(format!("till:{code}")));
-    }
-
-    let found = existing(context, &["store", "zone", "concept"], code).await?;
-    Ok(Some(only_one(code, found)?.unwrap_or_else(|| code.to_owned())))
 }
 
 /// Whether the words are a whole access, so that none of them is the subject.
@@ -193,29 +156,6 @@ fn only_store(user: &User) -> Option<String> {
     }
 }
 
-fn only_one(text: &str, mut found: Vec<String>) -> Result<Option<String>, CliError> {
-    if found.len() > 1 {
-        let message = format!("`{text}` is ambiguous: write `{}`", found.join("` or `"));
-        return Err(CliError::Usage(message));
-    }
-    Ok(found.pop())
-}
-
-/// The objects of these kinds that have an ID, each as `KIND:ID`.
-async fn existing(
-    context: &Context<'_>,
-    kinds: &[&str],
-    id: &str,
-) -> Result<Vec<String>, CliError> {
-    let mut found = Vec::new();
-    for object in kinds.iter().map(|kind| format!("{kind}:{id}")) {
-        if find(context, &object).await?.is_some() {
-            found.push(object);
-        }
-    }
-    Ok(found)
-}
-
 /// Reads `KIND:ID`. Returns `None` if the caller cannot see such an object.
 async fn find(context: &Context<'_>, object: &str) -> Result<Option<Item>, CliError> {
     let id: ObjectId = match parse_object(object, Some(&context.org().await?)) {
@@ -228,27 +168,4 @@ async fn find(context: &Context<'_>, object: &str) -> Result<Option<Item>, CliEr
         Err(error) if is_unseen(&error) => Ok(None),
         Err(error) => Err(error.into()),
     }
-}
-
-/// The users who have this email address or name.
-async fn users_called(context: &Context<'_>, text: &str) -> Result<Vec<String>, CliError> {
-    let org = Some(context.org().await?);
-    let items = match context.list(org, List::Users, text, Some(CANDIDATES_MAX)).await {
-        Err(CliError::Call(error)) if is_unseen(&error) => Vec::new(),
-        listed => listed?.items,
-    };
-
-    let mut found = Vec::new();
-    for item in items {
-        let Item::User { user } = item else { continue };
-        let mut names = user.more().email.as_deref().into_iter().chain([user.name.as_str()]);
-        if names.any(|name| fold(name) == fold(text)) {
-            found.push(format!("user:{}", user.id));
-        }
-    }
-    Ok(found)
-}
-
-fn is_unseen(error: &CallError) -> bool {
-    [ApiError::NOT_FOUND, ApiError::FORBIDDEN].contains(&error.code())
 }

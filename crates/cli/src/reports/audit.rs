@@ -15,6 +15,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::list::{Anchor, List, ListQuery};
+use bailiwick_policy::report::names::NameKind;
 use bailiwick_rpc::api::{
     AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart,
     HistoryReply, Proposed, decode_command,
@@ -28,7 +29,7 @@ pub(crate) use stream::{export, stream};
 
 use crate::api::{Api, CallError};
 use crate::args::{AuditFilter, AuditVerb};
-use crate::commands::bundle;
+use crate::commands::{bundle, deferred};
 use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::exit::CliError;
@@ -37,6 +38,7 @@ use crate::output::render::{Render, Text};
 use crate::output::show;
 use crate::time::moment;
 use crate::write::action::{Action, Download, Follow, Stream};
+use crate::write::widening::note_warnings;
 
 /// Number of entries that a list shows by default.
 const LISTED: usize = 50;
@@ -65,11 +67,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
             list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED), page)
                 .await
         }),
-        AuditVerb::Show { revision } => Action::query(async {
-            Ok(AuditRecord::from(
-                &context.api.call(AuditEntryRequest::new(Revision(*revision))).await?,
-            ))
-        }),
+        AuditVerb::Show { revision } => Action::query(show_entry(context, Revision(*revision))),
         AuditVerb::Undone { file } => Action::query(undone::list(context, file)),
         AuditVerb::Verify => {
             Action::query(async { Ok(context.api.call(VerifyAuditRequest::new()).await?) })
@@ -79,6 +77,29 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
             Action::command(async { Ok(retention::command(period.0)) })
         }
         AuditVerb::Export { file, filter } => Action::Download(Download::Audit { file, filter }),
+    }
+}
+
+/// The result of `audit show`.
+#[derive(Serialize)]
+struct EntryView {
+    #[serde(flatten)]
+    record: AuditRecord,
+    /// What the change warned of, if the entry is the run of a schedule or an approval.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+async fn show_entry(context: &Context<'_>, revision: Revision) -> Result<EntryView, CliError> {
+    let entry = context.api.call(AuditEntryRequest::new(revision)).await?;
+    let warnings = deferred::warnings_of_entry(context.api, &entry).await?;
+    Ok(EntryView { record: AuditRecord::from(&entry), warnings })
+}
+
+impl Render for EntryView {
+    fn render(&self, text: &mut Text) {
+        self.record.render(text);
+        note_warnings(text, &self.warnings);
     }
 }
 
@@ -105,7 +126,7 @@ async fn query(
     oldest_first: bool,
 ) -> Result<AuditQuery, CliError> {
     let object = match &filter.object {
-        Some(text) => Some(object_id(context, text).await?),
+        Some(text) => Some(object_id(context, &context.names().object(text).await?).await?),
         None => None,
     };
     let since = context.instant("--since", filter.since.as_ref(), &Concerned::default()).await?;
@@ -117,11 +138,7 @@ async fn query(
     }
     Ok(AuditQuery {
         org,
-        actor: filter
-            .by
-            .as_ref()
-            .map(|person| format!("user:{}", person.trim_start_matches("user:")))
-            .or_else(|| filter.actor.clone()),
+        actor: actor(context, filter).await?,
         object,
         since,
         until,
@@ -129,6 +146,13 @@ async fn query(
         at: context.at(),
         ..AuditQuery::default()
     })
+}
+
+/// The node looks up a name that means no present user among the credentials of removed ones.
+async fn actor(context: &Context<'_>, filter: &AuditFilter) -> Result<Option<String>, CliError> {
+    let Some(person) = &filter.by else { return Ok(filter.actor.clone()) };
+    let user = context.names().meaning(NameKind::User, person).await?;
+    Ok(Some(user.unwrap_or_else(|| format!("user:{}", person.trim_start_matches("user:")))))
 }
 
 /// Fails for an unknown organisation, whose audit log would only look empty.

@@ -23,7 +23,10 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 pub(crate) async fn usage(context: &Context<'_>, args: &Usage) -> Result<UsageReport, CliError> {
     let mut request = UsageRequest {
         org: Some(context.org().await?),
-        of: args.of.clone(),
+        of: match &args.of {
+            Some(object) => Some(context.names().object(object).await?),
+            None => None,
+        },
         unused_days: args.unused,
         ..UsageRequest::default()
     };

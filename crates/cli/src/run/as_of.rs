@@ -35,7 +35,9 @@ pub(crate) async fn pin(
     }
     ensure_reads_the_past(context, subcommand)?;
     let stores = match as_of {
-        AsOf::Text(text) if is_local(text) => Some(concerned(subcommand).zones(context).await?),
+        AsOf::Text(text) if is_local(text) => {
+            Some(concerned(context, subcommand).await?.zones(context).await?)
+        }
         AsOf::Text(_) | AsOf::Resolved(_) => None,
     };
     let time = as_of.time(context.now().await?, stores.as_ref());
@@ -60,14 +62,13 @@ pub(crate) async fn pin(
     Ok(Some(Pinned { common, notes }))
 }
 
-fn concerned(subcommand: &Subcommand) -> Concerned {
-    match subcommand {
-        Subcommand::Check(question) | Subcommand::Explain(question) => {
-            Concerned::at_flag(question.asked.place.as_deref())
-        }
-        Subcommand::WhoCan(args) => Concerned::at_flag(args.asked.place.as_deref()),
-        _other => Concerned::default(),
-    }
+async fn concerned(context: &Context<'_>, subcommand: &Subcommand) -> Result<Concerned, CliError> {
+    let place = match subcommand {
+        Subcommand::Check(question) | Subcommand::Explain(question) => &question.asked.place,
+        Subcommand::WhoCan(args) => &args.asked.place,
+        _other => &None,
+    };
+    Ok(Concerned::at_flag(context.names().asked_place(place.as_deref()).await?.as_deref()))
 }
 
 impl Pinned {

@@ -30,6 +30,8 @@ pub(super) struct RequestFacts<'a> {
     pub properties: &'a Properties,
     /// `None` unless the request names a store that exists.
     pub store: Option<StoreFacts<'a>>,
+    /// That store's currency.
+    pub currency: Option<&'a str>,
     pub org: &'a OrgState,
 }
 
@@ -59,9 +61,10 @@ impl<'a> RequestFacts<'a> {
         store: Option<&'a Store>,
         now: impl FnOnce() -> Option<Tick>,
     ) -> Self {
+        let currency = store.and_then(|store| store.details.as_ref()?.currency.as_deref());
         let store = store.map(|store| StoreFacts::new(org, &store.code, now()));
 
-        Self { properties, store, org }
+        Self { properties, store, currency, org }
     }
 }
 

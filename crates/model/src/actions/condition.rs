@@ -230,6 +230,18 @@ impl Test {
         }
     }
 
+    /// Whether the test selects other currencies than a store's.
+    #[doc(hidden)]
+    pub fn excludes_currency(&self, currency: &str) -> bool {
+        let Self::OneOf(Property { of: Source::Resource, name }, operands) = self else {
+            return false;
+        };
+        let is_it =
+            |it: &Operand| matches!(it, Operand::Value(Value::Text(text)) if **text == *currency);
+
+        &**name == "currency" && !operands.iter().any(is_it)
+    }
+
     /// Whether the test says which requests its row is for, as `resource.currency = USD` does.
     /// Other tests set a limit, or a requirement on the caller such as `context.mfa = true`.
     #[doc(hidden)]

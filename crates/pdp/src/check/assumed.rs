@@ -6,12 +6,13 @@ use std::time::Instant;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::evaluate;
-use bailiwick_policy::decide::request::{Decision, Reason};
+use bailiwick_policy::decide::request::{Decision, Reason, Subject};
 use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::ids::{Tick, UserId};
 use bailiwick_policy::report::assumed::{
     any_owner, is_resource_unknown, period_limits, property_faults, state_after, state_at,
 };
+use bailiwick_policy::report::names::{NameKind, Resolver, describe_ambiguity};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
     AssumedAnswer, AssumedCheck, AssumedChecksReply, AssumedChecksRequest, CHECKS_MAX,
@@ -130,16 +131,54 @@ fn decide_all(
 
     let owner = any_owner(&state, org).filter(|_| viewer.reads_all(&read.view.state, org));
     let assumed = Assumed { viewer, read, state: &state, owner, now };
+    let resolver = state.orgs.get(org).map(|org| Resolver::new(&state, org, viewer));
+
     let mut reply = TestChecksReply::default();
     for (index, check) in request.checks.iter().enumerate() {
+        let (check, ambiguity) = with_resolved_names(resolver.as_ref(), check);
         let action = normalize_action(&check.action);
         let parsed = Parsed::new(org, &check.subject, &action, &check.resource, &check.context)?;
         let time = parsed.time().or(times.get(index).copied().flatten());
-        let (answer, findings) = assumed.decide(&parsed, time);
+
+        let (answer, mut findings) = assumed.decide(&parsed, time);
+        findings.ambiguity = ambiguity;
         reply.assumed.answers.push(answer);
         reply.findings.push(findings);
     }
     Ok(reply)
+}
+
+/// Replaces a check's subject and place with the IDs that they stand for. Also returns the error
+/// for one that is ambiguous. A bare subject without one meaning is taken as a user's ID.
+fn with_resolved_names(
+    resolver: Option<&Resolver<'_>>,
+    typed: &AssumedCheck,
+) -> (AssumedCheck, Option<String>) {
+    let mut ambiguity = None;
+    let mut resolve = |kind, name: &mut String| match resolver
+        .map(|it| it.meanings(kind, name))
+        .unwrap_or_default()
+        .as_slice()
+    {
+        [] => {}
+        [only] => name.clone_from(only),
+        several => ambiguity = Some(describe_ambiguity(name, several)),
+    };
+
+    let mut check = typed.clone();
+    resolve(NameKind::Subject, &mut check.subject);
+    if let Some(place) = check.context.place.as_mut().filter(|place| *place != "org") {
+        resolve(NameKind::Place, place);
+        if place.contains('/') && !place.contains(':') {
+            place.insert_str(0, "till:");
+        }
+    }
+
+    if Subject::parse(&check.subject).is_err() {
+        let kind = if check.subject.contains('/') { "till" } else { "user" };
+        check.subject = format!("{kind}:{}", check.subject);
+    }
+    (check, ambiguity)
 }
 
 /// The state after a change, and who asks about it.

@@ -324,7 +324,7 @@ pub fn normalize_action(action: &str) -> Cow<'_, str> {
 
 /// Every credential may check, except a platform role, an invitation or a follower's key. Which
 /// subjects it may ask about is decided for each request.
-fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
+pub fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
     match viewer.principal {
         Principal::Platform(role) => Err(crate::authn::role_forbidden(role)),
         Principal::Invitation { .. } => Err(invitation_forbidden()),

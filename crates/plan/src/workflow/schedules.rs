@@ -198,7 +198,15 @@ fn intended_differences(
     }
 
     let mut differences = vec![patch::storable(&plan.changes)?];
-    if let Cow::Owned(later) = after_earlier_schedules(draft, org, due)
+    let mut earlier = due_by(org, due);
+    if deferred::limit_replanning(state, &mut earlier) > 0 {
+        draft.warn(
+            "too many earlier schedules to take all into account: the run may leave an object \
+             unchanged if it has the scheduled value now",
+        );
+    }
+
+    if let Cow::Owned(later) = after_running(state, earlier, draft.now())
         && let Ok(Plan { mut changes, .. }) = outcome(&later, scheduled, due, proposed)
     {
         // The first difference already covers the objects that no earlier schedule changes.
@@ -212,26 +220,23 @@ fn intended_differences(
     Ok(differences)
 }
 
-/// Returns the state after the pending schedules that are due by `time`. Those that would fail
-/// are skipped.
-fn after_earlier_schedules<'a>(
-    draft: &mut Draft<'a>,
-    org: &OrgState,
-    time: Tick,
-) -> Cow<'a, State> {
-    let mut earlier: Vec<_> =
+/// The pending schedules that are due by `time`, in the order in which they run.
+pub(crate) fn due_by(org: &OrgState, time: Tick) -> Vec<Pending<'_>> {
+    let mut due: Vec<_> =
         Pending::all(org).filter(|work| due_time(work).is_some_and(|due| due <= time)).collect();
-    earlier.sort_by_key(due_time);
-    if deferred::limit_replanning(draft.state, &mut earlier) > 0 {
-        draft.warn(
-            "too many earlier schedules to take all into account: the run may leave an object \
-             unchanged if it has the scheduled value now",
-        );
-    }
+    due.sort_by_key(due_time);
+    due
+}
 
-    let mut state = Cow::Borrowed(draft.state);
-    for schedule in earlier {
-        if let Ok(Plan { after: Some(after), .. }) = schedule.plan(&state, draft.now()) {
+/// Returns the state after some schedules. Those that would fail are skipped.
+pub(crate) fn after_running<'a>(
+    state: &'a State,
+    schedules: Vec<Pending<'_>>,
+    now: Tick,
+) -> Cow<'a, State> {
+    let mut state = Cow::Borrowed(state);
+    for schedule in schedules {
+        if let Ok(Plan { after: Some(after), .. }) = schedule.plan(&state, now) {
             state = Cow::Owned(after);
         }
     }

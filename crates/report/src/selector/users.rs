@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bailiwick_decide::authority::out_of_reach::inactive_sets;
 use bailiwick_decide::authority::visibility::Sight;
 use bailiwick_model::codec::encode_selector;
-use bailiwick_model::ids::{SetId, UserGroupId};
+use bailiwick_model::ids::{SetId, UserGroupId, UserId};
 use bailiwick_model::name::{abbreviate, fold, has_words, search_form};
 use bailiwick_model::object::{Membership, SetGrant, User, UserType};
 use bailiwick_model::place::{Place, PlaceLevel};
@@ -31,8 +31,12 @@ pub struct UserSelector {
 #[derive(Clone, Debug)]
 enum Condition {
     /// Text that the user's ID, name, address, places, groups or sets contain, or the user's
-    /// status. Has the user type that the text names, if any.
-    Text(String, Option<UserType>),
+    /// status, type or external ID.
+    Text {
+        folded: String,
+        typed: String,
+        user_type: Option<UserType>,
+    },
     Status(Vec<bool>),
     /// One of the user's places lies in a matching place, of one level or any.
     Within(Option<PlaceLevel>, Vec<Pattern>),
@@ -102,10 +106,10 @@ impl fmt::Display for UserSelector {
 impl Grammar for Condition {
     const ALL: &'static str = "`id:*` to select all users";
 
-    fn text(text: String) -> Self {
-        let text = search_form(&text);
-        let user_type = text.parse::<UserType>().ok().filter(|it| it.to_string() == text);
-        Self::Text(text, user_type)
+    fn text(typed: String) -> Self {
+        let folded = search_form(&typed);
+        let user_type = folded.parse::<UserType>().ok().filter(|it| it.to_string() == folded);
+        Self::Text { folded, typed, user_type }
     }
 
     fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String> {
@@ -153,6 +157,8 @@ struct Resolved {
     /// The permission sets and the user groups whose IDs or names contain a text.
     sets: BTreeSet<SetId>,
     groups: BTreeSet<UserGroupId>,
+    /// The user whose external ID a text is.
+    identified: Option<UserId>,
     /// Whether a user group has one of `sets`.
     is_inherited: bool,
     /// Whether the code or the name of a place contains the text, for those tested so far.
@@ -177,7 +183,10 @@ impl<'a> UserMatcher<'a> {
                 let trees = all.filter(|place| is_named(place, *level, patterns)).collect();
                 Resolved { trees, ..Resolved::default() }
             }
-            Condition::Text(text, _) => self.resolve_text(text),
+            Condition::Text { folded, typed, .. } => Resolved {
+                identified: self.org.attachments.user_with_external_id(typed).cloned(),
+                ..self.resolve_text(folded)
+            },
             Condition::Status(_) | Condition::Field(..) => Resolved::default(),
         }
     }
@@ -211,8 +220,9 @@ impl<'a> UserMatcher<'a> {
 
     fn passes(&self, condition: &Condition, resolved: &Resolved, user: &User) -> bool {
         match condition {
-            Condition::Text(text, user_type) => {
+            Condition::Text { folded: text, user_type, .. } => {
                 self.has_text(user, text, resolved)
+                    || resolved.identified.as_ref() == Some(&user.id)
                     || *user_type == Some(user.user_type)
                     || text == if user.active { "active" } else { "suspended" }
             }

@@ -86,6 +86,9 @@ pub struct TestFindings {
     pub reads_hours: bool,
     /// For a check without a time: when the start or the end of a period changes its decision.
     pub changes_at: Option<Tick>,
+    /// The error for a subject or a place that has several meanings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ambiguity: Option<String>,
 }
 
 impl From<AssumedChecksRequest> for TestChecksRequest {

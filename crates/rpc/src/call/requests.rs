@@ -9,6 +9,7 @@ use bailiwick_model::report::actions::{ActionMatrix, ActionRight};
 use bailiwick_model::report::fleet::{CopyUser, FollowerRow};
 use bailiwick_model::report::holders::Tenure;
 use bailiwick_model::report::list::ListQuery;
+use bailiwick_model::report::names::NameKind;
 use bailiwick_model::report::notices::Notice;
 use bailiwick_model::report::overview::ChangeSummary;
 use bailiwick_model::report::zone_groups::ZoneGroups;
@@ -16,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use crate::api::{
-    At, AuditQuery, CheckRequest, HoldersRequest, RowFault, SchedulesReply, SchedulesRequest,
+    At, AuditQuery, CheckRequest, HoldersRequest, PreviewReply, RejectionBody, RowFault,
+    SchedulesReply, SchedulesRequest,
 };
 
 macro_rules! requests {
@@ -48,6 +50,18 @@ requests! {
     ActionMatrixReply { matrix: ActionMatrix, revision: Revision }
     /// Reads one audit log entry with its changes.
     AuditEntryRequest { revision: Revision }
+    /// Plans a proposal or a schedule as it will run, or as it has run.
+    DeferredPreviewRequest { id: ObjectId, at: At }
+    /// `basis` is `None` if the effect is withheld. `refusal` says why the caller cannot approve
+    /// a proposal. Of work that has run, at the revision `ran_at`, the preview has only the warnings.
+    DeferredPreviewReply {
+        preview: PreviewReply,
+        basis: Option<PreviewBasis>,
+        refusal: Option<RejectionBody>,
+        ran_at: Option<Revision>
+    }
+    /// With whose rights a change is planned, as `user:ID` or a credential's label, and for when.
+    PreviewBasis { rights_of: String, time: Tick }
     /// Returns the settings and the metrics of every member that answers.
     #[derive(Default)]
     DiagnosticsRequest {}
@@ -104,6 +118,9 @@ requests! {
     LastBackupRequest {}
     /// Reads a window of a list.
     ListRequest { query: ListQuery, at: At }
+    /// Looks up typed names. The reply has the meanings of each as `KIND:ID`, which are none if the
+    /// caller sees nothing with that name, and several if it is ambiguous.
+    NamesRequest { org: Option<OrgCode>, kind: NameKind, names: Vec<String>, at: At }
     /// Lists what awaits people's attention, including what is due or expires within `ahead_ms`.
     /// Without `org`, it covers everything that the caller sees. `after` is the key of a notice.
     NoticesRequest { org: Option<OrgCode>, ahead_ms: u64, after: Option<String> }

@@ -18,6 +18,7 @@ use super::records::styled::padded;
 use crate::cli::audit::proposed;
 use crate::console::effect::Effects;
 use crate::console::filter::split;
+use crate::console::lookup::{self, Lookup, Name};
 use crate::parse::parse_object;
 use crate::sentence::capitalised;
 use crate::show::changes_lines;
@@ -39,6 +40,8 @@ const EMPTY_PAGES_MAX: usize = 10;
 /// Lines about the changes of an entry. An import changes thousands of objects.
 const LINES_MAX: usize = 300;
 const MINUTE_MS: u64 = 60_000;
+/// The meaning of the filter's object.
+const OBJECT: QueryKey = QueryKey::Data(View::Audit, 9);
 /// The columns of the filter, with their possible values.
 const COLUMNS: &str = "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|2026-11-22 until:2h|2026-11-22 \
     right:scope:SCOPE|\"POST /path\"|\"view module:MODULE/SUB-MODULE\" (who got or lost it)";
@@ -102,7 +105,20 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if model.who.is_none() {
         return Ok(Vec::new());
     }
-    let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
+    let mut queries = Vec::new();
+    if let Some(name) = typed_object(model) {
+        let is_known = lookup::meaning(model, OBJECT, &name).is_some();
+        queries.push(Query::read(OBJECT, Read::Lookup(Lookup::new(model, name)), Fresh::Once));
+        if !is_known {
+            return model
+                .requests
+                .error(OBJECT)
+                .map_or(Ok(queries), |error| Err(error.to_string()));
+        }
+    }
+
+    let query = filter(model)?;
+    let AuditReply { entries, next, .. } = &model.audit.loaded;
     let (columns, _) = split(model.filter_text(View::Audit), COLUMNS)?;
     let read_of = |query: AuditQuery| match columns.get("right") {
         Some(right) => Read::RightHistory((*right).to_owned(), query),
@@ -111,7 +127,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     };
     // A search by right goes through the whole period.
     let fresh = if columns.contains_key("right") { Fresh::Once } else { Fresh::OnChange };
-    let mut queries = vec![Query::read(ENTRIES, read_of(query.clone()), fresh)];
+    queries.push(Query::read(ENTRIES, read_of(query.clone()), fresh));
     queries.extend(summaries_query(model));
     let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
     if next.is_some()
@@ -208,16 +224,24 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
             "right" => {}
             "by" => query.actor = Some(format!("user:{}", value.trim_start_matches("user:"))),
             "actor" => query.actor = Some(value.to_owned()),
-            "object" => {
-                query.object = Some(
-                    parse_object(value, model.org.as_ref()).map_err(|error| error.to_string())?,
-                )
-            }
+            "object" => query.object = Some(object(model, value)?),
             "since" => query.since = Some(parse_past(value)?.in_utc(last_minute)?),
             _until => query.until = Some(parse_past_until(value)?.in_utc(next_minute)?),
         }
     }
     Ok(query)
+}
+
+/// The filter's object, if only the cluster can tell what it means.
+fn typed_object(model: &Model) -> Option<Name> {
+    let (columns, _) = split(model.filter_text(View::Audit), COLUMNS).ok()?;
+    let text = columns.get("object").filter(|it| it.starts_with("user:") || !it.contains(':'))?;
+    Some(Name::Object((*text).to_owned()))
+}
+
+fn object(model: &Model, text: &str) -> Result<ObjectId, String> {
+    let id = lookup::meaning(model, OBJECT, &Name::Object(text.to_owned())).unwrap_or(text);
+    parse_object(id, model.org.as_ref()).map_err(|error| error.to_string())
 }
 
 /// Whether the loaded entries answer the filter.

@@ -9,7 +9,7 @@ use super::prelude::*;
 use super::user_forms::parse_overlap;
 use crate::cli::args::{DirectoryKeyFlags, DirectoryVerb, LinkArgs, UnlinkArgs};
 use crate::console::places;
-use crate::parse::{parse_lifetime, parse_place};
+use crate::parse::parse_lifetime;
 
 /// The lower numbers belong to the tabs and to the attachments.
 const REPORT: QueryKey = QueryKey::Data(View::Directories, u8::MAX);
@@ -244,7 +244,7 @@ fn new_directory(model: &mut Model) {
         Ok(Subcommand::Directory(DirectoryVerb::Create {
             id,
             name: name.text,
-            places: places.parse_list(parse_place)?,
+            places: places.parse_list(str::parse)?,
             key: key_flags(&lifetime)?,
         }))
     });
@@ -254,7 +254,7 @@ fn edit_directory(model: &mut Model) {
     let note = "Existing users keep their places.";
     let lines = [(fields::NAME, "name"), (DIRECTORY_PLACES, "directory_places")];
     edit(model, note, &["directory", "edit", IT], lines, |id, [name, places]| {
-        let places = places.parse_list(parse_place)?;
+        let places = places.parse_list(str::parse)?;
         Ok(Subcommand::Directory(DirectoryVerb::Edit { id, name: name.text, places }))
     });
 }

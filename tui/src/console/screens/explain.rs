@@ -19,6 +19,7 @@ use bailiwick_rpc::api::{
 use super::prelude::*;
 use super::{denies, who_can};
 use crate::console::effect::Effects;
+use crate::console::lookup::{self, Name};
 use crate::console::navigation::step;
 
 /// The current decision, with its suggested fixes.
@@ -453,11 +454,18 @@ fn open_form(model: &mut Model) {
 }
 
 fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let (subject, action, resource) = (form.text(0), form.text(1), form.text(2));
-    // Only a till's ID contains a slash.
-    let is_till = subject.contains('/') && !subject.contains(':');
-    let subject = if is_till { format!("till:{subject}") } else { subject.to_owned() };
-    Subject::parse(&subject)?;
+    if form.text(0).is_empty() {
+        return Err("a subject is required, such as a user or `till:north-7/t1`".to_owned());
+    }
+    action_and_resource(form)?;
+
+    lookup::submit(model, form, Name::Subject(form.text(0).to_owned()), ask_about);
+    Ok(())
+}
+
+fn action_and_resource(form: &Form) -> Result<(String, String), String> {
+    let action = form.text(1);
+    let resource = form.text(2);
 
     // An action may be spelt as in its rule.
     let (action, resource) = match action.split_once('/') {
@@ -468,7 +476,8 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
         let example = "such as `GET` and `/v2/customers/42`";
         return Err(format!("an action and a resource are required, {example}"));
     }
-    let (action, resource) = if resource.starts_with('/') {
+
+    Ok(if resource.starts_with('/') {
         (action.to_uppercase(), resource.to_owned())
     } else if !resource.contains(':') && action.parse::<Action>().is_ok() {
         (action.to_owned(), format!("module:{resource}"))
@@ -476,7 +485,12 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
         ("use".to_owned(), ActionResource::new(resource, action).to_string())
     } else {
         (action.to_owned(), resource.to_owned())
-    };
+    })
+}
+
+/// Asks the form's question about the subject that it was found to name.
+fn ask_about(model: &mut Model, form: &Form, subject: String) -> Result<(), String> {
+    let (action, resource) = action_and_resource(form)?;
     let mut question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
     let is_new = question.subject != model.explain.question.subject || model.explain.seeks_store;
     if !is_new {

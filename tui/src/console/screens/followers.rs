@@ -12,7 +12,7 @@ use bailiwick_rpc::call::{FollowersReply, FollowersRequest};
 use super::prelude::*;
 use crate::cli::args::{FollowerFlags, FollowerVerb};
 use crate::console::widgets::form::fields::all_stores;
-use crate::parse::{parse_lifetime, parse_place, parse_switch};
+use crate::parse::{parse_lifetime, parse_switch};
 
 const ROWS: QueryKey = QueryKey::Data(View::Followers, 0);
 /// The stores that the filter names. A follower has only the code of its place.
@@ -218,7 +218,7 @@ fn flags(
     [place, points, offline_for, org_wide_users, emails]: [FormEntry; 5],
 ) -> Result<FollowerFlags, String> {
     Ok(FollowerFlags {
-        place: Some(place.parse_required(parse_place)?),
+        place: Some(place.parse_required(str::parse)?),
         enforcement_points: Some(points.list()),
         offline_for: offline_for.parse(parse_lifetime)?,
         org_wide_users: org_wide_users.parse(parse_switch)?,

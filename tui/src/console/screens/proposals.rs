@@ -1,14 +1,17 @@
 //! Proposals: changes that wait for a second person's approval. The screen shows what each would do
 //! now.
 
+use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::proposal::Proposal;
 use bailiwick_policy::report::overview::PendingProposal;
-use bailiwick_rpc::api::{PreviewReply, PreviewRequest};
+use bailiwick_rpc::api::PreviewReply;
+use bailiwick_rpc::call::DeferredPreviewRequest;
 
 use super::prelude::*;
 use super::{home, pending};
 use crate::cli::args::{Approve, ProposalVerb};
+use crate::cli::deferred;
 use crate::console::effect::Effects;
 use crate::console::stage::summary;
 use crate::console::{abilities, reasons};
@@ -164,32 +167,24 @@ fn proposer(model: &Model, item: &Item) -> String {
     described.map_or_else(|| value(item, "proposed_by"), |it| it.proposer.clone())
 }
 
-/// Requests a preview of the approval. The proposer may not approve, and so gets a preview of
-/// proposing the command again, which has the same impact.
 fn read_preview(model: &Model, item: &Item) -> Option<Read> {
     let Item::Proposal { proposal } = item else { return None };
-    let org = proposal.org.clone();
-    let proposer = proposal.user.as_ref().map(|user| user.as_str());
-    let command = if model.who.as_ref()?.user.as_deref() == proposer {
-        Command::Propose { org, command: Box::new((*proposal.command).clone()), lasts_ms: None }
-    } else {
-        Command::Approve { org, proposal: proposal.id }
-    };
-    let commands = vec![Staged::new(String::new(), command).encoded()?];
-    let at_least = model.receipt.clone();
-    Some(Read::Preview(PreviewRequest { commands, without_impact: false, at_least }))
+    let id = ObjectId::Proposal(proposal.org.clone(), proposal.id);
+    Some(Read::Forecast(DeferredPreviewRequest::new(id, model.at())))
 }
 
 fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLine> {
-    let (Item::Proposal { proposal }, Response::Preview(_, reply)) = (item, response) else {
+    let (Item::Proposal { proposal }, Response::Forecast(forecast)) = (item, response) else {
         return Vec::new();
     };
+    let reply = &forecast.preview;
     let theme = &model.theme;
     let title = format!("{} wants to {}", proposer(model, item), change(model, proposal));
     let mut lines = vec![(title, theme.title)];
     lines.extend(proposal.reason.as_ref().map(|reason| (format!("“{reason}”"), theme.text)));
     lines.push((String::new(), theme.text));
-    if reply.rejected.is_some() && abilities::changes_nothing(model) {
+
+    if deferred::is_withheld(forecast) {
         lines.push(("Its effect is shown to those who can approve it.".to_owned(), theme.dim));
     } else if let Some((_, rejection)) = &reply.rejected {
         let refusal = reasons::refusal(rejection);
@@ -202,7 +197,8 @@ fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLin
             lines.extend(pending::section(theme, "Access".to_owned(), details));
         }
     }
-    // The removal or creation of the proposal itself is only bookkeeping.
+
+    // The removal of the proposal itself is only bookkeeping.
     let mut changes = reply.changes.clone();
     changes.retain(|change| !matches!(change.id(), Some(ObjectId::Proposal(..))));
     let total = reply.changes_total.saturating_sub((reply.changes.len() - changes.len()) as u64);
@@ -213,6 +209,10 @@ fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLin
         summary::changes(theme, &reply, true)
     };
     lines.extend(pending::section(theme, "Changes".to_owned(), changes));
+
+    let basis = forecast.basis.clone().map(BasisRecord::from);
+    lines.extend(deferred::obstacle(forecast).map(|text| (capitalised(&text), theme.warn)));
+    lines.extend(basis.map(|basis| (format!("Planned {basis}."), theme.dim)));
     lines
 }
 

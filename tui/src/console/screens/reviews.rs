@@ -13,7 +13,6 @@ use super::prelude::*;
 use crate::cli::args::{Destination, ReviewVerb};
 use crate::console::abilities;
 use crate::console::effect::Effects;
-use crate::parse::parse_place;
 use crate::time::parse_until;
 
 const ROWS: QueryKey = QueryKey::Data(View::Reviews, 0);
@@ -159,7 +158,7 @@ fn create_review(model: &mut Model, _: &mut Effects) {
     let build = |[id, place, due, name]: [FormEntry; 4]| {
         Ok(Subcommand::Review(ReviewVerb::Create {
             id: id.parse_required(str::parse::<ReviewId>)?,
-            place: place.parse_required(parse_place)?,
+            place: place.parse_required(str::parse)?,
             name: name.parse(str::parse::<Name>)?,
             due: due.parse(parse_until)?,
         }))

@@ -1,12 +1,13 @@
 //! Schedules: the changes that run at a later time, with the details of the one under the cursor.
 
-use bailiwick_admin::schedule::{describe_distance, local_time, substitute_for_preview};
+use bailiwick_admin::results::schedules::BasisRecord;
+use bailiwick_admin::schedule::{describe_distance, local_time};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::overview::ScheduleSummary;
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleStatus};
-use bailiwick_rpc::api::{
-    PreviewReply, PreviewRequest, SchedulesReply, SchedulesRequest, encode_command,
-};
+use bailiwick_policy::stored::RecordId;
+use bailiwick_rpc::api::{SchedulesReply, SchedulesRequest};
+use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest};
 use ratatui::style::Style;
 
 use super::answers::sheet::Sheet;
@@ -15,16 +16,13 @@ use super::prelude::*;
 use super::records::styled::padded;
 use crate::cli::schedules::details;
 use crate::console::effect::Effects;
+use crate::console::reasons;
 use crate::console::stage::summary;
 use crate::console::theme::Theme;
-use crate::console::{abilities, reasons};
 
 const ROWS: QueryKey = QueryKey::Data(View::Schedules, 0);
-/// The command of the pending schedule under the cursor.
-const COMMAND: QueryKey = QueryKey::Data(View::Schedules, 1);
-const PREVIEW: QueryKey = QueryKey::Data(View::Schedules, 2);
-/// The preview as a proposal, if the organisation requires approval.
-const SUBSTITUTE: QueryKey = QueryKey::Data(View::Schedules, 3);
+/// What the schedule under the cursor will do, or has warned of.
+const OUTCOME: QueryKey = QueryKey::Data(View::Schedules, 1);
 
 pub static SCREEN: Screen = Screen {
     title: "Schedules",
@@ -92,45 +90,27 @@ fn current(model: &Model) -> Option<&ScheduleSummary> {
     rows(model).get(model.cursor(View::Schedules).at).copied()
 }
 
-fn pending(model: &Model) -> Option<&ScheduleSummary> {
-    current(model).filter(|schedule| schedule.status == ScheduleStatus::Pending)
-}
-
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    let read =
-        |id| Read::Schedules(SchedulesRequest { org: model.org.clone(), id, at: model.at() });
-    let mut queries = vec![Query::read(ROWS, read(None), Fresh::OnChange)];
-    queries.extend(pending(model).map(|it| Query::read(COMMAND, read(Some(it.id)), Fresh::Once)));
-    let previews = previews(model).into_iter();
-    queries.extend(previews.map(|(key, read)| Query::read(key, read, Fresh::OnChange)));
+    let all = SchedulesRequest { org: model.org.clone(), id: None, at: model.at() };
+    let mut queries = vec![Query::read(ROWS, Read::Schedules(all), Fresh::OnChange)];
+
+    queries.extend(read_outcome(model).map(|read| {
+        let fresh = if matches!(read, Read::Forecast(_)) { Fresh::OnChange } else { Fresh::Once };
+        Query::read(OUTCOME, read, fresh)
+    }));
     Ok(queries)
 }
 
-/// The previews of the pending schedule under the cursor. The last is the one to show.
-fn previews(model: &Model) -> Vec<(QueryKey, Read)> {
-    let id = pending(model).map(|schedule| schedule.id);
-    let loaded = reply(model, COMMAND).filter(|it| it.schedules.first().map(|it| it.id) == id);
-    let (Some(command), Some(org)) = (loaded.and_then(|it| it.command.as_deref()), &model.org)
-    else {
-        return Vec::new();
-    };
-    let read = |command: &Command| {
-        let commands = encode_command(command).into_iter().collect();
-        let at_least = model.receipt.clone();
-        Read::Preview(PreviewRequest { commands, without_impact: false, at_least })
-    };
-    let first = read(command);
-    let substitute =
-        preview(model, PREVIEW, &first).and_then(|it| substitute_for_preview(org, command, it));
-    let mut reads = vec![(PREVIEW, first)];
-    reads.extend(substitute.map(|command| (SUBSTITUTE, read(&command))));
-    reads
-}
+fn read_outcome(model: &Model) -> Option<Read> {
+    let schedule = current(model)?;
+    let id = RecordId::Schedule(schedule.id).object_id(model.org.as_ref()?);
 
-fn preview<'a>(model: &'a Model, key: QueryKey, read: &Read) -> Option<&'a PreviewReply> {
-    match model.requests.reply(key)? {
-        (answered, Response::Preview(_, reply)) if answered == read => Some(reply),
-        _ => None,
+    match schedule.status {
+        ScheduleStatus::Pending => {
+            Some(Read::Forecast(DeferredPreviewRequest::new(id, model.at())))
+        }
+        ScheduleStatus::Done => Some(Read::RunWarnings(id)),
+        ScheduleStatus::Failed | ScheduleStatus::Cancelled => None,
     }
 }
 
@@ -219,36 +199,45 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         };
         sheet.field(label, &value, style);
     }
-    if schedule.status == ScheduleStatus::Pending {
-        sheet.heading(theme, "If you made this change now");
-        for (line, style) in names::in_lines(model, preview_lines(model)) {
-            sheet.line(line, style);
-        }
+
+    let lines = names::in_lines(model, preview_lines(model));
+    if !lines.is_empty() {
+        let is_done = schedule.status == ScheduleStatus::Done;
+        sheet.heading(theme, if is_done { "What it left" } else { "When it runs" });
+    }
+    for (line, style) in lines {
+        sheet.line(line, style);
     }
     sheet.draw(canvas, inner, model.cursor(View::Schedules).scroll);
 }
 
 fn preview_lines(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
-    let Some(reply) = previews(model).pop().and_then(|(key, read)| preview(model, key, &read))
-    else {
-        let mut errors = [COMMAND, PREVIEW, SUBSTITUTE].into_iter();
-        return vec![match errors.find_map(|key| model.requests.error(key)) {
-            Some(error) => (format!("▲ preview failed: {error}"), theme.warn),
-            None => ("◌ Loading the preview…".to_owned(), theme.dim),
-        }];
-    };
-    if reply.rejected.is_some() && abilities::changes_nothing(model) {
-        return vec![("Its effect is shown to those who could make it.".to_owned(), theme.dim)];
+    let Some(read) = read_outcome(model) else { return Vec::new() };
+    let reply = model.requests.reply(OUTCOME).filter(|(answered, _)| *answered == read);
+
+    match (reply, model.requests.error(OUTCOME)) {
+        (Some((_, Response::Forecast(reply))), _) => forecast_lines(theme, reply),
+        (Some((_, Response::RunWarnings(warnings))), _) => {
+            summary::warnings(theme, warnings).into_iter().collect()
+        }
+        (_, Some(error)) => vec![(format!("▲ preview failed: {error}"), theme.warn)],
+        (_, None) => vec![("◌ Loading the preview…".to_owned(), theme.dim)],
     }
-    if let Some((_, rejection)) = &reply.rejected {
-        return vec![(
-            format!("✗ It would be rejected: {}", reasons::refusal(rejection)),
-            theme.bad,
-        )];
+}
+
+fn forecast_lines(theme: &Theme, reply: &DeferredPreviewReply) -> Vec<TextLine> {
+    let preview = &reply.preview;
+    let basis = reply.basis.clone().map(BasisRecord::from);
+    let mut lines = Vec::from_iter(basis.map(|basis| (format!("Planned {basis}."), theme.dim)));
+
+    if let Some((_, rejection)) = &preview.rejected {
+        lines.push((format!("✗ It would be rejected: {}", reasons::refusal(rejection)), theme.bad));
+        return lines;
     }
-    let mut lines = summary::headline(theme, &reply.impact);
-    lines.extend(summary::details(theme, &reply.impact, false));
-    lines.extend(summary::changes(theme, reply, false));
+    lines.extend(summary::headline(theme, &preview.impact));
+    lines.extend(summary::warnings(theme, &preview.warnings));
+    lines.extend(summary::details(theme, &preview.impact, false));
+    lines.extend(summary::changes(theme, preview, false));
     lines
 }

@@ -18,7 +18,7 @@ use crate::cli::args::{
 use crate::cli::invocation::Parsed;
 use crate::console::abilities;
 use crate::console::widgets::form::fields::REVOKE_NOW;
-use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
+use crate::parse::{parse_audience, parse_lifetime, parse_switch, parse_user_type};
 use crate::time::{parse_ahead, parse_until};
 
 const LOAN_PLACES: FormField = FormField::new(
@@ -241,7 +241,7 @@ pub fn copy_user(model: &mut Model) {
         &words,
         lines,
         |like, [id, name, email, places]| {
-            let places = places.parse_list(parse_place)?;
+            let places = places.parse_list(str::parse)?;
             Ok(Subcommand::User(UserVerb::Create {
                 id: id.required()?,
                 name: name.text,
@@ -268,8 +268,8 @@ pub fn move_users(model: &mut Model) {
     fill_for_users(model, "Move", note, &["user", "move", IT], lines, |ids, [from, to]| {
         Ok(Subcommand::User(UserVerb::Move {
             ids: ids.split(',').map(str::to_owned).collect(),
-            from_place: Some(from.parse_required(parse_place)?),
-            to_place: to.parse_required(parse_place)?,
+            from_place: Some(from.parse_required(str::parse)?),
+            to_place: to.parse_required(str::parse)?,
         }))
     });
 }
@@ -337,7 +337,7 @@ pub fn leave_group(model: &mut Model, group: &Item) {
     let words = ["user-group", "members", "remove", &group.clone(), IT];
     fill_for_users(model, &title, "", &words, [(ENDED_LOAN_PLACES, "")], move |user, [places]| {
         let assignment = bundle(group.clone(), &user, None)?;
-        let args = MembersRemoval { assignment, places: places.parse_list(parse_place)? };
+        let args = MembersRemoval { assignment, places: places.parse_list(str::parse)? };
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args))))
     });
 }
@@ -348,7 +348,7 @@ pub fn give_user_role(model: &mut Model, role: &Item) {
     let lines = [(fields::UNTIL, ""), (WIDEN_TO, "")];
     fill_for_users(model, "Assign a role", "", &words, lines, move |user, [until, widen_to]| {
         let assignment = bundle(user, &role, Some(&until))?;
-        let args = BundlesAddition { assignment, widen_to: widen_to.parse_list(parse_place)? };
+        let args = BundlesAddition { assignment, widen_to: widen_to.parse_list(str::parse)? };
         Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
     });
 }
@@ -600,7 +600,7 @@ fn user_fields(
 ) -> Result<Box<UserFields>, String> {
     Ok(Box::new(UserFields {
         email,
-        places: places.parse_list(parse_place)?,
+        places: places.parse_list(str::parse)?,
         external_id: external_id.text,
         service_account: service_account.parse(parse_switch)?,
         ..UserFields::default()
@@ -627,7 +627,7 @@ fn membership(
     assignment.when.from = from.parse(parse_ahead)?;
 
     let addition = BundlesAddition { assignment, widen_to: Vec::new() };
-    let args = MembersAddition { addition, places: places.parse_list(parse_place)? };
+    let args = MembersAddition { addition, places: places.parse_list(str::parse)? };
     Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
 }
 
@@ -642,7 +642,7 @@ fn placed(
     places: Option<&FormEntry>,
     until: Option<&FormEntry>,
 ) -> Result<Placed, String> {
-    let places = places.map_or(Ok(Vec::new()), |places| places.parse_list(parse_place))?;
+    let places = places.map_or(Ok(Vec::new()), |places| places.parse_list(str::parse))?;
     let Bundles { holder, bundles, when } = bundle(holder, name, until)?;
     Ok(Placed { holder, bundles, places: Places { places }, when })
 }

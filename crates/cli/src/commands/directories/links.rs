@@ -110,8 +110,7 @@ async fn resolve(
     groups: &[String],
 ) -> Result<Vec<ObjectId>, CliError> {
     let (org, mut targets) = (&directory.org, Vec::new());
-    for user in users {
-        let id = build::value("--user", user.trim().trim_start_matches("user:"))?;
+    for id in context.names().users(users).await? {
         targets.push(ObjectId::User(org.clone(), id));
     }
     for group in groups {

@@ -5,11 +5,11 @@ use jiff::tz::TimeZoneDatabase;
 /// Abbreviations that people write for a region, with the zone of most of that region. The database
 /// has a few of them, but as offsets that ignore daylight saving time.
 const REGIONS: [(&[&str], &str); 8] = [
-    (&["EST", "EDT", "ET"], "America/New_York"),
-    (&["CST", "CDT", "CT"], "America/Chicago"),
-    (&["MST", "MDT", "MT"], "America/Denver"),
-    (&["PST", "PDT", "PT"], "America/Los_Angeles"),
-    (&["AKST", "AKDT"], "America/Anchorage"),
+    (&["EST", "EDT", "ET", "Eastern"], "America/New_York"),
+    (&["CST", "CDT", "CT", "Central"], "America/Chicago"),
+    (&["MST", "MDT", "MT", "Mountain"], "America/Denver"),
+    (&["PST", "PDT", "PT", "Pacific"], "America/Los_Angeles"),
+    (&["AKST", "AKDT", "Alaska", "Alaskan"], "America/Anchorage"),
     (&["GMT", "GMT0", "GMT+0", "GMT-0", "Greenwich", "BST"], "Europe/London"),
     (&["CEST"], "Europe/Berlin"),
     (&["AEST", "AEDT"], "Australia/Sydney"),
@@ -20,10 +20,11 @@ pub fn is_time_zone(name: &str) -> bool {
     TimeZoneDatabase::bundled().get(name).is_ok()
 }
 
-/// The zone that an abbreviation probably means.
+/// The zone that an abbreviation, or a name such as `Pacific Standard Time`, probably means.
 #[doc(hidden)]
 pub fn intended_zone(name: &str) -> Option<&'static str> {
-    let is_named = |names: &[&str]| names.iter().any(|it| it.eq_ignore_ascii_case(name.trim()));
+    let name = name.trim().trim_end_matches(" Time").trim_end_matches(" Standard");
+    let is_named = |names: &[&str]| names.iter().any(|it| it.eq_ignore_ascii_case(name));
     REGIONS.into_iter().find(|(names, _)| is_named(names)).map(|(_, zone)| zone)
 }
 

@@ -5,6 +5,7 @@
 //! then. It applies only the intended difference (see `patch`), and fails if a name in the command
 //! has come to mean another object.
 
+mod forecast;
 mod references;
 mod targets;
 mod voiding;
@@ -28,6 +29,7 @@ use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, RecordId, Stor
 
 use super::{proposals, requests, schedules};
 use crate::{Origin, Plan, plan_with_origin};
+pub use forecast::{Forecast, forecast};
 pub use targets::targets;
 pub(crate) use voiding::{fail_distrusted, may_void, warn_of_voided};
 
@@ -137,6 +139,27 @@ impl<'a> Pending<'a> {
                 Ok(plan)
             }
         }
+    }
+
+    /// The state with the time limits that hold when the work runs, as far as they concern it.
+    fn when_due(self, state: &State) -> State {
+        let clock = match self {
+            Self::Proposal(_) => state.clock,
+            Self::Schedule(_, schedule) => state.clock.max(schedule.due),
+        };
+        let holders =
+            self.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
+        let objects = self.intent(state).into_iter().flat_map(|it| it.objects.iter().cloned());
+        state.projected(clock, holders.chain(objects))
+    }
+
+    /// Whether a viewer may read the warnings that are worded for the author.
+    fn shares_warnings_with(self, state: &State, viewer: &Viewer) -> bool {
+        let is_author = match self {
+            Self::Proposal(proposal) => proposal.is_made_by(&viewer.principal),
+            Self::Schedule(_, schedule) => schedule.is_made_by(&viewer.principal),
+        };
+        is_author || self.id().org().is_some_and(|org| viewer.reads_all(state, org.as_str()))
     }
 
     pub(crate) fn mutation(self) -> Mutation {

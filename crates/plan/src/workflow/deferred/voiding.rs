@@ -1,4 +1,4 @@
-//! Changes that void pending work. Each of them names that work in a warning.
+//! Changes that void pending work, or give it a warning. Each of them names that work.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -98,10 +98,17 @@ pub(crate) fn warn_of_voided(
 
     keep_exposed(state, &plan.changes, &mut work);
     let unchecked = limit_replanning(state, &mut work);
-    work.retain(|work| is_voided(*work, state, after, actor, now));
-    let voided: Vec<ObjectId> = work.into_iter().map(Pending::id).collect();
 
+    let mut voided = Vec::new();
     let mut warnings = Vec::new();
+    for work in work {
+        match effect_on(work, state, after, actor, now) {
+            Effect::None => {}
+            Effect::Voids => voided.push(work.id()),
+            Effect::AddsWarning(added) => warnings.extend(pass_on(work, state, actor, &added)),
+        }
+    }
+
     if !voided.is_empty() {
         warnings.push(format!(
             "this change voids pending work: {}; cancel or withdraw it, and submit it again if it \
@@ -139,10 +146,42 @@ fn involves_any(work: Pending<'_>, state: &State, objects: &BTreeSet<ObjectId>) 
         || work.credentials(state).any(|id| objects.contains(&ObjectId::Credential(id.clone())))
 }
 
-fn is_voided(work: Pending<'_>, before: &State, after: &State, actor: &Actor, now: Tick) -> bool {
-    let begins_to_fail =
-        !would_succeed(work, after, actor, now) && would_succeed(work, before, actor, now);
-    begins_to_fail || (work.is_request(before) && loses_premise(work, before, after))
+/// What a change does to one proposal or schedule.
+enum Effect {
+    None,
+    Voids,
+    AddsWarning(Arc<str>),
+}
+
+fn effect_on(work: Pending<'_>, before: &State, after: &State, actor: &Actor, now: Tick) -> Effect {
+    if work.is_request(before) && loses_premise(work, before, after) {
+        return Effect::Voids;
+    }
+
+    // Most work succeeds without a warning, and is then planned only once.
+    let new = warnings_if_run(work, after, actor, now);
+    if new.as_ref().is_some_and(Vec::is_empty) {
+        return Effect::None;
+    }
+    match (warnings_if_run(work, before, actor, now), new) {
+        (None, _) => Effect::None,
+        (Some(_), None) => Effect::Voids,
+        (Some(old), Some(new)) => {
+            new.into_iter().find(|it| !old.contains(it)).map_or(Effect::None, Effect::AddsWarning)
+        }
+    }
+}
+
+/// Tells an actor who sees some work of its new warning.
+fn pass_on(work: Pending<'_>, state: &State, actor: &Actor, warning: &str) -> Option<String> {
+    let id = work.id();
+    let viewer = Viewer::of_actor(state, actor).filter(|viewer| visible(viewer, state, &id))?;
+
+    Some(if work.shares_warnings_with(state, &viewer) {
+        format!("after this change, the pending `{id}` warns: {warning}")
+    } else {
+        format!("after this change, the pending `{id}` has a new warning: review it before it runs")
+    })
 }
 
 /// Whether a change takes away something that a request names. Its actor may be unable to grant the
@@ -153,24 +192,23 @@ fn loses_premise(request: Pending<'_>, before: &State, after: &State) -> bool {
         || requests::loses_origin(&mutation, before, after)
 }
 
-/// A schedule is judged by the time limits that hold when it is due.
-fn would_succeed(work: Pending<'_>, state: &State, actor: &Actor, now: Tick) -> bool {
-    let clock = match work {
-        Pending::Proposal(_) => state.clock,
-        Pending::Schedule(_, schedule) => state.clock.max(schedule.due),
-    };
-    let holders =
-        work.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
-    let objects = work.intent(state).into_iter().flat_map(|intent| intent.objects.iter().cloned());
-    let state = state.projected(clock, holders.chain(objects));
+/// `None` if the work would fail.
+fn warnings_if_run(
+    work: Pending<'_>,
+    state: &State,
+    actor: &Actor,
+    now: Tick,
+) -> Option<Vec<Arc<str>>> {
+    let state = work.when_due(state);
 
     // A request's author may not make the change. Planning it with the actor's rights tells the
     // actor nothing that a preview would not.
-    if work.is_request(&state) {
-        work.plan_as(&state, actor, now).is_ok()
+    let plan = if work.is_request(&state) {
+        work.plan_as(&state, actor, now)
     } else {
-        work.plan(&state, now).is_ok()
-    }
+        work.plan(&state, now)
+    };
+    plan.ok().map(|plan| plan.warnings)
 }
 
 /// The user whom a change invites. That can void work, because whoever invites a user can no longer

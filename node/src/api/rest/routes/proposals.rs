@@ -1,13 +1,14 @@
 //! Changes that wait for a second person's approval.
 
-use bailiwick_admin::proposal::substitute_for_approval;
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::results::object::ProposalRecord;
+use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Tick};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::report::sentence::{Vocabulary, describe};
 use bailiwick_rpc::api::{At, PreviewReply};
+use bailiwick_rpc::call::DeferredPreviewRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +52,8 @@ struct ProposalDetails {
     impact: ImpactReport,
     /// The `expect` of the approval. Null if the caller cannot approve the proposal.
     digest: Option<String>,
+    /// What the proposal was planned for. Null for a request whose effect the caller may not see.
+    planned: Option<BasisRecord>,
     warnings: Vec<String>,
 }
 
@@ -90,17 +93,16 @@ async fn get(
 ) -> Result<Reply<ProposalDetails>, Problem> {
     let (service, caller) = (call.service(), call.caller());
     let snapshot = call.snapshot(At::Linearizable).await?;
-    let id = ObjectId::Proposal(org.clone(), path.id.0);
+    let id = ObjectId::Proposal(org, path.id.0);
     let Some(Entry { item: Item::Proposal { proposal }, .. }) = snapshot.entry(&id) else {
         return Err(Problem::not_found(id));
     };
-    let preview = |command| service.preview_batches(caller, vec![command], snapshot.revision());
-    let mut reply = preview(Command::Approve { org, proposal: proposal.id }).await?;
-    let digest = reply.rejected.is_none().then(|| reply.digest.clone());
-    if let Some(substitute) = substitute_for_approval(&proposal, &reply) {
-        reply = preview(substitute).await?;
-    }
-    let PreviewReply { revision, rejected, changes, changes_total, impact, warnings, .. } = reply;
+
+    let request = DeferredPreviewRequest::new(id, At::AtExactly(snapshot.revision()));
+    let reply = service.read(caller, request).await?;
+    let PreviewReply {
+        revision, rejected, changes, changes_total, impact, digest, warnings, ..
+    } = reply.preview;
     let details = ProposalDetails {
         proposal: proposal.as_ref().into(),
         change: describe(&proposal.command, &ById { now: proposal.meta.created_at }),
@@ -108,7 +110,8 @@ async fn get(
         changes: changes.iter().map(Into::into).collect(),
         changes_total,
         impact: (&impact).into(),
-        digest,
+        digest: reply.refusal.is_none().then_some(digest),
+        planned: reply.basis.map(Into::into),
         warnings,
     };
     Ok(Reply::new(&call, revision, None, details))

@@ -1,11 +1,11 @@
 //! Changes that run at a later time.
 
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
-use bailiwick_admin::results::schedules::ScheduleRecord;
-use bailiwick_admin::schedule::substitute_for_preview;
+use bailiwick_admin::results::schedules::{BasisRecord, ScheduleRecord};
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
-use bailiwick_rpc::api::{At, PreviewReply, SchedulesReply, SchedulesRequest};
-use bailiwick_rpc::call::ScheduleObjectsRequest;
+use bailiwick_policy::stored::RecordId;
+use bailiwick_rpc::api::{ApiError, At, PreviewReply, SchedulesReply, SchedulesRequest};
+use bailiwick_rpc::call::{DeferredPreviewRequest, ScheduleObjectsRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -47,16 +47,20 @@ enum Status {
     Cancelled,
 }
 
-/// A schedule, and what its change would do if the caller made it now.
+/// A schedule, and what its run will do or has warned of.
 #[derive(Serialize, JsonSchema)]
 struct ScheduleDetails {
     #[serde(flatten)]
     schedule: ScheduleRecord,
     /// Null unless the schedule is pending.
     preview: Option<SchedulePreview>,
+    /// What the preview was planned for. Null unless the schedule is pending.
+    planned: Option<BasisRecord>,
+    /// What the run warned of. Empty unless the schedule is done.
+    warnings: Vec<String>,
 }
 
-/// What a scheduled change would do now.
+/// What a scheduled change will do if nothing else changes.
 #[derive(Serialize, JsonSchema)]
 struct SchedulePreview {
     /// Why the change would be rejected, or null. The fields below are then empty.
@@ -133,21 +137,37 @@ async fn get(
     let (service, caller, id) = (call.service(), call.caller(), path.id()?);
     let request = SchedulesRequest { org: Some(org.clone()), id: Some(id), at: At::Linearizable };
     let reply = service.read(caller, ScheduleObjectsRequest::new(request)).await?;
-    let SchedulesReply { schedules, command, revision, .. } = reply.schedules;
-    let is_pending = schedules.iter().any(|schedule| schedule.status == ScheduleStatus::Pending);
-    let schedule = ScheduleRecord::all(schedules, reply.objects).pop();
-    let Some((schedule, command)) = schedule.zip(command) else {
+    let SchedulesReply { schedules, revision, .. } = reply.schedules;
+    let status = schedules.first().map(|schedule| schedule.status);
+    let Some(schedule) = ScheduleRecord::all(schedules, reply.objects).pop() else {
         return Err(Problem::not_found(format!("schedule:{id}")));
     };
-    let mut preview = None;
-    if is_pending {
-        let mut reply = service.preview_batches(caller, vec![(*command).clone()], revision).await?;
-        if let Some(substitute) = substitute_for_preview(&org, &command, &reply) {
-            reply = service.preview_batches(caller, vec![substitute], revision).await?;
+
+    let mut details =
+        ScheduleDetails { schedule, preview: None, planned: None, warnings: Vec::new() };
+    let request = DeferredPreviewRequest::new(
+        RecordId::Schedule(id).object_id(&org),
+        At::AtExactly(revision),
+    );
+    match status {
+        Some(ScheduleStatus::Pending) => {
+            let reply = service.read(caller, request).await?;
+            details.planned = reply.basis.map(Into::into);
+            details.preview = Some(reply.preview.into());
         }
-        preview = Some(SchedulePreview::from(reply));
+        Some(ScheduleStatus::Done) => {
+            match service.read(caller, request).await.map_err(ApiError::from) {
+                Ok(run) => details.warnings = run.preview.warnings,
+                // The history of the run is pruned, or hidden from the caller.
+                Err(error)
+                    if [ApiError::NOT_FOUND, ApiError::COMPACTED]
+                        .contains(&error.code.as_str()) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Some(ScheduleStatus::Failed | ScheduleStatus::Cancelled) | None => {}
     }
-    Ok(Reply::new(&call, revision, None, ScheduleDetails { schedule, preview }))
+    Ok(Reply::new(&call, revision, None, details))
 }
 
 async fn cancel(

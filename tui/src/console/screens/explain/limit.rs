@@ -23,7 +23,7 @@ use crate::console::effect::Effects;
 use crate::console::screens::answers::sheet::Sheet;
 use crate::console::screens::limits;
 use crate::console::screens::prelude::*;
-use crate::limit_table::clause;
+use crate::limit_table::{clause, compare_amount};
 
 /// The subject's limits at the request's place.
 const LIMITS: QueryKey = QueryKey::Data(View::Explain, 4);
@@ -173,7 +173,7 @@ pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
         sheet.heading(theme, &format!("Their limits{here} now"));
     }
     for right in rights {
-        let (line, style) = compare(model, right, &asked, amount);
+        let (line, style) = compare(model, right, &asked);
         sheet.line(line, style);
     }
 
@@ -229,23 +229,12 @@ fn with_tested_values(model: &Model, asked: &ActionResource, other: &RuleAction)
 }
 
 /// Words a limit, and says whether the tried amount is within it.
-fn compare(
-    model: &Model,
-    right: &ActionRight,
-    asked: &ActionResource,
-    amount: Option<&Value>,
-) -> TextLine {
+fn compare(model: &Model, right: &ActionRight, asked: &ActionResource) -> TextLine {
     let theme = &model.theme;
-    let limit = right.words();
-    let (Some(amount), Some(clause)) = (amount, clause(right)) else {
-        return (format!("  {limit}"), theme.text);
-    };
-
-    let mut bounds = clause.tests.iter().filter(|test| bounded_property(test).is_some());
-    if bounds.any(|test| test.result(&asked.properties) == Some(false)) {
-        (format!("✗ {amount} is outside: {limit}"), theme.bad)
-    } else {
-        (format!("✓ {amount} is within: {limit}"), theme.good)
+    match compare_amount(right, &asked.properties) {
+        Some((text, true)) => (format!("✓ {text}"), theme.good),
+        Some((text, false)) => (format!("✗ {text}"), theme.bad),
+        None => (format!("  {}", right.words()), theme.text),
     }
 }
 

@@ -47,7 +47,7 @@ fn flags(model: &Model) -> MatrixFlags {
         columns: query.column_filter,
         granted_only: query.granted_only,
         differences_only: query.differences_only,
-        place: query.place,
+        place: query.place.map(Into::into),
         selector: query.stores.and_then(|text| text.parse().ok()),
         compare_with: request.compare_with.map(|revision| revision.0),
         built_in: !built_ins::are_hidden(model),

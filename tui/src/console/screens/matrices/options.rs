@@ -8,7 +8,9 @@ use bailiwick_rpc::api::RevisionAtRequest;
 
 use super::pane::{self, Earlier, Options};
 use super::{REVISION, current, current_mut, variants};
+use crate::cli::args::PlaceName;
 use crate::console::effect::Effects;
+use crate::console::lookup::{self, Name};
 use crate::console::screens::prelude::*;
 use crate::console::widgets::form::suggest;
 use crate::time::parse_past;
@@ -107,7 +109,14 @@ fn set_place(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Stri
     if text.is_empty() || text.eq_ignore_ascii_case("org") {
         return Ok(());
     }
-    let place = text.parse::<Place>().map_err(|error| format!("Place: {error}"))?;
+    text.parse::<PlaceName>().map_err(|error| format!("Place: {error}"))?;
+
+    lookup::submit(model, form, Name::Place(text.to_owned()), limit_to);
+    Ok(())
+}
+
+fn limit_to(model: &mut Model, _: &Form, id: String) -> Result<(), String> {
+    let place = id.parse::<Place>()?;
     let named = suggest::loaded(model).filter_map(named_place).find(|named| named.place == place);
     let named = named.unwrap_or_else(|| NamedPlace { name: place.code().to_string(), place });
     current_mut(model).options.place = Some(named);

@@ -254,7 +254,7 @@ fn decide_chosen(model: &mut Model, verdict: Verdict) {
         [one] => format!("{} of {}", one.right.name, one.user_name),
         all => counted(all.len() as u64, "right"),
     };
-    let targets = chosen.into_iter().map(ReviewItem::target).collect();
+    let targets = chosen.into_iter().map(|item| item.target().to_string()).collect();
     decide(model, verdict, &what, RightsFlags { targets, ..RightsFlags::default() });
 }
 
@@ -274,6 +274,7 @@ fn decide_undecided(model: &mut Model, verdict: Verdict) {
                 .notify(Tone::Plain, "every listed right has a decision: press p to apply them");
         }
         let what = format!("the remaining {}", counted(targets.len() as u64, "right"));
+        let targets = targets.iter().map(ToString::to_string).collect();
         return decide(model, verdict, &what, RightsFlags { targets, ..RightsFlags::default() });
     }
     let limit = if rights == RightsFlags::default() { "" } else { " that pass the filter" };

@@ -14,7 +14,6 @@ use crate::cli::invocation::{Invocation, Parsed};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::limit_table::parse_tests;
-use crate::parse::parse_place;
 
 const GROUP: FormField = fields::USER_GROUP.flag("--group");
 const ALLOW: FormField =
@@ -129,7 +128,7 @@ fn submit_new(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Str
     let tests = form.entry_for(TESTS).parse(parse_tests)?.unwrap_or_default();
 
     // The place keeps the ID apart from those of other places' rules, which may be hidden.
-    let places = form.entry_for(AT).parse_list(parse_place)?;
+    let places = form.entry_for(AT).parse_list(str::parse)?;
     let place = places.first().filter(|it| **it != Place::Org).map_or("", Place::code);
     let id = new_id(model, form, &format!("{place} {group} {allow}"))?;
 
