@@ -118,6 +118,7 @@ impl Cluster {
             revision: self.state.revision,
             rejected: preview.rejected.map(|(index, rejection)| (index, body(&rejection))),
             digest: format!("{commands:?} {:?}", preview.impact),
+            warnings: preview.warnings.iter().map(ToString::to_string).collect(),
             ..PreviewReply::default()
         }
     }

@@ -7,7 +7,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::evaluate::decide;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
 use bailiwick_policy::decide::target::Asked;
-use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::User;
@@ -18,7 +18,8 @@ use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use futures::executor::block_on;
 
-use super::staff::{Job, PEOPLE};
+use super::staff::{Job, PEOPLE, email};
+use crate::backend::Writer;
 use crate::import::{ImportKind, Layout, read_and_validate};
 use crate::policy_file::{self, ApplyOptions};
 use crate::testing::{TestBackend, acme};
@@ -104,19 +105,21 @@ impl Chain {
     pub fn access(&self) -> Access {
         let mut state = self.0.cluster().state.clone();
         for person in self.suspended() {
-            let user = User::clone(&state.orgs["acme"].users[format!("p{person}").as_str()]);
+            let user = self.user(person).unwrap();
             state.put(&Stored::User(User { active: true, ..user }.into()));
         }
 
+        let users = Vec::from_iter((0..PEOPLE).filter_map(|it| Some((it, self.user(it)?))));
         let mut access = Access::new();
         for hour in self.sampled_hours() {
             state.clock = Tick((hour * HOUR_MS) as u64);
-            for person in self.people() {
+            for (person, user) in &users {
+                let person = *person;
                 for (group, store) in
                     (0..GROUPS).flat_map(|it| (0..STORES.len()).map(move |at| (it, at)))
                 {
                     let permit = Permit { person, group, store, hour };
-                    access.extend(is_permitted(&state, permit).then_some(permit));
+                    access.extend(is_permitted(&state, user.id.as_str(), permit).then_some(permit));
                 }
             }
         }
@@ -144,9 +147,27 @@ impl Chain {
 
     pub fn resume_some(&self, rng: &mut SeededRng) {
         for person in self.suspended().into_iter().filter(|_| rng.one_in(2)) {
-            let target = ObjectId::User(acme(), format!("p{person}").parse().unwrap());
-            self.0.given(Command::Resume { target });
+            self.0.given(Command::Resume { target: self.object(person) });
         }
+    }
+
+    pub fn suspend_someone(&self, rng: &mut SeededRng) {
+        if let Some(person) = rng.choose(&self.people()) {
+            self.0.given(Command::Suspend { target: self.object(*person) });
+        }
+    }
+
+    /// Removes a person, and returns whether that warned that a sync can create them again.
+    pub fn remove(&self, person: usize) -> bool {
+        let removal = Command::Remove { target: self.object(person), force: true };
+        let preview = block_on(self.0.preview(std::slice::from_ref(&removal), false)).unwrap();
+        self.0.given(removal);
+        preview.warnings.iter().any(|warning| warning.contains("suspend users instead"))
+    }
+
+    /// The present ID of a person, which depends on the file that created them.
+    pub fn id(&self, person: usize) -> Option<UserId> {
+        self.user(person).map(|user| user.id)
     }
 
     /// Makes a loan that starts at once, unless the person already works there in that group.
@@ -163,7 +184,7 @@ impl Chain {
         let end = Tick((loan.end_hour(0) * HOUR_MS) as u64);
         let request = PlaceMembers {
             group: format!("g{}", loan.group).as_str().into(),
-            users: vec![format!("p{person}").parse().unwrap()],
+            users: vec![self.id(person)?],
             places: vec![format!("store:s{}", loan.store).parse().unwrap()],
             change: Placement::Add(Bounds { not_before: None, not_after: Some(end) }),
         };
@@ -172,8 +193,17 @@ impl Chain {
     }
 
     fn is_active(&self, person: usize) -> Option<bool> {
+        self.user(person).map(|user| user.active)
+    }
+
+    fn object(&self, person: usize) -> ObjectId {
+        ObjectId::User(acme(), self.id(person).unwrap())
+    }
+
+    fn user(&self, person: usize) -> Option<User> {
         let cluster = self.0.cluster();
-        cluster.state.orgs["acme"].users.get(format!("p{person}").as_str()).map(|user| user.active)
+        let org = &cluster.state.orgs["acme"];
+        Some(User::clone(&org.users[&**org.user_with_email(&email(person))?]))
     }
 
     fn hour(&self) -> i64 {
@@ -187,13 +217,12 @@ impl Chain {
     }
 }
 
-fn is_permitted(state: &State, Permit { person, group, store, .. }: Permit) -> bool {
+fn is_permitted(state: &State, user: &str, Permit { group, store, .. }: Permit) -> bool {
     let asked = Asked::Action(Box::new(ActionResource::new("work", &format!("g{group}"))));
     let place = format!("store:s{store}");
-    let user = format!("p{person}");
 
     let context = Context { place: Some(&place), ..Context::default() };
     let target = asked.target(state, "acme", context, || None);
-    let selected = target.select("acme", Subject::User(&user), |it| decide(state, it));
+    let selected = target.select("acme", Subject::User(user), |it| decide(state, it));
     decide(state, &selected.request).verdict() == Verdict::Permit
 }

@@ -7,6 +7,8 @@ use bailiwick_policy::moment::moment;
 use bailiwick_testkit::random::SeededRng;
 
 use super::chain::{GROUPS, STORES};
+use crate::import::{Layout, UserOptions};
+use crate::parse::ColumnMapping;
 
 pub const PEOPLE: usize = 7;
 
@@ -83,17 +85,44 @@ impl Staff {
         listed.filter(|(_, jobs)| jobs.iter().all(|it| !it.is_active)).map(|(id, _)| *id).collect()
     }
 
-    pub fn csv(&self) -> String {
+    pub fn csv(&self, columns: Columns) -> String {
         let date = |day: i64| moment(Tick(day as u64 * 86_400_000))[..10].to_owned();
+        let line = |id: &str, always: &str, dates: &str| {
+            let id = columns.has_ids.then_some(id);
+            let dates = columns.has_dates.then_some(dates);
+            Vec::from_iter([id, Some(always), dates].into_iter().flatten()).join(",") + "\n"
+        };
 
-        let mut text = "id,Name,Store,Group,Start date,End date,Terminated\n".to_owned();
+        let mut text = line("Staff no", "Email,Name,Store,Group,Terminated", "Start date,End date");
         for Job { person, group, store, first_day, last_day, is_active } in self.rows() {
             let no_end = ["", "9999-12-31", "0000-00-00"][person % 3];
             let start = first_day.map(date).unwrap_or_default();
             let end = last_day.map_or(no_end.to_owned(), date);
             let terminated = if is_active { "No" } else { "Yes" };
-            text += &format!("p{person},P {person},s{store},g{group},{start},{end},{terminated}\n");
+
+            let always = format!("{},P {person},s{store},g{group},{terminated}", email(person));
+            text += &line(&format!("p{person}"), &always, &format!("{start},{end}"));
         }
         text
     }
+}
+
+/// The optional columns of a file.
+#[derive(Clone, Copy)]
+pub struct Columns {
+    pub has_ids: bool,
+    pub has_dates: bool,
+}
+
+impl Columns {
+    pub const ALL: Self = Self { has_ids: true, has_dates: true };
+
+    pub fn layout(self, users: UserOptions) -> Layout {
+        let id = ColumnMapping { ours: "id".to_owned(), theirs: "Staff no".to_owned() };
+        Layout { maps: Vec::from_iter(self.has_ids.then_some(id)), users, ..Layout::default() }
+    }
+}
+
+pub fn email(person: usize) -> String {
+    format!("p{person}@shop.example")
 }
