@@ -136,11 +136,13 @@ pub(crate) fn warn_of_recreation(
         }
     }
 
+    // An erasure's audit entry must not identify its user.
+    let is_erasure = matches!(mutation, Mutation::EraseUser { .. });
+    let who = if is_erasure { "this user".to_owned() } else { list_items(&removed) };
     let warning = format!(
-        "an import or a sync can create {} again under another ID, if its file still lists their \
+        "an import or a sync can create {who} again under another ID, if its file still lists their \
          email address or external ID: delete their rows first, or suspend users instead of \
-         removing them",
-        list_items(&removed)
+         removing them"
     );
     (!removed.is_empty()).then(|| warning.into())
 }
