@@ -282,6 +282,7 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
             return model.audit.whole =
                 (entry.revision, changes_lines(&entry.changes, entry.changes_total, LINES_MAX));
         }
+        (Read::Lookup(_), result) => return (BLANK.respond)(model, key, read, result),
         _ => return,
     };
     if filter(model).is_err() {
