@@ -116,11 +116,10 @@ fn mismatches_and_unexpected_unknown_objects_fail() {
         "user:ann, expect: deny, obligations: [mask]",
         "user:subject_unknown, expect: deny",
         "user:scope_missing, expect: deny",
-        "ann, expect: deny",
     ])
     .unwrap();
     let failed: Vec<usize> = report.failed.iter().map(|failure| failure.test.test).collect();
-    assert_eq!((report.tests, failed), (8, vec![3, 4, 5, 6, 7, 8]));
+    assert_eq!((report.tests, failed), (7, vec![3, 4, 5, 6, 7]));
 }
 
 #[test]

@@ -92,6 +92,11 @@ impl Resolver<'_> {
         if text.starts_with("user:") {
             return Ok(format!("user:{}", self.user(text).await?));
         }
+        if let Ok(PlaceName::Typed(place)) = text.parse()
+            && place != Place::Org
+        {
+            return Ok(place.to_string());
+        }
         if text.contains(':') {
             return Ok(text.to_owned());
         }
@@ -146,9 +151,10 @@ impl Resolver<'_> {
     pub async fn asked_place(&self, text: Option<&str>) -> Result<Option<String>, CliError> {
         let Some(text) = text else { return Ok(None) };
         let place = match text.parse() {
+            Ok(PlaceName::Typed(place)) => Some(place.to_string()),
             Ok(PlaceName::Code(code)) => self.meaning(NameKind::Place, &code).await?,
             Err(_) if text.contains('/') && !text.contains(':') => Some(format!("till:{text}")),
-            Ok(PlaceName::Typed(_)) | Err(_) => None,
+            Err(_) => None,
         };
         Ok(Some(place.unwrap_or_else(|| text.to_owned())))
     }

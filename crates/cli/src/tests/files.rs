@@ -366,7 +366,7 @@ fn a_test_that_asks_nothing_fails_and_those_after_it_are_asked() {
     let cases = "\
 tests:\n\
   - {subject: user:ann, module: Campaign/Workflow, do: viewx, expect: deny}\n\
-  - {subject: ann, scope: order.order_read, expect: permit}\n\
+  - {subject: anne, scope: order.order_read, expect: permit}\n\
   - {subject: user:ann, scope: order.order_read, place: org, expect: permit}\n\
   - {subject: user:ann, scope: order.order_read, place: zone:east, expect: permit}\n";
     std::fs::write(&file, cases).expect("written");
@@ -374,7 +374,7 @@ tests:\n\
     assert_eq!(seen.exit, Exit::Failed, "{}", seen.stderr);
     let told = [
         "FAILED test 1 (user:ann): invalid action `viewx`",
-        "FAILED test 2 (ann): subject: invalid subject `ann`",
+        "FAILED test 2 (anne): `anne` not found",
         "FAILED test 3 (user:ann): expected permit",
         "4 tests: 1 passed, 3 failed",
     ];

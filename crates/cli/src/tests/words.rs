@@ -175,3 +175,34 @@ fn people_are_listed_by_store_and_by_group() {
     assert!(!done(&fake, "user list --place zone:east").stdout.contains("Kit"));
     assert_has(&done(&fake, "user-group members list Cashiers").stdout, "kit");
 }
+
+#[test]
+fn a_denial_without_a_currency_starts_from_the_limit_for_the_stores_own() {
+    let fake = shop();
+    done(&fake, "store edit north-7 --currency GBP --time-zone Europe/London");
+    for (currency, limit) in [("EUR", 60), ("GBP", 50)] {
+        let tests =
+            format!("--if 'resource.currency = {currency}' --if 'resource.amount in 0..{limit}'");
+        done(
+            &fake,
+            &format!("rule create refund-{limit} --group Cashiers --allow refund/issue {tests}"),
+        );
+    }
+    done(
+        &fake,
+        "rule create refund-00 --group Cashiers --allow refund/issue --if 'resource.currency = USD' --if 'resource.amount in 0..70'",
+    );
+
+    for verb in ["check", "explain"] {
+        let answer =
+            run(&fake, &format!("{verb} kit refund/issue amount=55 --time 2090-07-01T12:00:00Z"))
+                .stdout;
+        let lines = Vec::from_iter(answer.lines());
+        assert_eq!(
+            lines[0],
+            "deny: Kit Arden may not issue refund at north-7 on 2090-07-01T12:00:00Z"
+        );
+        assert_eq!(lines[1], "55 is outside: up to 50 GBP");
+        assert_has(&answer, "55 is within: up to 60 EUR\nrule refund-50 requires currency = GBP");
+    }
+}

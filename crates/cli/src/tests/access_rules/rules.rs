@@ -206,7 +206,7 @@ fn an_error_names_its_flag_or_its_remedy() {
     for (line, exit, message) in [
         ("rule edit till-refund --allow refund", Exit::Usage, "write TYPE/ACTION"),
         ("rule edit till-refund --if 'shop is open'", Exit::Usage, "'shop is open' for '--if"),
-        ("rule edit till-refund --except-place north", Exit::Usage, "--except-place"),
+        ("rule edit till-refund --except-place till:north", Exit::Usage, "--except-place"),
         ("rule edit till-refund --until 1d --no-until", Exit::Usage, "cannot be used with"),
         ("rule edit till-refund", Exit::Usage, "nothing to change"),
         ("rule edit till-refund --group Nobody", Exit::Failed, "`bailiwick user-group list`"),
