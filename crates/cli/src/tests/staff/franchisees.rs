@@ -12,7 +12,7 @@ use crate::tests::in_acme::{done, run};
 
 /// The franchisees `ash` and `birch` are concepts, each with a store and an admin of its name.
 fn chain() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme_at(ClusterVersion::V5);
     done(&fake, "user-group create Cashiers");
     for name in ["ash", "birch"] {
         for line in [
@@ -102,7 +102,7 @@ fn view_on_all_users_includes_the_first_owner_who_has_no_places() {
     }
 }
 
-/// Cashiers may refund. `cal` is one at `ash-1`, and `bea` at `birch-1`.
+/// Cashiers may refund. `cal` is one at `ash-1`, `bea` at `birch-1`, and `gil` at `sold-1`.
 fn staffed_chain() -> Fake {
     let fake = chain();
     for line in [
@@ -111,6 +111,8 @@ fn staffed_chain() -> Fake {
         "rule create void --group Leads --allow sale/void",
         "user create cal --place store:ash-1 --group Cashiers",
         "user create bea --place store:birch-1 --group Cashiers",
+        "store create sold-1 --name Sold --concept birch",
+        "user create gil --place store:sold-1 --group Cashiers",
     ] {
         done(&fake, line);
     }
@@ -154,6 +156,20 @@ const HIDDEN_CHANGES: &[&str] = &[
     "user-group members add Cashiers birch --place store:birch-1 --until 7d",
     "user suspend birch --when 3d",
     "user invite bea",
+    "rule limit refund --place concept:birch --up-to 20",
+    "rule create rival-refund --group Cashiers --allow refund/issue --place store:birch-1",
+    "rule edit void --except-place store:birch-1",
+    "user suspend gil --reason rivalry",
+    "user edit gil --external-id rival",
+];
+
+/// What follows the hidden changes: `ash` lends a cashier to `birch`, and buys a store whose only
+/// cashier is suspended.
+const SHARED_CHANGES: &[&str] = &[
+    "user-group members add Cashiers cal --place store:birch-1 --until 7d",
+    "user suspend gil",
+    "user edit gil --external-id ''",
+    "store move sold-1 --to concept:ash",
 ];
 
 const READS: &[&str] = &[
@@ -181,13 +197,21 @@ const READS: &[&str] = &[
     "who-can refund/issue --place store:birch-1",
     "what-can cal",
     "explain cal refund/issue amount=80",
+    "explain cal refund/issue amount=5 --place org",
+    "user show cal",
+    "rule show refund",
+    "rule list --user cal",
+    "policy compare cal ash",
+    "user suspend cal --dry-run",
+    "audit list --object user:gil",
     "check user:rival-1 refund/issue amount=5",
 ];
 
 fn remove_revisions(value: &mut Value) {
     match value {
         Value::Object(fields) => {
-            fields.retain(|name, _| !name.ends_with("revision") && name != "receipt");
+            let is_volatile = |name: &str| ["receipt", "request_id"].contains(&name);
+            fields.retain(|name, _| !name.ends_with("revision") && !is_volatile(name));
             fields.values_mut().for_each(remove_revisions);
         }
         Value::Array(items) => items.iter_mut().for_each(remove_revisions),
@@ -206,15 +230,19 @@ fn read_as_ash(fake: &Fake, read: &str) -> (Exit, Value) {
 
 #[test]
 fn hidden_changes_leave_every_read_unchanged() {
-    let before = staffed_chain();
+    let start = staffed_chain();
+    let share = |fake: &Fake| SHARED_CHANGES.iter().for_each(|change| _ = done(fake, change));
+    let before = start.copy();
+    share(&before);
     let seen_before = Vec::from_iter(READS.iter().map(|read| read_as_ash(&before, read)));
 
     proptest!(|(changes in subsequence(HIDDEN_CHANGES, 4..=HIDDEN_CHANGES.len()))| {
-        let after = before.copy();
+        let after = start.copy();
         for change in changes {
             prop_assert_ne!(run(&after, change).exit, Exit::Usage, "{}", change);
         }
-        prop_assert!(after.revision() > before.revision());
+        prop_assert!(after.revision() > start.revision());
+        share(&after);
 
         for (read, expected) in READS.iter().zip(&seen_before) {
             prop_assert_eq!(expected, &read_as_ash(&after, read), "{}", read);
@@ -251,4 +279,34 @@ fn an_explanation_names_no_rule_of_a_rival() {
         seen.contains("rule:void") && !seen.contains("rival") && !seen.contains("birch"),
         "{seen}"
     );
+}
+
+#[test]
+fn a_loan_shows_its_holder_the_hosts_rules_and_tells_their_admin_that_some_are_omitted() {
+    let fake = staffed_chain();
+    done(&fake, "rule limit refund --place birch-1 --up-to 777");
+    done(&fake, "user-group members add Cashiers cal --place birch-1");
+    done(&fake, "credential create user cal-key --user cal");
+    assert!(done(&signed_in(fake.copy(), "cal"), "what-can").stdout.contains("777"));
+
+    let ash = signed_in(fake, "ash");
+    assert!(!done(&ash, "what-can cal").stdout.contains("birch-1"));
+    let preview = done(&ash, "user suspend cal --dry-run");
+    assert!(preview.stderr.contains("work at places that you cannot see"), "{preview:?}");
+}
+
+#[test]
+fn a_sale_warns_of_the_staff_whom_it_hides_from_both_owners() {
+    let fake = staffed_chain();
+    done(&fake, "user create pat --place birch-1,sold-1");
+    done(&fake, "user create roving --place ash-1,sold-1");
+
+    let warnings = done(&fake, "store move sold-1 --to concept:ash").stderr;
+    assert!(
+        warnings.contains("neither side's admins can see or suspend them: `user:pat`;"),
+        "{warnings}"
+    );
+
+    done(&fake, "user edit pat --place birch-1");
+    assert!(done(&signed_in(fake, "birch"), "user list").stdout.contains("pat"));
 }
