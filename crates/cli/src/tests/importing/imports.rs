@@ -53,7 +53,7 @@ fn ag_40_five_faults_each_by_line_column_and_cause_and_nothing_is_applied() {
     ]
     .map(|fault| format!("{name}:{fault}\n"))
     .concat();
-    assert_eq!(seen.stderr, format!("{expected}5 validation errors: nothing was applied\n"));
+    assert_eq!(seen.stderr, format!("5 validation errors: nothing was applied\n{expected}"));
     assert_eq!(std::fs::read_to_string(errors).ok(), Some(expected));
     assert_eq!((fake.state.borrow().revision, fake.ids().len()), (before, 0));
 
@@ -296,8 +296,8 @@ fn ag_37_a_place_may_stand_after_those_below_it_and_a_faulty_one_is_told_once() 
     assert_eq!(
         seen.stderr,
         format!(
-            "{path}:3: name: a value is required\n{path}:4: parent: there is no zone \
-             `nowhere`\n2 validation errors: nothing was applied\n"
+            "2 validation errors: nothing was applied\n{path}:3: name: a value is required\n\
+             {path}:4: parent: there is no zone `nowhere`\n"
         )
     );
 }
@@ -316,7 +316,7 @@ fn case_rust_csv_252_a_quote_that_is_never_closed_is_a_fault_at_its_line() {
                 read as one cell";
     assert_eq!(
         (seen.exit, seen.stderr, count(&fake)),
-        (Exit::Failed, format!("{path}:{told}\n1 validation error: nothing was applied\n"), 3)
+        (Exit::Failed, format!("1 validation error: nothing was applied\n{path}:{told}\n"), 3)
     );
 }
 
@@ -403,8 +403,8 @@ fn what_a_file_shows_by_itself_is_told_even_without_a_cluster() {
             Exit::Failed,
             format!(
                 "could not validate the remaining rows against the cluster: no node answered in \
-                 time\n{path}:2: code: invalid store code `A`: must start with a lower-case \
-                 letter or a digit\n1 validation error: nothing was applied\n"
+                 time\n1 validation error: nothing was applied\n{path}:2: code: invalid store code \
+                 `A`: must start with a lower-case letter or a digit\n"
             )
         )
     );

@@ -3,7 +3,8 @@
 pub(crate) mod exchange;
 pub(crate) mod import_options;
 pub(crate) mod imports;
-pub(crate) mod openapi;
+pub(crate) mod mistakes;
+mod openapi;
 pub(crate) mod staff_lists;
 pub(crate) mod staff_sync;
 pub(crate) mod store_sheets;

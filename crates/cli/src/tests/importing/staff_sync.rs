@@ -34,6 +34,7 @@ fn um_18_a_sync_reports_joiners_movers_leavers_and_rehires() {
     let first = ["lea,Lea,north-7,Cashiers,Active", "rey,Rey,north-7,Managers,Active"];
     imported(&fake, "users --sync", &list(&first));
     done(&fake, "suspend user rey");
+    done(&fake, "user-group members remove Managers rey");
 
     let text = list(&[
         "jo,Jo,north-7,Cashiers,Active",
@@ -216,4 +217,13 @@ fn um_18_staff_elsewhere_do_not_raise_the_limit_on_leavers() {
 fn um_18_a_joiner_without_a_name_is_reported() {
     let rows = list(&["kim,Kim,north-7,Cashiers,Active", "jo,,north-7,Cashiers,Active"]);
     refused(&shop(), "users --sync", &rows, &[":3: ", "`jo` is new and requires a name"]);
+}
+
+#[test]
+fn um_18_a_sync_announces_that_a_row_outlasts_a_loan() {
+    let fake = shop();
+    done(&fake, "user-group members add Managers kim --place east-1 --until 7d");
+
+    let seen = imported(&fake, "users --sync", &list(&["kim,Kim,east-1,Managers,Active"]));
+    assert!(seen.stderr.contains("in place of a membership that had one: kim"), "{seen:?}");
 }

@@ -39,6 +39,7 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
         .map(|line| line.trim_start_matches(&path).trim_start_matches(':').to_owned())
         .collect();
     let expected = [
+        "7 validation errors: nothing was applied",
         "2: email: invalid email address `no-address`: expected NAME@DOMAIN",
         "3: userRole: invalid designation `Lead`: expected NAME:LEVEL, where LEVEL is org, zone, \
          concept or store",
@@ -50,7 +51,6 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
         "6: userType: invalid user type `king`: expected standard, admin or owner",
         "7: email: duplicate `a@acme.example`: line 3 has a different userRole, firstName, \
          lastName",
-        "7 validation errors: nothing was applied",
     ];
     assert_eq!(told, expected);
     assert_eq!(
@@ -65,7 +65,7 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
         seen.exit == Exit::Failed
             && seen
                 .stderr
-                .contains("\nignored column: places; use `--map COLUMN=HEADER` to import one"),
+                .starts_with("ignored column: places; use `--map COLUMN=HEADER` to import one"),
         "{}",
         seen.stderr
     );

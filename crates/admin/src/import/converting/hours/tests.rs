@@ -123,7 +123,7 @@ fn an_import_that_stopped_within_its_hours_has_fewer_batches() {
 fn published(header: &str, cells: &str) -> (String, String) {
     let backend = backend();
     let text = format!("code,name,{header}\na,A,{cells}\n");
-    let layout = Layout { daily_hours: true, ..Layout::default() };
+    let layout = Layout { daily_hours: header != "hours.weekly", ..Layout::default() };
     let file =
         block_on(import::read(&backend, &acme(), ImportKind::Stores, text.as_bytes(), &layout));
     let file = file.unwrap();
