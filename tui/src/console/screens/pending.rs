@@ -1,15 +1,15 @@
-//! Pending changes: the staged edits, and exactly what the one under the cursor would do. If others
-//! have changed its objects, their version stands beside the operator's, who applies the edit on
-//! top of it, keeps it staged, or drops it.
+//! Pending changes: the staged edits, and a preview of the selected one. If other users have
+//! changed the same objects, the preview compares both versions, and the operator can rebase the
+//! edit, keep it staged, or discard it.
 
+use bailiwick_policy::ids::Revision;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_rpc::api::PreviewReply;
+use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use ratatui::style::Style;
 
 use super::prelude::*;
-use crate::cli::AccessRequest;
 use crate::console::effect::Effects;
 use crate::console::model::Cursor;
 use crate::console::reasons;
@@ -24,6 +24,12 @@ use crate::time::moment;
 /// How many edits by others the preview mentions.
 const KEPT_EDITS_SHOWN: usize = 3;
 
+/// The width of the column that shows the state of each edit.
+const STATE_WIDTH: u16 = 15;
+/// The width that the list needs for its cursor and its gaps.
+const LIST_MARGINS: u16 = 5;
+const COLUMNS: &[Column] = &[text("", STATE_WIDTH, STATE_WIDTH, 0), text("", 20, 400, 0)];
+
 const IN_PROGRESS: &str = "changes are being applied: wait for their outcome";
 
 /// The state of this screen.
@@ -37,17 +43,14 @@ pub static SCREEN: Screen = Screen {
     title: "Pending changes",
     needs_org: false,
     keys: KEYS,
-    // The edit that comes with an answer is the one that the keys are for.
+    // A running command may stage an edit, and keys that are typed ahead are meant for that edit.
     awaits: |model| model.asked.contains_key(&QueryKey::Words).then_some(QueryKey::Words),
     queries: |model| Ok(pipeline::queries(model)),
     respond,
     refresh_derived,
     focus: |model| Focus::RowsOverText(model.stage.edits.len()),
     copied: |model| Some(current(model)?.phase.request()?.to_string()),
-    prose: |model| {
-        let title = |staged: &Staged| (staged.title(), model.theme.title);
-        current(model).map_or(Vec::new(), |it| [vec![title(it)], text_of(model, it)].concat())
-    },
+    prose,
     draw,
     command_line: equivalent_command,
     ..BLANK
@@ -73,13 +76,13 @@ const KEYS: &[Binding] = &[
         "Rebase the change on the latest state; skip deleted stores",
         |model, _| pipeline::rebase(model),
     )
-    .when(|model| if gone(model).is_empty() { in_conflict(model) } else { Ok(()) }),
+    .when(can_rebase),
     Binding::new("keep", "ctrl-k", "Keep", "Keep a conflicting change pending and go back", keep)
-        .when(in_conflict),
+        .when(has_conflict),
     Binding::new("discard", "d delete", "Discard", "Discard the selected change", |model, _| {
         pipeline::discard(model)
     })
-    .when(not_sent),
+    .when(is_unsent),
     Binding::change("reopen", "E", "Edit", "Edit the change in its form", reopen).when(has_form),
     Binding::new(
         "preview-details",
@@ -90,7 +93,7 @@ const KEYS: &[Binding] = &[
     )
     .when(has_preview),
     Binding::change("reason", "e", "Reason", "Add a reason for the audit log", ask_for_reason)
-        .when(not_sent),
+        .when(is_unsent),
     Binding::change(
         "schedule",
         "@",
@@ -124,14 +127,22 @@ fn refresh_derived(model: &mut Model) {
     if let Some(at) = model.stage.edits.iter().position(|staged| Some(staged.id) == latest) {
         model.cursors.insert(View::Pending, Cursor { at, ..Cursor::default() });
     }
-    let is_unknown = current(model).is_some_and(|staged| match &staged.phase {
-        Phase::Conflict { theirs, .. } => theirs.is_none(),
-        phase => *phase == Phase::Staged,
-    });
-    // Ask again, even if the same question was answered before.
-    if is_unknown && model.requests.since(PREVIEW).is_none() {
+
+    // A missing preview is requested again, even if the same request was answered before.
+    if current(model).is_some_and(needs_preview) && model.requests.since(PREVIEW).is_none() {
         model.requests.forget(PREVIEW);
     }
+}
+
+fn needs_preview(staged: &Staged) -> bool {
+    matches!(staged.phase, Phase::Staged | Phase::Conflict { theirs: None, .. })
+}
+
+fn prose(model: &Model) -> Vec<TextLine> {
+    let Some(staged) = current(model) else { return Vec::new() };
+    let mut lines = vec![(staged.title(), model.theme.title)];
+    lines.extend(detail_lines(model, staged));
+    lines
 }
 
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
@@ -142,6 +153,8 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
     if let Some(timing) = &staged.timing {
         words.extend(["--when".to_owned(), moment(timing.due.at)]);
     }
+
+    // A schedule that was typed as a command, not made by the Schedule form, gets neither flag.
     let is_typed_schedule = matches!(Mutation::from(&staged.command), Mutation::Schedule { .. });
     if !is_typed_schedule || staged.timing.is_some() {
         words.push(if staged.propose { "--propose" } else { "--dry-run" }.to_owned());
@@ -150,33 +163,45 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
 }
 
 fn apply(model: &mut Model, _: &mut Effects) {
-    match allocated_group(model) {
-        _ if is_dependent(model) => together::confirm(model),
-        _ if can_request(model) => request::make(model),
-        // Show the stores that prevent the change.
-        Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
-        None => pipeline::confirm(model),
+    if is_dependent(model) {
+        together::confirm(model);
+    } else if can_request(model) {
+        request::make(model);
+    } else if let Some(group) = blocking_group(model) {
+        // List the stores that prevent the change.
+        show_filtered(model, View::Allocate, &format!("group:={group}"));
+    } else {
+        pipeline::confirm(model);
     }
 }
 
 fn can_apply(model: &Model) -> Result<(), &'static str> {
+    if model.stage.run.is_some() {
+        return Err(IN_PROGRESS);
+    }
+    // A dependent edit is rejected on its own, but can be applied with the earlier ones.
+    if is_dependent(model) {
+        return has_several(model);
+    }
+
     match current(model).map(|staged| &staged.phase) {
-        _ if model.stage.run.is_some() => Err(IN_PROGRESS),
-        _ if is_dependent(model) => has_several(model),
         Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
-        Some(Phase::Refused(_)) if allocated_group(model).is_none() && !can_request(model) => {
+        Some(Phase::Refused(_)) if blocking_group(model).is_none() && !can_request(model) => {
             Err("the change was rejected; press d to discard it")
         }
         Some(Phase::Failed(_)) => Err("press R to preview the change again"),
-        _ => not_sent(model),
+        _ => is_unsent(model),
     }
 }
 
+/// Whether the selected edit was refused, but can become an access request.
 fn can_request(model: &Model) -> bool {
-    let is_new =
-        |staged: &Staged, found: AccessRequest| !staged.propose || found.creation.is_some();
+    let Some(staged) = current(model) else { return false };
+    let Some(request) = request::find(staged) else { return false };
 
-    current(model).is_some_and(|it| request::find(it).is_some_and(|found| is_new(it, found)))
+    // An edit that is already a proposal would be refused again, unless a user's creation is split
+    // off.
+    !staged.propose || request.creation.is_some()
 }
 
 fn has_several(model: &Model) -> Result<(), &'static str> {
@@ -208,11 +233,11 @@ fn keep(model: &mut Model, _: &mut Effects) {
 }
 
 fn has_form(model: &Model) -> Result<(), &'static str> {
-    not_sent(model)?;
+    is_unsent(model)?;
 
     // Replacing one part of a change would leave the others as they were.
     let staged = current(model).ok_or("no pending changes")?;
-    let is_sibling = |it: &&Staged| it.words.is_some() && it.words == staged.words;
+    let is_sibling = |edit: &&Staged| edit.words.is_some() && edit.words == staged.words;
     if model.stage.edits.iter().filter(is_sibling).count() > 1 {
         return Err("the change has several parts: discard them, and enter it again");
     }
@@ -266,7 +291,7 @@ fn can_resend(model: &Model) -> Result<(), &'static str> {
     }
 }
 
-fn in_conflict(model: &Model) -> Result<(), &'static str> {
+fn has_conflict(model: &Model) -> Result<(), &'static str> {
     if matches!(current(model), Some(Staged { phase: Phase::Conflict { .. }, .. })) {
         Ok(())
     } else {
@@ -274,7 +299,12 @@ fn in_conflict(model: &Model) -> Result<(), &'static str> {
     }
 }
 
-fn not_sent(model: &Model) -> Result<(), &'static str> {
+/// An edit can be rebased after a conflict, or after some of its stores were deleted.
+fn can_rebase(model: &Model) -> Result<(), &'static str> {
+    if gone(model).is_empty() { has_conflict(model) } else { Ok(()) }
+}
+
+fn is_unsent(model: &Model) -> Result<(), &'static str> {
     match current(model) {
         None => Err("no pending changes"),
         Some(staged) if staged.phase.is_under_way() => Err("the change has already been sent"),
@@ -283,7 +313,7 @@ fn not_sent(model: &Model) -> Result<(), &'static str> {
 }
 
 /// The group whose stores prevent the edit under the cursor, if that is why it was refused.
-fn allocated_group(model: &Model) -> Option<String> {
+fn blocking_group(model: &Model) -> Option<String> {
     let Staged { command, phase: Phase::Refused(body), .. } = current(model)? else { return None };
     match command {
         Command::DeactivateGroup { group, .. }
@@ -296,51 +326,61 @@ fn allocated_group(model: &Model) -> Option<String> {
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const STATE_COLUMNS: u16 = 15;
-    const COLUMNS: &[Column] = &[text("", STATE_COLUMNS, STATE_COLUMNS, 0), text("", 20, 400, 0)];
-    let theme = &model.theme;
-    let edits = &model.stage.edits;
     let Some(staged) = current(model) else {
-        return canvas.centered(
-            area,
-            "No pending changes",
-            theme.dim,
-            "Edit a matrix, allocate a group (2) or create a user (3, then n).",
-        );
+        let hint = "Edit a matrix, allocate a group (2) or create a user (3, then n).";
+        return canvas.centered(area, "No pending changes", model.theme.dim, hint);
     };
-    let height = u16::try_from(edits.len() + 1).unwrap_or(u16::MAX).min(area.height / 3).max(2);
-    let [top, below] =
+
+    // The list has a title and one line for each edit, in at most a third of the screen.
+    let list_lines = u16::try_from(model.stage.edits.len() + 1).unwrap_or(u16::MAX);
+    let height = list_lines.min(area.height / 3).max(2);
+    let [list, preview] =
         Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
+
+    draw_list(model, canvas, list);
+    draw_preview(model, canvas, preview, staged);
+}
+
+fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let edits = &model.stage.edits;
     let cursor = model.cursor(View::Pending);
     let note = format!("{} of {}", cursor.at + 1, edits.len());
+
     let table = Table { note, ..Table::new("Staged", COLUMNS, true) };
-    table.rows(canvas, top, edits, Some(cursor), |_, staged| {
-        let (word, style) = state(model, staged);
-        let reason =
-            staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
-        let title = names::in_text(model, &staged.title());
-        vec![Cell::new(word, style), Cell::from(format!("{title}{reason}"))].into()
-    });
+    table.rows(canvas, area, edits, Some(cursor), |_, staged| edit_row(model, staged));
+}
+
+fn edit_row(model: &Model, staged: &Staged) -> Row {
+    let (label, style) = state_label(model, staged);
+    let title = names::in_text(model, &staged.title());
+    let reason = staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    vec![Cell::new(label, style), Cell::from(format!("{title}{reason}"))].into()
+}
+
+fn draw_preview(model: &Model, canvas: &mut Canvas<'_>, area: Rect, staged: &Staged) {
     let note = if let Phase::Previewed(previewed) = &staged.phase {
         format!("as of revision {}", previewed.reply.revision)
     } else {
         String::new()
     };
-    let inner = canvas.titled(below, "Preview", &note, false);
+    let inner = canvas.titled(area, "Preview", &note, false);
     let inner = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-    let mut lines = text_of(model, staged);
-    // The list cuts a long title off.
-    if width(&staged.title()) > area.width.saturating_sub(STATE_COLUMNS + 5) {
-        lines.insert(0, (staged.title(), theme.title));
+
+    let mut lines = detail_lines(model, staged);
+    // The list truncates a long title, so the preview repeats it in full.
+    if width(&staged.title()) > area.width.saturating_sub(STATE_WIDTH + LIST_MARGINS) {
+        lines.insert(0, (staged.title(), model.theme.title));
     }
-    let lines = names::in_lines(model, lines);
-    canvas.paged(inner, &folded(lines, usize::from(inner.width)), cursor.scroll);
+
+    let lines = folded(names::in_lines(model, lines), usize::from(inner.width));
+    canvas.paged(inner, &lines, model.cursor(View::Pending).scroll);
 }
 
 /// The state of an edit in one or two words, and their style.
-fn state(model: &Model, staged: &Staged) -> (&'static str, Style) {
+fn state_label(model: &Model, staged: &Staged) -> (&'static str, Style) {
     let theme = &model.theme;
     match &staged.phase {
+        // A dependent edit is in the phase `Refused`, so this arm must come first.
         _ if waits_for_earlier(model, staged) => ("waiting", theme.dim),
         Phase::Staged => ("staged", theme.dim),
         Phase::Previewed(_) => ("previewed", theme.text),
@@ -352,185 +392,234 @@ fn state(model: &Model, staged: &Staged) -> (&'static str, Style) {
     }
 }
 
-/// What is known of the edit under the cursor.
-fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
+/// The text of the preview pane for the selected edit.
+fn detail_lines(model: &Model, staged: &Staged) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut out = Vec::new();
+    let mut lines = Vec::new();
     if let Some(run) = &model.stage.run {
-        out.push((format!("◌ {}", run.progress()), theme.accent));
+        lines.push((format!("◌ {}", run.progress()), theme.accent));
     } else if let Some(stopped) = &model.stage.stopped {
-        out.push((format!("✗ {stopped}"), theme.bad));
+        lines.push((format!("✗ {stopped}"), theme.bad));
     }
 
-    out.extend(schedule::lines(theme, staged, model.wall_ms));
+    lines.extend(schedule::lines(theme, staged, model.wall_ms));
+    lines.extend(phase_lines(model, staged));
+    lines.extend(changes_section(model, staged));
+    lines.extend(combined_lines(model));
+    lines
+}
+
+/// Describes how far an edit has come, and what the operator can do next.
+fn phase_lines(model: &Model, staged: &Staged) -> Vec<TextLine> {
+    let theme = &model.theme;
+    if waits_for_earlier(model, staged) {
+        let text = "This change depends on an earlier one. Press enter to apply them all.";
+        return vec![(text.to_owned(), theme.accent)];
+    }
+
     match &staged.phase {
-        _ if waits_for_earlier(model, staged) => {
-            let text = "This change depends on an earlier one. Press enter to apply them all.";
-            out.push((text.to_owned(), theme.accent));
-        }
-        Phase::Staged => out.push(("◌ Loading the preview…".to_owned(), theme.dim)),
-        Phase::Previewed(previewed) => out.extend(preview_lines(model, staged, &previewed.reply)),
+        Phase::Staged => vec![("◌ Loading the preview…".to_owned(), theme.dim)],
+        Phase::Previewed(previewed) => preview_lines(model, staged, &previewed.reply),
         Phase::Conflict { message, sent, theirs } => {
-            out.extend(conflict_lines(model, message, sent, theirs.as_ref()))
+            conflict_lines(model, message, sent, theirs.as_ref())
         }
-        Phase::Refused(body) => {
-            out.push((format!("✗ rejected: {}", reasons::refusal(body)), theme.bad));
-            out.extend(request::advice(staged, body).map(|it| (format!("  {it}"), theme.accent)));
-            out.extend(
-                allocated_group(model)
-                    .map(|_| ("  Press enter to list these stores.".to_owned(), theme.accent)),
-            );
-            let rebase = model.keymap.key(Some(View::Pending), "rebase");
-            out.extend((!gone(model).is_empty()).then(|| {
-                (format!("  Press {rebase} to continue without the deleted stores."), theme.accent)
-            }));
-        }
-        Phase::Failed(why) => out.extend([
-            (format!("✗ {why}"), theme.bad),
+        Phase::Refused(rejection) => rejection_lines(model, staged, rejection),
+        Phase::Failed(error) => vec![
+            (format!("✗ {error}"), theme.bad),
             ("  The change is still pending. Press R to retry.".to_owned(), theme.text),
-        ]),
+        ],
         Phase::Sent { sent, since_ms, unknown, asked, not_applied } => {
-            let waited = span_of(model.now_ms.saturating_sub(*since_ms));
-            let text = match unknown {
-                None => format!("◌ Sending… {waited}"),
-                Some(why) => format!(
-                    "▲ outcome unknown after {waited}, checked {}: {why}",
-                    counted(u64::from(*asked), "time")
-                ),
-            };
-            out.extend([(text, theme.warn), (format!("  request {}", sent.id), theme.dim)]);
-            out.extend(not_applied.then(|| {
-                (
-                    "  Not applied so far. Press ctrl-r to resend: it is applied only once."
-                        .to_owned(),
-                    theme.text,
-                )
-            }));
+            let status = sending_status(model, *since_ms, unknown.as_deref(), *asked);
+            let mut lines =
+                vec![(status, theme.warn), (format!("  request {}", sent.id), theme.dim)];
+            if *not_applied {
+                let hint = "  Not applied so far. Press ctrl-r to resend: it is applied only once.";
+                lines.push((hint.to_owned(), theme.text));
+            }
+            lines
         }
     }
-    // The preview describes a change better than the console can. That of a request has only the
-    // request itself.
-    let is_new_proposal =
-        |it: Delta| matches!((it.before, it.after), (None, Some(Stored::Proposal(_))));
+}
+
+/// Describes the wait for the outcome of an edit that was sent at `since_ms`.
+fn sending_status(
+    model: &Model,
+    since_ms: u64,
+    unknown_reason: Option<&str>,
+    checks: u32,
+) -> String {
+    let waited = span_of(model.now_ms.saturating_sub(since_ms));
+    let Some(reason) = unknown_reason else { return format!("◌ Sending… {waited}") };
+
+    let times = counted(u64::from(checks), "time");
+    format!("▲ outcome unknown after {waited}, checked {times}: {reason}")
+}
+
+/// The reason for a rejection, and the keys that can resolve it.
+fn rejection_lines(model: &Model, staged: &Staged, rejection: &RejectionBody) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let mut lines = vec![(format!("✗ rejected: {}", reasons::refusal(rejection)), theme.bad)];
+
+    if let Some(advice) = request::advice(staged, rejection) {
+        lines.push((format!("  {advice}"), theme.accent));
+    }
+    if blocking_group(model).is_some() {
+        lines.push(("  Press enter to list these stores.".to_owned(), theme.accent));
+    }
+    if !gone(model).is_empty() {
+        let key = model.keymap.key(Some(View::Pending), "rebase");
+        lines
+            .push((format!("  Press {key} to continue without the deleted stores."), theme.accent));
+    }
+    lines
+}
+
+/// Lists what an edit changes. A preview is more exact than the edit's own text, except that the
+/// preview of a request contains only the new proposal.
+fn changes_section(model: &Model, staged: &Staged) -> Vec<TextLine> {
+    let theme = &model.theme;
     match &staged.phase {
         Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. }
-            if sent.reply.changes.iter().any(|it| !is_new_proposal(it.clone().into())) =>
+            if sent.reply.changes.iter().any(|change| !creates_proposal(change.clone().into())) =>
         {
             let title = format!("Changes to {}", counted(sent.reply.changes_total, "object"));
             let changes = summary::changes(theme, &sent.reply, model.pending.is_full);
-            out.extend(section(theme, title, changes));
+            section(theme, title, changes)
         }
-        _ => out.extend(section(theme, "Changes".to_owned(), vec![(staged.text(), theme.text)])),
+        _ => section(theme, "Changes".to_owned(), vec![(staged.text(), theme.text)]),
     }
-    out.extend(combined_lines(model));
-    out
+}
+
+fn creates_proposal(delta: Delta) -> bool {
+    matches!((delta.before, delta.after), (None, Some(Stored::Proposal(_))))
 }
 
 /// The summary of a preview, its warnings, and its impact in detail.
 fn preview_lines(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut out = summary::outcome(theme, &staged.command, reply);
+    let mut lines = summary::outcome(theme, &staged.command, reply);
     if reply.changes_total == 0 {
-        out.push(("nothing to change: the policy is already in this state".to_owned(), theme.dim));
+        lines
+            .push(("nothing to change: the policy is already in this state".to_owned(), theme.dim));
     }
+
     if model.pending.is_full {
-        out.extend(reply.warnings.chunks(1).flat_map(|one| summary::warnings(theme, one)));
+        // Warnings are described one at a time, so that none is summarised away.
+        lines.extend(reply.warnings.chunks(1).flat_map(|one| summary::warnings(theme, one)));
     } else {
-        out.extend(summary::warnings(theme, &reply.warnings));
+        lines.extend(summary::warnings(theme, &reply.warnings));
     }
     for edit in staged.baseline.kept.iter().take(KEPT_EDITS_SHOWN) {
-        out.push((format!("· Meanwhile, {edit}. Your change keeps that edit."), theme.accent));
+        lines.push((format!("· Meanwhile, {edit}. Your change keeps that edit."), theme.accent));
     }
+
     if !reply.impact.is_none() {
         let details = summary::details(theme, &reply.impact, model.pending.is_full);
-        out.extend(section(theme, "Access".to_owned(), details));
+        lines.extend(section(theme, "Access".to_owned(), details));
     }
-    out
+    lines
 }
 
 /// Indented lines below a heading.
-pub(super) fn section(theme: &Theme, title: String, lines: Vec<TextLine>) -> Vec<TextLine> {
-    let mut out = vec![(String::new(), theme.text), (title, theme.heading)];
-    out.extend(lines.into_iter().map(|(line, style)| (format!("  {line}"), style)));
-    out
+pub(super) fn section(theme: &Theme, title: String, body: Vec<TextLine>) -> Vec<TextLine> {
+    let mut lines = vec![(String::new(), theme.text), (title, theme.heading)];
+    lines.extend(body.into_iter().map(indent));
+    lines
 }
 
-/// What the operator can do after a conflict, and what others have changed. What the edit changes
-/// stands below.
+fn indent((text, style): TextLine) -> TextLine {
+    (format!("  {text}"), style)
+}
+
+/// What the operator can do after a conflict, and what other users have changed.
 fn conflict_lines(
     model: &Model,
     message: &str,
     sent: &Previewed,
-    now: Option<&Result<Box<PreviewReply>, String>>,
+    rebased: Option<&Result<Box<PreviewReply>, String>>,
 ) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut out = vec![
+    let mut lines = vec![
         (format!("✗ {message}"), theme.bad),
         ("  Nothing was applied. Your change is still pending.".to_owned(), theme.text),
     ];
-    for (name, what) in [
+
+    for (binding, description) in [
         ("rebase", "Rebase your change on theirs and preview it again"),
         ("discard", "Discard your change"),
         ("keep", "Keep your change pending and go back"),
     ] {
-        out.push((
-            format!("  {}  {what}", model.keymap.key(Some(View::Pending), name)),
-            theme.accent,
-        ));
+        let key = model.keymap.key(Some(View::Pending), binding);
+        lines.push((format!("  {key}  {description}"), theme.accent));
     }
-    out.push((String::new(), theme.text));
-    match now {
-        None => out.push(("◌ Loading the conflicting changes…".to_owned(), theme.dim)),
-        Some(Err(why)) => out.push((format!("▲ {why}"), theme.warn)),
-        Some(Ok(now)) => out.extend(theirs(theme, &sent.reply, now)),
+    lines.push((String::new(), theme.text));
+
+    match rebased {
+        None => lines.push(("◌ Loading the conflicting changes…".to_owned(), theme.dim)),
+        Some(Err(error)) => lines.push((format!("▲ {error}"), theme.warn)),
+        Some(Ok(rebased)) => lines.extend(concurrent_change_lines(theme, &sent.reply, rebased)),
     }
-    out
+    lines
 }
 
-/// What others have changed between two previews of an edit.
-fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLine> {
-    if let Some((_, body)) = &now.rejected {
-        return vec![(format!("▲ cannot rebase your change: {body}"), theme.warn)];
+/// Describes what other users have changed between two previews of an edit.
+fn concurrent_change_lines(
+    theme: &Theme,
+    sent: &PreviewReply,
+    rebased: &PreviewReply,
+) -> Vec<TextLine> {
+    if let Some((_, rejection)) = &rebased.rejected {
+        return vec![(format!("▲ cannot rebase your change: {rejection}"), theme.warn)];
     }
-    let change = |reply: &PreviewReply, id: &ObjectId| {
-        reply
-            .changes
-            .iter()
-            .find(|change| change.id().as_ref() == Some(id))
-            .cloned()
-            .map(Delta::from)
+
+    // A preview lists its reads in sorted order, each with the revision of its object.
+    let changed_reads = rebased.reads.iter().filter(|read| sent.reads.binary_search(read).is_err());
+    let mut lines = Vec::new();
+    for (id, revision) in changed_reads {
+        lines.extend(object_diff_lines(theme, sent, rebased, id, *revision));
+    }
+
+    if lines.is_empty() {
+        let text = "· The objects are unchanged, but the impact of your change is now different.";
+        lines.push((text.to_owned(), theme.text));
+    }
+    lines
+}
+
+/// Compares the operator's change to an object with the version that was written at `revision`.
+fn object_diff_lines(
+    theme: &Theme,
+    sent: &PreviewReply,
+    rebased: &PreviewReply,
+    id: &ObjectId,
+    revision: Revision,
+) -> Vec<TextLine> {
+    let subject = id.clone().subject();
+    let Some((mine, rebased_delta)) = find_delta(sent, id).zip(find_delta(rebased, id)) else {
+        let text = format!(
+            "{subject} changed in r{revision}; your change depends on it but does not modify it"
+        );
+        return vec![(text, theme.warn)];
     };
-    let mut out = Vec::new();
-    // The lists of what was read are sorted.
-    for (id, revision) in now.reads.iter().filter(|read| sent.reads.binary_search(read).is_err()) {
-        let sides = (change(sent, id), change(now, id).map(|change| change.before));
-        let id = id.clone().subject();
-        let (Some(mine), Some(theirs)) = sides else {
-            out.push((
-                format!(
-                    "{id} changed in r{revision}; your change depends on it but does not modify it"
-                ),
-                theme.warn,
-            ));
-            continue;
-        };
-        let by = theirs
-            .as_ref()
-            .map(|object| format!(", by {} in r{revision}", object.meta().updated_by))
-            .unwrap_or_default();
-        out.push((format!("{id}{by}"), theme.heading));
-        out.extend(three_way_diff(&mine, theirs.as_ref()).into_iter().map(|(line, is_both)| {
-            (format!("  {line}"), if is_both { theme.warn } else { theme.text })
-        }));
+
+    // The rebased edit starts from the other user's version.
+    let theirs = rebased_delta.before.as_ref();
+    let heading = match theirs {
+        Some(object) => format!("{subject}, by {} in r{revision}", object.meta().updated_by),
+        None => subject.to_string(),
+    };
+
+    let mut lines = vec![(heading, theme.heading)];
+    for (text, is_changed_by_both) in three_way_diff(&mine, theirs) {
+        let style = if is_changed_by_both { theme.warn } else { theme.text };
+        lines.push(indent((text, style)));
     }
-    if out.is_empty() {
-        out.push((
-            "· The objects are unchanged, but the impact of your change is now different."
-                .to_owned(),
-            theme.text,
-        ));
-    }
-    out
+    lines
+}
+
+fn find_delta(reply: &PreviewReply, id: &ObjectId) -> Option<Delta> {
+    let change = reply.changes.iter().find(|change| change.id().as_ref() == Some(id))?;
+    Some(Delta::from(change.clone()))
 }
 
 /// What all edits would do as one change, if there are several.
@@ -539,27 +628,26 @@ fn combined_lines(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
     let edits = together::edits(model);
 
-    let mut out = vec![
+    let mut lines = vec![
         (String::new(), theme.text),
         (format!("Combined impact of {} changes", edits.len()), theme.heading),
     ];
+
     match &reply.rejected {
-        Some((place, body)) => {
-            let title = edits.get(*place).map(|staged| staged.title()).unwrap_or_default();
-            out.push((
-                format!(
-                    "▲ this change would be rejected after the earlier ones: {title}: {}",
-                    body.message
-                ),
-                theme.warn,
-            ));
+        Some((index, rejection)) => {
+            let title = edits.get(*index).map(|staged| staged.title()).unwrap_or_default();
+            let message = &rejection.message;
+            let text = format!(
+                "▲ this change would be rejected after the earlier ones: {title}: {message}"
+            );
+            lines.push((text, theme.warn));
         }
         None => {
             let commands = Vec::from_iter(edits.iter().map(|staged| &staged.command));
-            out.extend(summary::combined_outcome(theme, &commands, reply));
+            lines.extend(summary::combined_outcome(theme, &commands, reply));
             let details = summary::details(theme, &reply.impact, model.pending.is_full);
-            out.extend(details.into_iter().map(|(line, style)| (format!("  {line}"), style)));
+            lines.extend(details.into_iter().map(indent));
         }
     }
-    out
+    lines
 }

@@ -6,7 +6,7 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::proposal::Proposal;
 use bailiwick_policy::report::overview::PendingProposal;
 use bailiwick_rpc::api::PreviewReply;
-use bailiwick_rpc::call::DeferredPreviewRequest;
+use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest};
 
 use super::prelude::*;
 use super::{home, pending};
@@ -45,9 +45,7 @@ pub static SCREEN: Screen = Screen {
             "Preview and approve another user's proposal",
             |model, _| approve(model),
         )
-        .when(|model| {
-            if is_own(model)? { Err("someone else must approve your proposal") } else { Ok(()) }
-        }),
+        .when(can_approve),
         Binding::change_record(
             "decline",
             "d",
@@ -55,9 +53,7 @@ pub static SCREEN: Screen = Screen {
             "Decline the proposal, with a reason",
             |model, _| decline(model),
         )
-        .when(|model| {
-            if is_own(model)? { Err("withdraw your own proposal instead") } else { Ok(()) }
-        }),
+        .when(can_decline),
         Binding::change_record(
             "withdraw",
             "u",
@@ -65,9 +61,7 @@ pub static SCREEN: Screen = Screen {
             "Withdraw your own proposal",
             |model, _| withdraw(model),
         )
-        .when(|model| {
-            if is_own(model)? { Ok(()) } else { Err("only its proposer can withdraw it") }
-        }),
+        .when(can_withdraw),
     ],
     list: |text| only(List::Proposals, text),
     empty: (
@@ -75,10 +69,12 @@ pub static SCREEN: Screen = Screen {
         "A change that requires approval becomes a proposal when you apply it.",
     ),
     fields: &[
-        own(text("change", 48, 120, 0), |model, item| at(item, |it| change(model, it).into())),
+        own(text("change", 48, 120, 0), |model, item| {
+            proposal_cell(item, |proposal| change(model, proposal).into())
+        }),
         own(text("by", 10, 20, 1), |model, item| proposer(model, item).into()),
-        WHEN,
-        UNTIL,
+        CREATED,
+        EXPIRES,
     ],
     tabs: &[Tab::Text { name: "Preview", read: read_preview, lines: preview_lines }, ABOUT],
     queries,
@@ -88,20 +84,23 @@ pub static SCREEN: Screen = Screen {
     ..RECORDS
 };
 
-const WHEN: Field = own(text("created", 10, 12, 3), |model, item| {
-    at(item, |proposal| Cell::age(model, proposal.meta.created_at.0))
+const CREATED: Field = own(text("created", 10, 12, 3), |model, item| {
+    proposal_cell(item, |proposal| Cell::age(model, proposal.meta.created_at.0))
 });
-const UNTIL: Field = own(text("expires", 7, 8, 2), |model, item| {
-    at(item, |proposal| Cell::time_left(model, proposal.until.0))
+const EXPIRES: Field = own(text("expires", 7, 8, 2), |model, item| {
+    proposal_cell(item, |proposal| Cell::time_left(model, proposal.until.0))
 });
 
-fn at(item: &Item, moment: impl FnOnce(&Proposal) -> Cell) -> Cell {
-    if let Item::Proposal { proposal } = item { moment(proposal) } else { Cell::default() }
+/// Builds a cell from a proposal. Any other item gets an empty cell.
+fn proposal_cell(item: &Item, build: impl FnOnce(&Proposal) -> Cell) -> Cell {
+    if let Item::Proposal { proposal } = item { build(proposal) } else { Cell::default() }
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
     queries.extend(home::summary_query(model));
+
+    // An open proposal reads its preview through the Preview tab.
     if pane(model) == 0 {
         let read = record(model).and_then(|item| read_preview(model, item));
         queries.extend(read.map(|read| Query::read(PREVIEW, read, Fresh::OnChange)));
@@ -149,22 +148,23 @@ fn trail(model: &Model) -> Vec<String> {
     trail
 }
 
-/// A proposal in words, if it is among those that the overview lists.
-fn described(model: &Model, id: RequestId) -> Option<&PendingProposal> {
+/// Finds the description of a proposal in the overview, which may not list every proposal.
+fn find_description(model: &Model, id: RequestId) -> Option<&PendingProposal> {
     let overview = home::summary(model)?.summary.as_ref()?;
     overview.proposals.items.iter().find(|proposal| proposal.id == id)
 }
 
+/// Describes what a proposal would do, in words.
 pub fn change(model: &Model, proposal: &Proposal) -> String {
-    match described(model, proposal.id) {
-        Some(described) => described.change.clone(),
+    match find_description(model, proposal.id) {
+        Some(description) => description.change.clone(),
         None => sentence::instruction(&proposal.command, &Names::new(), proposal.meta.created_at),
     }
 }
 
 fn proposer(model: &Model, item: &Item) -> String {
-    let described = proposal_id(item).and_then(|id| described(model, id));
-    described.map_or_else(|| value(item, "proposed_by"), |it| it.proposer.clone())
+    let description = proposal_id(item).and_then(|id| find_description(model, id));
+    description.map_or_else(|| value(item, "proposed_by"), |it| it.proposer.clone())
 }
 
 fn read_preview(model: &Model, item: &Item) -> Option<Read> {
@@ -174,40 +174,17 @@ fn read_preview(model: &Model, item: &Item) -> Option<Read> {
 }
 
 fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLine> {
-    let (Item::Proposal { proposal }, Response::Forecast(forecast)) = (item, response) else {
-        return Vec::new();
-    };
-    let reply = &forecast.preview;
+    let Item::Proposal { proposal } = item else { return Vec::new() };
+    let Response::Forecast(forecast) = response else { return Vec::new() };
     let theme = &model.theme;
+
     let title = format!("{} wants to {}", proposer(model, item), change(model, proposal));
     let mut lines = vec![(title, theme.title)];
     lines.extend(proposal.reason.as_ref().map(|reason| (format!("“{reason}”"), theme.text)));
     lines.push((String::new(), theme.text));
 
-    if deferred::is_withheld(forecast) {
-        lines.push(("Its effect is shown to those who can approve it.".to_owned(), theme.dim));
-    } else if let Some((_, rejection)) = &reply.rejected {
-        let refusal = reasons::refusal(rejection);
-        lines.push((format!("✗ An approval would be rejected: {refusal}"), theme.bad));
-    } else {
-        lines.extend(summary::outcome(theme, &proposal.command, reply));
-        lines.extend(summary::warnings(theme, &reply.warnings));
-        if !reply.impact.is_none() {
-            let details = summary::details(theme, &reply.impact, true);
-            lines.extend(pending::section(theme, "Access".to_owned(), details));
-        }
-    }
-
-    // The removal of the proposal itself is only bookkeeping.
-    let mut changes = reply.changes.clone();
-    changes.retain(|change| !matches!(change.id(), Some(ObjectId::Proposal(..))));
-    let total = reply.changes_total.saturating_sub((reply.changes.len() - changes.len()) as u64);
-    let changes = if changes.is_empty() {
-        vec![(capitalised(&change(model, proposal)), theme.text)]
-    } else {
-        let reply = PreviewReply { changes, changes_total: total, ..reply.clone() };
-        summary::changes(theme, &reply, true)
-    };
+    lines.extend(outcome_lines(model, proposal, forecast));
+    let changes = change_lines(model, proposal, &forecast.preview);
     lines.extend(pending::section(theme, "Changes".to_owned(), changes));
 
     let basis = forecast.basis.clone().map(BasisRecord::from);
@@ -216,22 +193,75 @@ fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLin
     lines
 }
 
+/// Describes the effect that an approval would have on access, or why that is not shown.
+fn outcome_lines(
+    model: &Model,
+    proposal: &Proposal,
+    forecast: &DeferredPreviewReply,
+) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let reply = &forecast.preview;
+    if deferred::is_withheld(forecast) {
+        return vec![("Its effect is shown to those who can approve it.".to_owned(), theme.dim)];
+    }
+    if let Some((_, rejection)) = &reply.rejected {
+        let refusal = reasons::refusal(rejection);
+        return vec![(format!("✗ An approval would be rejected: {refusal}"), theme.bad)];
+    }
+
+    let mut lines = summary::outcome(theme, &proposal.command, reply);
+    lines.extend(summary::warnings(theme, &reply.warnings));
+    if !reply.impact.is_none() {
+        let details = summary::details(theme, &reply.impact, true);
+        lines.extend(pending::section(theme, "Access".to_owned(), details));
+    }
+    lines
+}
+
+/// Lists the objects that an approval would change. Without any, describes the proposal in words.
+fn change_lines(model: &Model, proposal: &Proposal, reply: &PreviewReply) -> Vec<TextLine> {
+    // The removal of the proposal itself is only bookkeeping.
+    let mut changes = reply.changes.clone();
+    changes.retain(|change| !matches!(change.id(), Some(ObjectId::Proposal(..))));
+    if changes.is_empty() {
+        return vec![(capitalised(&change(model, proposal)), model.theme.text)];
+    }
+
+    let omitted = (reply.changes.len() - changes.len()) as u64;
+    let changes_total = reply.changes_total.saturating_sub(omitted);
+    let reply = PreviewReply { changes, changes_total, ..reply.clone() };
+    summary::changes(&model.theme, &reply, true)
+}
+
 /// Whether the signed-in person made the selected proposal.
 fn is_own(model: &Model) -> Result<bool, &'static str> {
-    let (Some(Item::Proposal { proposal }), Some(who)) = (record(model), &model.who) else {
-        return Err("no row selected");
-    };
+    let Some(Item::Proposal { proposal }) = record(model) else { return Err("no row selected") };
+    let Some(who) = &model.who else { return Err("no row selected") };
+
     Ok(match &proposal.user {
         Some(user) => who.user.as_deref() == Some(user.as_str()),
         None => who.credential == proposal.maker.as_str(),
     })
 }
 
+fn can_approve(model: &Model) -> Result<(), &'static str> {
+    if is_own(model)? { Err("someone else must approve your proposal") } else { Ok(()) }
+}
+
+fn can_decline(model: &Model) -> Result<(), &'static str> {
+    if is_own(model)? { Err("withdraw your own proposal instead") } else { Ok(()) }
+}
+
+fn can_withdraw(model: &Model) -> Result<(), &'static str> {
+    if is_own(model)? { Ok(()) } else { Err("only its proposer can withdraw it") }
+}
+
 fn proposal_id(item: &Item) -> Option<RequestId> {
     if let Item::Proposal { proposal } = item { Some(proposal.id) } else { None }
 }
 
-/// The user may not see the person or the group, so the request names them by ID.
+/// Opens the form that requests cover. The requester may be unable to see the person or the group,
+/// so the form takes their IDs.
 fn request_cover(model: &mut Model) {
     let note = "Someone who may make the change decides. Add a reason in the preview.";
     let place = abilities::own_places(model).first().map(ToString::to_string).unwrap_or_default();
@@ -243,18 +273,21 @@ fn request_cover(model: &mut Model) {
         (fields::FROM, ""),
     ];
 
-    let submit = |model: &mut Model, form: &Form, _: &mut Effects| {
-        let mut words = ["user-group", "members", "add"].map(str::to_owned).to_vec();
-        words.extend(
-            [COVER_PLACE, fields::UNTIL, fields::FROM].iter().flat_map(|it| form.flag(*it)),
-        );
-        words.push("--".to_owned());
-        words.push(form.entry_for(COVER_GROUP).required()?);
-        words.push(form.entry_for(COVER_USER).required()?);
+    Form::new("Request cover", note, &lines, submit_cover_request).open(model);
+}
 
-        command_line::ask_in_words(model, words, form)
-    };
-    Form::new("Request cover", note, &lines, submit).open(model);
+fn submit_cover_request(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let mut words = ["user-group", "members", "add"].map(str::to_owned).to_vec();
+    for field in [COVER_PLACE, fields::UNTIL, fields::FROM] {
+        words.extend(form.flag(field));
+    }
+
+    // After `--`, an ID that starts with a dash is not parsed as a flag.
+    words.push("--".to_owned());
+    words.push(form.entry_for(COVER_GROUP).required()?);
+    words.push(form.entry_for(COVER_USER).required()?);
+
+    command_line::ask_in_words(model, words, form)
 }
 
 fn approve(model: &mut Model) {
@@ -266,20 +299,13 @@ fn approve(model: &mut Model) {
 
 fn decline(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
+    let build = move |_, [reason]: [FormEntry; 1]| {
+        let subcommand = Subcommand::Proposal(ProposalVerb::Decline { id });
+        Ok(Invocation::with_reason(reason.text, subcommand))
+    };
+
     let note = "The proposer can read the reason in the audit log.";
-    fill(
-        model,
-        "Decline",
-        note,
-        &["proposal", "decline", IT],
-        [(fields::REASON, "")],
-        move |_, [reason]| {
-            Ok(Invocation::with_reason(
-                reason.text,
-                Subcommand::Proposal(ProposalVerb::Decline { id }),
-            ))
-        },
-    );
+    fill(model, "Decline", note, &["proposal", "decline", IT], [(fields::REASON, "")], build);
 }
 
 fn withdraw(model: &mut Model) {
