@@ -17,7 +17,8 @@ use crate::time::parse_until;
 
 const ROWS: QueryKey = QueryKey::Data(View::Reviews, 0);
 /// The first page of the review under the cursor, which breaks its progress down.
-const SHARES: QueryKey = QueryKey::Data(View::Reviews, 1);
+const BREAKDOWN: QueryKey = QueryKey::Data(View::Reviews, 1);
+/// The width of a full progress bar.
 const BAR_COLUMNS: u64 = 10;
 
 const DUE: FormField = FormField::new(
@@ -49,10 +50,7 @@ const KEYS: &[Binding] = &[
     CLOSE,
     EXPORT,
     Binding::change("remove", "d delete", "", "Delete a closed review and its report", delete)
-        .when(|model| match has_review(model).and(is_open(model)) {
-            Ok(()) => Err("close the review first"),
-            Err(_) => has_review(model),
-        }),
+        .when(can_delete),
 ];
 
 const CLOSE: Binding = Binding::change(
@@ -79,7 +77,7 @@ const COLUMNS: &[Column] = &[
     text("name", 12, 40, 3),
 ];
 
-const SHARE_COLUMNS: &[Column] = &[
+const BREAKDOWN_COLUMNS: &[Column] = &[
     text("", 14, 40, 0),
     text("decided", 15, 15, 0),
     figure("users", 6, 1),
@@ -93,13 +91,15 @@ fn rows(model: &Model) -> Vec<&ReviewSummary> {
         Some((_, Response::Reviews(reply))) => reply.reviews.as_slice(),
         _ => &[],
     };
+
     let filter = model.filter_text(View::Reviews).to_lowercase();
-    let matches = |summary: &&ReviewSummary| {
-        let it = &summary.review;
-        let text = format!("{} {} {} {}", it.id, it.name, it.place, it.status.as_str());
-        filter.split_whitespace().all(|word| text.to_lowercase().contains(word))
-    };
-    all.iter().filter(matches).collect()
+    all.iter().filter(|summary| matches_filter(summary, &filter)).collect()
+}
+
+/// Whether each word of a lower-case filter occurs in a review's ID, name, place or status.
+fn matches_filter(ReviewSummary { review, .. }: &ReviewSummary, filter: &str) -> bool {
+    let text = format!("{} {} {} {}", review.id, review.name, review.place, review.status.as_str());
+    filter.split_whitespace().all(|word| text.to_lowercase().contains(word))
 }
 
 /// The review under the cursor, or the one whose rights are shown.
@@ -126,12 +126,18 @@ fn is_open(model: &Model) -> Result<(), &'static str> {
     }
 }
 
+fn can_delete(model: &Model) -> Result<(), &'static str> {
+    has_review(model)?;
+    if is_open(model).is_ok() { Err("close the review first") } else { Ok(()) }
+}
+
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let all = Read::Reviews(ReviewsRequest { org: model.org.clone(), at: model.at() });
     let mut queries = vec![Query::read(ROWS, all, Fresh::OnChange)];
+
     if let Some(id) = current_id(model).filter(|_| is_open(model).is_ok()) {
-        let first = Read::Review(ReviewRequest::new(model.org.clone(), id, model.at()), 0);
-        queries.push(Query::read(SHARES, first, Fresh::OnChange));
+        let first_page = Read::Review(ReviewRequest::new(model.org.clone(), id, model.at()), 0);
+        queries.push(Query::read(BREAKDOWN, first_page, Fresh::OnChange));
     }
     Ok(queries)
 }
@@ -140,7 +146,9 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let cursor = model.cursor(View::Reviews).at;
     let selected = rows(model).get(cursor).map(|summary| summary.review.id.clone());
+
     (BLANK.respond)(model, key, read, result);
+
     let at = rows(model).iter().position(|it| Some(&it.review.id) == selected.as_ref());
     model.cursors.entry(View::Reviews).or_default().at = at.unwrap_or(0);
 }
@@ -153,8 +161,9 @@ fn open(model: &mut Model, _: &mut Effects) {
 
 fn create_review(model: &mut Model, _: &mut Effects) {
     let note = "Each admin then reviews the rights of their people there, and owners the rest.";
-    let own = abilities::own_places(model).first().map(ToString::to_string).unwrap_or_default();
-    let lines = [(fields::ID, ""), (fields::PLACE, own.as_str()), (DUE, ""), (fields::NAME, "")];
+    let place = abilities::own_places(model).first().map(ToString::to_string).unwrap_or_default();
+    let lines = [(fields::ID, ""), (fields::PLACE, place.as_str()), (DUE, ""), (fields::NAME, "")];
+
     let build = |[id, place, due, name]: [FormEntry; 4]| {
         Ok(Subcommand::Review(ReviewVerb::Create {
             id: id.parse_required(str::parse::<ReviewId>)?,
@@ -174,6 +183,7 @@ fn delete(model: &mut Model, _: &mut Effects) {
     stage_verb(model, "delete", |id| ReviewVerb::Delete { id });
 }
 
+/// Stages a `review` subcommand for the current review. `word` is its name on the command line.
 fn stage_verb(model: &mut Model, word: &str, verb: fn(ReviewId) -> ReviewVerb) {
     let Some(id) = current_id(model) else { return };
     let subcommand = Subcommand::Review(verb(id.clone()));
@@ -185,12 +195,15 @@ fn export(model: &mut Model, _: &mut Effects) {
     let Some(id) = current_id(model) else { return };
     let note = "The file has every right that you see, whatever the filter. An existing file is \
                 never overwritten.";
-    let (shown, file) = (id.to_string(), format!("review-{id}.csv"));
+    let id_text = id.to_string();
+    let file = format!("review-{id}.csv");
+
     let build = move |[file]: [FormEntry; 1]| {
         let to = Destination { file: Some(file.required()?.into()), delimiter: None };
         Ok(Subcommand::Review(ReviewVerb::Export { id: id.clone(), to }))
     };
-    let words = ["review", "export", shown.as_str()];
+
+    let words = ["review", "export", id_text.as_str()];
     Form::command("Save the review as CSV", note, &words, [(fields::NEW_FILE, &file)], build)
         .open(model);
 }
@@ -203,23 +216,29 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let is_filtered = !model.filter_text(View::Reviews).is_empty();
         return absent(canvas, inner, &model.load(ROWS), is_filtered, empty);
     }
-    let (title, shares) = shares(model);
+
+    let (title, breakdown) = breakdown(model);
+    // The list has a title, column headings and a blank line below.
     let height = u16::try_from(rows.len() + 3).unwrap_or(u16::MAX).min(area.height / 2);
-    let height = if shares.is_empty() { area.height } else { height };
+    let height = if breakdown.is_empty() { area.height } else { height };
     let [list, below] =
         Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
+
     let note = if model.sees_all() { "" } else { "counts are of your people" }.to_owned();
     let table = Table { note, ..Table::new("Access reviews", COLUMNS, true) };
-    table.rows(canvas, list, &rows, Some(model.cursor(View::Reviews)), |_, it| cells(model, it));
-    if !shares.is_empty() {
-        let table = Table::new(title, SHARE_COLUMNS, false);
-        table.rows(canvas, below, shares, None, |_, share| share_cells(model, share));
+    table.rows(canvas, list, &rows, Some(model.cursor(View::Reviews)), |_, summary| {
+        review_row(model, summary)
+    });
+
+    if !breakdown.is_empty() {
+        let table = Table::new(title, BREAKDOWN_COLUMNS, false);
+        table.rows(canvas, below, breakdown, None, |_, share| breakdown_row(model, share));
     }
 }
 
 /// The progress of the selected review: by manager for owners, and otherwise by place.
-fn shares(model: &Model) -> (&'static str, &[Share]) {
-    match model.requests.reply(SHARES).filter(|_| is_open(model).is_ok()) {
+fn breakdown(model: &Model) -> (&'static str, &[Share]) {
+    match model.requests.reply(BREAKDOWN).filter(|_| is_open(model).is_ok()) {
         Some((Read::Review(request, _), Response::Review(reply)))
             if Some(&request.id) == current_id(model).as_ref() =>
         {
@@ -233,18 +252,12 @@ fn shares(model: &Model) -> (&'static str, &[Share]) {
     }
 }
 
-fn cells(model: &Model, summary: &ReviewSummary) -> Row {
-    let (theme, review) = (&model.theme, &summary.review);
-    let is_open = review.status == ReviewStatus::Open;
-    let status = if is_open && review.due.is_some_and(|due| due.0 <= model.wall_ms) {
-        Cell::new("overdue", theme.warn)
-    } else {
-        Cell::new(review.status.as_str(), if is_open { theme.accent } else { theme.dim })
-    };
+fn review_row(model: &Model, summary: &ReviewSummary) -> Row {
+    let review = &summary.review;
     Row::from(vec![
         Cell::from(review.id.as_str()),
         Cell::from(names::in_cell(model, &review.place.to_string())),
-        status,
+        status_cell(model, summary),
         progress_bar(model, summary.progress),
         Cell::from(count(summary.progress.undecided)),
         Cell::from(count(summary.progress.revoked)),
@@ -253,15 +266,26 @@ fn cells(model: &Model, summary: &ReviewSummary) -> Row {
     ])
 }
 
-/// The places and managers whose names are read.
+fn status_cell(model: &Model, ReviewSummary { review, .. }: &ReviewSummary) -> Cell {
+    let theme = &model.theme;
+    if review.status != ReviewStatus::Open {
+        Cell::new(review.status.as_str(), theme.dim)
+    } else if review.due.is_some_and(|due| due.0 <= model.wall_ms) {
+        Cell::new("overdue", theme.warn)
+    } else {
+        Cell::new(review.status.as_str(), theme.accent)
+    }
+}
+
+/// The places and managers on the screen, so that the console can look up their names.
 fn prose(model: &Model) -> Vec<TextLine> {
     let top = model.cursor(View::Reviews).top;
-    let mut prose = names::of_rows(model, shares(model).1, 0, |share| share.id.clone());
+    let mut prose = names::of_rows(model, breakdown(model).1, 0, |share| share.id.clone());
     prose.extend(names::of_rows(model, &rows(model), top, |it| it.review.place.to_string()));
     prose
 }
 
-fn share_cells(model: &Model, share: &Share) -> Row {
+fn breakdown_row(model: &Model, share: &Share) -> Row {
     let Progress { users, confirmed, revoked, undecided } = share.progress;
     let mut cells =
         vec![Cell::from(names::in_text(model, &share.id)), progress_bar(model, share.progress)];
@@ -270,6 +294,7 @@ fn share_cells(model: &Model, share: &Share) -> Row {
 }
 
 fn progress_bar(model: &Model, progress: Progress) -> Cell {
+    // A review without rights counts as complete.
     let percent = (progress.decided() * 100).checked_div(progress.total()).unwrap_or(100);
     let style = if progress.undecided == 0 { model.theme.good } else { model.theme.accent };
     Cell::new(format!("{percent:>3}% {}", styled::bar(percent, 100, BAR_COLUMNS)), style)

@@ -1,5 +1,5 @@
-//! Rights: everything that one subject may do, with where, until when and through what. The grid
-//! is both a screen of its own and a tab of users, applications, stores and tills.
+//! Rights: everything that one subject may do, where, until when and through which assignment. The
+//! grid is both a screen and a tab of users, applications, stores and tills.
 
 mod draw;
 mod load;
@@ -31,8 +31,16 @@ pub struct RightsGrid {
     /// The groups that were folded or unfolded by hand.
     toggled: BTreeSet<String>,
     outline: Outline,
-    /// The subject, the revision and the filter of the outline; none if it must be rebuilt.
-    built_from: Option<(String, Revision, String)>,
+    /// `None` if the outline must be rebuilt.
+    built_from: Option<OutlineInputs>,
+}
+
+/// What an outline was built from. A change to any field makes the outline stale.
+#[derive(Clone, PartialEq, Debug)]
+struct OutlineInputs {
+    subject: String,
+    revision: Revision,
+    filter: String,
 }
 
 pub static SCREEN: Screen = Screen {
@@ -81,11 +89,11 @@ const SHOW_ALL: Binding = Binding::new(
 
 /// Opens the rights of the selected subject. Without one, a user who administers nothing sees their
 /// own rights, and everybody else picks a subject.
-pub fn open(model: &mut Model, fx: &mut Effects) {
+pub fn open(model: &mut Model, effects: &mut Effects) {
     let selected = model.item().and_then(subject);
     match selected.or_else(|| question_here(model).map(|question| question.subject)) {
         Some(subject) => show(model, subject),
-        None if can_pick(model).is_ok() => pick(model, fx),
+        None if can_pick(model).is_ok() => pick(model, effects),
         None => show_own(model),
     }
 }
@@ -112,18 +120,26 @@ pub fn equivalent_command(model: &Model) -> Option<Vec<String>> {
 
 /// Rebuilds the outline if the rights, the filter or the folds have changed.
 pub fn refresh(model: &mut Model) {
-    let Some(full @ FullRights { rights, .. }) = loaded(model) else {
-        (model.rights.outline, model.rights.built_from) = (Outline::default(), None);
+    let Some(full) = loaded(model) else {
+        model.rights.outline = Outline::default();
+        model.rights.built_from = None;
         return;
     };
+
     let grid = &model.rights;
-    let built_from = Some((rights.subject.clone(), rights.revision, filter(model).to_owned()));
-    if grid.built_from != built_from {
-        let options =
-            Options { shows_all: grid.shows_all, toggled: &grid.toggled, filter: filter(model) };
-        (model.rights.outline, model.rights.built_from) =
-            (Outline::new(full, &options), built_from);
+    let inputs = OutlineInputs {
+        subject: full.rights.subject.clone(),
+        revision: full.rights.revision,
+        filter: filter(model).to_owned(),
+    };
+    if grid.built_from.as_ref() == Some(&inputs) {
+        return;
     }
+
+    let options =
+        Options { shows_all: grid.shows_all, toggled: &grid.toggled, filter: filter(model) };
+    model.rights.outline = Outline::new(full, &options);
+    model.rights.built_from = Some(inputs);
 }
 
 pub fn can_fold(model: &Model) -> Result<(), &'static str> {
@@ -132,14 +148,20 @@ pub fn can_fold(model: &Model) -> Result<(), &'static str> {
 
 /// Folds or unfolds the selected group, or folds the group of the selected right.
 pub fn fold(model: &mut Model, _: &mut Effects) {
-    let lines = model.rights.outline.lines.iter().enumerate().take(model.cursor(model.view).at + 1);
-    let nearest = lines.rev().find_map(|(at, line)| Some((at, line.fold.as_ref()?.key.clone())));
-    let Some((at, key)) = nearest else { return };
+    let Some((at, key)) = nearest_fold(model) else { return };
+
     if !model.rights.toggled.remove(&key) {
         model.rights.toggled.insert(key);
     }
     model.rights.built_from = None;
     model.cursors.entry(model.view).or_default().at = at;
+}
+
+/// The position and the key of the last group heading at or above the cursor.
+fn nearest_fold(model: &Model) -> Option<(usize, String)> {
+    let cursor = model.cursor(model.view).at;
+    let lines = model.rights.outline.lines.iter().enumerate().take(cursor + 1);
+    lines.rev().find_map(|(at, line)| Some((at, line.fold.as_ref()?.key.clone())))
 }
 
 fn show(model: &mut Model, subject: String) {

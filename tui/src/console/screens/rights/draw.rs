@@ -16,13 +16,23 @@ use crate::console::mouse::Target;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
 use crate::console::screens::records::styled::{self, Spans, padded};
+use crate::console::theme::Theme;
 use crate::console::widgets::canvas::width;
 use crate::console::widgets::table::first_shown;
 
 /// The terminal width from which actions are headed by their names instead of their initials.
 const ACTION_NAMES_FROM_COLUMNS: u16 = 100;
+/// The terminal width from which the Through column is shown.
 const THROUGH_FROM_COLUMNS: u16 = 72;
 const GAP: u16 = 2;
+/// The most lines of the summary above the grid.
+const SUMMARY_LINES_MAX: usize = 4;
+/// The height from which a blank line follows the summary.
+const SUMMARY_GAP_FROM_LINES: u16 = 21;
+/// The height from which the description of the selected line gets a second line.
+const TALL_FOOTER_FROM_LINES: u16 = 14;
+/// The free width beside a right's label from which its note is shown.
+const NOTE_WIDTH_MIN: u16 = 6;
 
 /// The left edge and the width of each column.
 struct Columns {
@@ -33,18 +43,19 @@ struct Columns {
     places: (u16, u16),
     until: (u16, u16),
     through: (u16, u16),
-    names_actions: bool,
+    has_action_names: bool,
 }
 
 pub fn draw_screen(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let title = match loaded(model).map(|full| &full.rights) {
-        Some(rights) if Some(&rights.subject) == own_subject(model).as_ref() => {
+        Some(rights) if is_own(model, rights) => {
             format!("Your rights, {}", rights.name)
         }
         Some(rights) => format!("Rights of {}", rights.name),
         None => "Rights".to_owned(),
     };
     let inner = canvas.titled(area, &title, "", true);
+
     if shown_subject(model).is_some() {
         draw_grid(model, canvas, inner);
     } else {
@@ -53,27 +64,35 @@ pub fn draw_screen(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
+/// Whether the rights are those of the signed-in user.
+fn is_own(model: &Model, rights: &Rights) -> bool {
+    Some(&rights.subject) == own_subject(model).as_ref()
+}
+
 pub fn draw_grid(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let Some(full) = loaded(model) else {
         let error = model.requests.error(query_key(model)).cloned();
         return absent(canvas, area, &error.map_or(Load::Loading, Load::Failed), false, ("", ""));
     };
+
     let summary = folded(names::in_lines(model, summary(model, full)), usize::from(area.width));
-    let is_tall = area.height >= 14;
+    let summary_gap = u16::from(area.height >= SUMMARY_GAP_FROM_LINES);
     let heights = [
-        Constraint::Length(summary.len().min(4) as u16 + u16::from(area.height > 20)),
+        Constraint::Length(summary.len().min(SUMMARY_LINES_MAX) as u16 + summary_gap),
         Constraint::Min(0),
-        Constraint::Length(if is_tall { 3 } else { 2 }),
+        Constraint::Length(if area.height >= TALL_FOOTER_FROM_LINES { 3 } else { 2 }),
     ];
-    let [top, grid, foot] = Layout::vertical(heights).areas(area);
+    let [top, grid, footer] = Layout::vertical(heights).areas(area);
+
     canvas.lines(padded(top, 1), &summary);
     if model.rights.outline.lines.is_empty() {
         let is_filtered = !filter(model).is_empty();
         return absent(canvas, grid, &Load::Ready, is_filtered, ("No rights are granted", ""));
     }
-    let columns = columns(model, &full.rights, grid);
+
+    let columns = lay_out_columns(model, &full.rights, grid);
     draw_lines(model, canvas, grid, &columns);
-    draw_selection(model, canvas, foot, &columns);
+    draw_selection(model, canvas, footer, &columns);
 }
 
 pub fn prose(model: &Model) -> Vec<TextLine> {
@@ -93,8 +112,36 @@ fn summary(model: &Model, FullRights { rights, placements, .. }: &FullRights) ->
         let reason = reasons::describe(reason.as_str()).unwrap_or(reason.as_str());
         lines.push((format!("✗ Access is denied: {reason}"), theme.bad));
     }
+
+    lines.extend(describe_places(model, rights, placements));
+    lines.extend(describe_temporary_places(model, rights));
+    lines.extend(describe_placements(model, placements));
+    lines.extend(rights.group.as_ref().map(|group| describe_group(model, group)));
+
+    if rights.omitted > 0 {
+        let omitted = count(rights.omitted);
+        lines.push((format!("▲ {omitted} more are listed by `bailiwick what-can`"), theme.warn));
+    }
+    if let Some(contact) = &rights.contact
+        && is_own(model, rights)
+        && !model.sees_all()
+    {
+        lines.push((format!("For more access, ask {contact}"), theme.dim));
+    }
+    lines
+}
+
+/// Describes where a user can act; `None` for other subjects.
+fn describe_places(
+    model: &Model,
+    rights: &Rights,
+    placements: &[PlacedMembership],
+) -> Option<TextLine> {
+    let theme = &model.theme;
     let places = styled::places(&rights.places);
-    lines.extend(rights.user_type.map(|user_type| match user_type {
+
+    // An owner needs no places, so that arm comes before the arms for users without any.
+    Some(match rights.user_type? {
         UserType::Owner => ("Owner: holds every right, everywhere".to_owned(), theme.text),
         _ if rights.places.is_empty() && !placements.is_empty() => {
             ("The user has no places of their own".to_owned(), theme.text)
@@ -104,27 +151,26 @@ fn summary(model: &Model, FullRights { rights, placements, .. }: &FullRights) ->
         }
         UserType::Admin => (format!("Places: {places} · manages standard users there"), theme.text),
         UserType::Standard => (format!("Places: {places}"), theme.text),
-    }));
-    if !rights.temporary_places.is_empty() {
-        let all = rights.temporary_places.iter();
-        let all = all.map(|it| styled::temporary_place(model.wall_ms, &it.place, it.bounds));
-        lines.push((format!("Temporary: {}", all.collect::<Vec<_>>().join(", ")), theme.text));
-    }
-    let running = placements.iter().filter(|it| has_time_left(it.bounds, Tick(model.wall_ms)));
-    let all = Vec::from_iter(running.map(|it| describe_placement(model, it)));
-    if !all.is_empty() {
-        lines.push((all.join(" · "), theme.accent));
-    }
-    lines.extend(rights.group.as_ref().map(|group| describe_group(model, group)));
-    if rights.omitted > 0 {
-        let omitted = count(rights.omitted);
-        lines.push((format!("▲ {omitted} more are listed by `bailiwick what-can`"), theme.warn));
-    }
-    let is_own = Some(&rights.subject) == own_subject(model).as_ref();
-    if let Some(contact) = rights.contact.as_ref().filter(|_| is_own && !model.sees_all()) {
-        lines.push((format!("For more access, ask {contact}"), theme.dim));
-    }
-    lines
+    })
+}
+
+fn describe_temporary_places(model: &Model, rights: &Rights) -> Option<TextLine> {
+    let places: Vec<String> = rights
+        .temporary_places
+        .iter()
+        .map(|temporary| styled::temporary_place(model.wall_ms, &temporary.place, temporary.bounds))
+        .collect();
+    (!places.is_empty()).then(|| (format!("Temporary: {}", places.join(", ")), model.theme.text))
+}
+
+/// Describes the placed memberships that have not expired.
+fn describe_placements(model: &Model, placements: &[PlacedMembership]) -> Option<TextLine> {
+    let descriptions: Vec<String> = placements
+        .iter()
+        .filter(|placement| has_time_left(placement.bounds, Tick(model.wall_ms)))
+        .map(|placement| describe_placement(model, placement))
+        .collect();
+    (!descriptions.is_empty()).then(|| (descriptions.join(" · "), model.theme.accent))
 }
 
 /// A membership at one place, which is a loan if it ends.
@@ -142,6 +188,7 @@ fn describe_group(model: &Model, group: &AppliedGroup) -> TextLine {
         Basis::BreakGlass(until) => format!("break-glass until {}", styled::date_and_time(until)),
     };
     let text = format!("Access group: {} · {basis}", group.name);
+
     if group.observes {
         (format!("▲ {text} · observing: denials are logged, not enforced"), model.theme.warn)
     } else if let Basis::BreakGlass(_) = group.basis {
@@ -151,84 +198,117 @@ fn describe_group(model: &Model, group: &AppliedGroup) -> TextLine {
     }
 }
 
-fn columns(model: &Model, rights: &Rights, area: Rect) -> Columns {
+/// Divides the width among the columns. The Until column is never truncated.
+fn lay_out_columns(model: &Model, rights: &Rights, area: Rect) -> Columns {
+    // Measure the content. A column is at least as wide as its heading.
     let Widths { label, label_and_note, through } = model.rights.outline.widths;
-    let names_actions = area.width >= ACTION_NAMES_FROM_COLUMNS;
-    let cells = match rights.user_type {
-        Some(_) if names_actions => 31,
-        Some(_) => 9,
-        None => 11,
-    };
-    let ends = rights.sources.iter().map(|source| width(&until(model, source.bounds).0));
-    let until = ends.max().unwrap_or(0).max(5);
+    let has_action_names = area.width >= ACTION_NAMES_FROM_COLUMNS;
+    let cells = cells_width(rights, has_action_names);
+    let places = places_width(model, rights);
+    let until = until_width(model, rights);
     // In the narrowest terminals, only the description of the selected line names the assignment.
-    let through = if area.width >= THROUGH_FROM_COLUMNS { through.max(7) } else { 0 };
-    let places = rights.sources.iter().map(|it| names::in_cell(model, &outline::places(it)));
-    let places = places.map(|text| width(&text)).max().unwrap_or(0).max(5);
+    let through =
+        if area.width >= THROUGH_FROM_COLUMNS { through.max(width("Through")) } else { 0 };
+
+    // Places and assignments give way to the name of a right, but less so to its note.
     let room = area.width.saturating_sub(2 + until + 2 * GAP + through.min(GAP));
-    // Places and assignments give way to the name of a right, but not to its note.
-    let left_over = |share: u16| room.saturating_sub(places.min(share) + through.min(share));
-    let beside_cells = (label + GAP + cells).min(left_over(area.width / 7));
-    let left = beside_cells.max(label_and_note.min(left_over(area.width / 5)));
-    let label = label.min(left.saturating_sub(GAP + cells));
-    let rest = room - left;
+    let room_after_reserving =
+        |each: u16| room.saturating_sub(places.min(each) + through.min(each));
+    let label_and_cells = (label + GAP + cells).min(room_after_reserving(area.width / 7));
+    let wide_label = label_and_cells.max(label_and_note.min(room_after_reserving(area.width / 5)));
+    let label = label.min(wide_label.saturating_sub(GAP + cells));
+
+    // Places get half of the rest, or more if the assignments need less.
+    let rest = room - wide_label;
     let places = places.min((rest / 2).max(rest.saturating_sub(through)));
+    let through = through.min(rest - places);
+
     let x = area.x + 1;
-    let places_x = x + left + GAP;
+    let places_x = x + wide_label + GAP;
     let until_x = places_x + places + GAP;
     Columns {
         label: (x, label),
-        wide_label: left,
+        wide_label,
         cells: x + label + GAP,
         places: (places_x, places),
         until: (until_x, until),
-        through: (until_x + until + GAP, through.min(rest - places)),
-        names_actions,
+        through: (until_x + until + GAP, through),
+        has_action_names,
     }
 }
 
+/// The width of the headings above the cells: actions for a user, and classes for other subjects.
+fn cells_width(rights: &Rights, has_action_names: bool) -> u16 {
+    width(match rights.user_type {
+        Some(_) if has_action_names => "View Create Edit Delete Approve",
+        Some(_) => "V C E D A",
+        None => "Data Config",
+    })
+}
+
+fn places_width(model: &Model, rights: &Rights) -> u16 {
+    let texts = rights.sources.iter().map(|source| names::in_cell(model, &outline::places(source)));
+    texts.map(|text| width(&text)).fold(width("Where"), u16::max)
+}
+
+fn until_width(model: &Model, rights: &Rights) -> u16 {
+    let texts = rights.sources.iter().map(|source| describe_end(model, source.bounds).0);
+    texts.map(|text| width(&text)).fold(width("Until"), u16::max)
+}
+
 fn draw_lines(model: &Model, canvas: &mut Canvas<'_>, area: Rect, columns: &Columns) {
-    let (lines, cursor) = (&model.rights.outline.lines, model.cursor(model.view));
+    let lines = &model.rights.outline.lines;
+    let cursor = model.cursor(model.view);
+
     let top = first_shown(cursor.top, cursor.at, lines.len(), usize::from(area.height));
     // The first row holds the heading of the section, so the cursor must stay below it.
     let top = top.min(cursor.at.saturating_sub(1));
     let heading = lines.iter().take(top + 1).rposition(|line| line.depth == 0);
     let shown = heading.into_iter().chain(top + 1..lines.len());
+
     for (y, at) in (area.top()..area.bottom()).zip(shown) {
         let Some(line) = lines.get(at) else { break };
         let row = Rect { y, height: 1, ..area };
         if at == cursor.at {
             styled::draw_cursor(canvas, row, line.fold.is_some());
         }
-        draw_label(canvas, y, columns, line);
-        match &line.fold {
-            None => draw_right(model, canvas, y, columns, line),
-            Some(fold) if fold.is_open && line.depth == 0 => {
-                draw_headings(canvas, y, columns, line.cells);
-            }
-            Some(_) => {}
-        }
+        draw_line(model, canvas, y, columns, line);
         canvas.target(row, Target::Cursor { rows: at as isize - cursor.at as isize, columns: 0 });
+    }
+}
+
+fn draw_line(model: &Model, canvas: &mut Canvas<'_>, y: u16, columns: &Columns, line: &Line) {
+    draw_label(canvas, y, columns, line);
+    match &line.fold {
+        None => draw_right(model, canvas, y, columns, line),
+        // The heading of an open section also shows the column headings.
+        Some(fold) if fold.is_open && line.depth == 0 => {
+            draw_headings(canvas, y, columns, line.cells)
+        }
+        Some(_) => {}
     }
 }
 
 fn draw_label(canvas: &mut Canvas<'_>, y: u16, columns: &Columns, line: &Line) {
     let theme = canvas.theme;
-    let (x, narrow) = columns.label;
-    let room = if let Cells::None = line.cells { columns.wide_label } else { narrow };
+    let (x, label_width) = columns.label;
+    let room = if let Cells::None = line.cells { columns.wide_label } else { label_width };
     let style = match (&line.fold, &line.extent) {
         (Some(_), _) if line.depth == 0 => theme.accent,
         (Some(_), _) => theme.title,
         (None, Some(_)) => Style::new(),
         (None, None) => theme.dim,
     };
+
     if let Some(fold) = &line.fold {
         canvas.text((x + line.depth, y), 1, styled::fold_sign(fold.is_open), style);
     }
+
     let mut spans = vec![(line.label.clone(), style)];
-    if line.indent() + width(&line.label) + 6 <= room || line.fold.is_some() {
+    if line.indent() + width(&line.label) + NOTE_WIDTH_MIN <= room || line.fold.is_some() {
         spans.push((format!("  {}", line.note).trim_end().to_owned(), theme.dim));
     }
+
     let area = Rect::new(x + line.indent(), y, room.saturating_sub(line.indent()), 1);
     styled::draw(canvas, area, &spans);
 }
@@ -241,14 +321,15 @@ fn draw_headings(canvas: &mut Canvas<'_>, y: u16, columns: &Columns, cells: Cell
         Cells::Levels(_) => "Data Config".to_owned(),
     };
     canvas.text((columns.cells, y), width(&titles), &titles, style);
+
     let rest = [(columns.places, "Where"), (columns.until, "Until"), (columns.through, "Through")];
-    for ((x, wide), title) in rest {
-        canvas.text((x, y), wide, title, style);
+    for ((x, column_width), title) in rest {
+        canvas.text((x, y), column_width, title, style);
     }
 }
 
 fn action_title(columns: &Columns, action: Action) -> String {
-    if columns.names_actions {
+    if columns.has_action_names {
         styled::action_name(action).to_owned()
     } else {
         action.letter().to_string()
@@ -257,39 +338,48 @@ fn action_title(columns: &Columns, action: Action) -> String {
 
 fn draw_right(model: &Model, canvas: &mut Canvas<'_>, y: u16, columns: &Columns, line: &Line) {
     let theme = &model.theme;
-    let mut cells = Spans::new();
-    match line.cells {
+    let cells = cell_spans(theme, columns, line.cells);
+    let room = columns.places.0.saturating_sub(columns.cells);
+    styled::draw(canvas, Rect::new(columns.cells, y, room, 1), &cells);
+
+    let Some(extent) = &line.extent else { return };
+    let texts = [
+        (columns.places, (names::in_cell(model, &extent.places), Style::new())),
+        (columns.until, describe_end(model, extent.bounds)),
+        (columns.through, (extent.through_text(), theme.dim)),
+    ];
+    for ((x, column_width), (text, style)) in texts {
+        canvas.text((x, y), column_width, &text, style);
+    }
+}
+
+/// The ticks of a module, or the access levels of a resource.
+fn cell_spans(theme: &Theme, columns: &Columns, cells: Cells) -> Spans {
+    let mut spans = Spans::new();
+    match cells {
         Cells::None => {}
-        Cells::Actions(held) => {
+        Cells::Actions(granted) => {
             for action in Action::ALL {
                 let (sign, style) =
-                    if held.has(action) { ("✓", theme.good) } else { ("·", theme.dim) };
-                let wide = action_title(columns, action).len();
-                cells.push((format!("{sign:^wide$} "), style));
+                    if granted.has(action) { ("✓", theme.good) } else { ("·", theme.dim) };
+                let column_width = action_title(columns, action).len();
+                spans.push((format!("{sign:^column_width$} "), style));
             }
         }
         Cells::Levels(classes) => {
             for cell in classes {
-                cells.extend(styled::levels(theme, cell.levels, cell.is_limited));
-                cells.push(("  ".to_owned(), Style::new()));
+                spans.extend(styled::levels(theme, cell.levels, cell.is_limited));
+                spans.push(("  ".to_owned(), Style::new()));
             }
         }
     }
-    let room = columns.places.0.saturating_sub(columns.cells);
-    styled::draw(canvas, Rect::new(columns.cells, y, room, 1), &cells);
-    let Some(extent) = &line.extent else { return };
-    let texts = [
-        (columns.places, (names::in_cell(model, &extent.places), Style::new())),
-        (columns.until, until(model, extent.bounds)),
-        (columns.through, (extent.through_text(), theme.dim)),
-    ];
-    for ((x, wide), (text, style)) in texts {
-        canvas.text((x, y), wide, &text, style);
-    }
+    spans
 }
 
-fn until(model: &Model, bounds: Bounds) -> TextLine {
-    let (theme, now_ms) = (&model.theme, model.wall_ms);
+/// The text of the Until column, with a warning if the end is near.
+fn describe_end(model: &Model, bounds: Bounds) -> TextLine {
+    let theme = &model.theme;
+    let now_ms = model.wall_ms;
     match bounds.not_after {
         Some(end) if styled::is_soon(now_ms, end) => {
             (format!("▲ {}", styled::end_date(now_ms, end)), theme.warn)
@@ -305,19 +395,20 @@ fn draw_selection(model: &Model, canvas: &mut Canvas<'_>, area: Rect, columns: &
     let at = model.cursor(model.view).at;
     let section = lines.iter().take(at + 1).rfind(|line| line.depth == 0);
     let legend = match section.map(|section| section.cells) {
-        Some(Cells::Actions(_)) if !columns.names_actions => "View Create Edit Delete Approve",
+        Some(Cells::Actions(_)) if !columns.has_action_names => "View Create Edit Delete Approve",
         Some(Cells::Levels(_)) => "R read  W write  ◦ some endpoints only",
         _ => "",
     };
+
     let mode = if model.rights.shows_all { "All rights" } else { "Granted only" };
     let inner = padded(canvas.titled(area, mode, legend, false), 1);
     if let Some(line) = selected_line(model) {
-        let text = folded([describe(model, line)], usize::from(inner.width));
+        let text = folded([describe_line(model, line)], usize::from(inner.width));
         canvas.lines(inner, &text);
     }
 }
 
-fn describe(model: &Model, line: &Line) -> TextLine {
+fn describe_line(model: &Model, line: &Line) -> TextLine {
     let theme = &model.theme;
     if let Some(fold) = &line.fold {
         let verb = if fold.is_open { "fold" } else { "unfold" };
@@ -326,22 +417,22 @@ fn describe(model: &Model, line: &Line) -> TextLine {
     let Some(Extent { places, bounds, through }) = &line.extent else {
         return (format!("{}: not granted", line.name), theme.dim);
     };
-    let mut parts = vec![match line.cells {
-        Cells::None => line.name.clone(),
-        Cells::Actions(actions) => format!("{}: {}", line.name, styled::action_names(actions)),
-        Cells::Levels([data, config]) => format!(
-            "{}: {} {}, {} {}",
-            line.name,
-            Class::Data,
-            data.levels,
-            Class::Config,
-            config.levels
-        ),
-    }];
-    parts.push(line.note.clone());
+
+    let mut parts = vec![name_and_cells(line), line.note.clone()];
     parts.push(format!("through {}", through.join(", ")));
     parts.extend(bounds.not_after.map(|end| format!("until {}", styled::end_date_and_time(end))));
     parts.push(names::in_text(model, places));
     parts.retain(|part| !part.is_empty());
     (parts.join(" · "), theme.text)
+}
+
+/// The full name of a right, followed by its cells in words.
+fn name_and_cells(Line { name, cells, .. }: &Line) -> String {
+    match *cells {
+        Cells::None => name.clone(),
+        Cells::Actions(actions) => format!("{name}: {}", styled::action_names(actions)),
+        Cells::Levels([data, config]) => {
+            format!("{name}: {} {}, {} {}", Class::Data, data.levels, Class::Config, config.levels)
+        }
+    }
 }

@@ -36,7 +36,7 @@ pub async fn load(api: &dyn Api, request: RightsRequest) -> Result<FullRights, C
 
     let mut limits = take_rules(&mut rights, &actions);
     for row in actions.iter().filter(|action| action.rule.is_none()) {
-        limits.push(table_limit(&mut rights, row));
+        limits.push(add_table_limit(&mut rights, row));
     }
     limits.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(FullRights { rights, limits, placements, staleness_ms })
@@ -60,18 +60,24 @@ async fn read_placements(
     Ok(placements)
 }
 
-/// Nodes that predate limits have none.
-async fn read_actions(api: &dyn Api, of: RightsRequest) -> Result<Vec<ActionRight>, CallError> {
-    match api.call(ActionsRequest::new(of.org, of.subject, None, of.at).with_rules()).await {
+/// Reads a subject's actions. A node that predates limits does not support the request, which
+/// counts as an empty list.
+async fn read_actions(
+    api: &dyn Api,
+    request: RightsRequest,
+) -> Result<Vec<ActionRight>, CallError> {
+    let request = ActionsRequest::new(request.org, request.subject, None, request.at).with_rules();
+    match api.call(request).await {
         Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(Vec::new()),
         reply => reply,
     }
 }
 
-/// Moves the rules out of the scopes, and words their tests.
+/// Removes the rules from the scopes, and returns them with their conditions described as limits.
 fn take_rules(rights: &mut Rights, actions: &[ActionRight]) -> Vec<Right> {
     let rules = actions.iter().filter(|action| action.rule.is_some());
-    let names: BTreeSet<String> = rules.map(|it| format!("{}/{}", it.entity, it.action)).collect();
+    let names: BTreeSet<String> =
+        rules.map(|rule| format!("{}/{}", rule.entity, rule.action)).collect();
 
     let mut limits = Vec::new();
     for right in rights.scopes.extract_if(.., |right| names.contains(&right.name)) {
@@ -84,7 +90,7 @@ fn take_rules(rights: &mut Rights, actions: &[ActionRight]) -> Vec<Right> {
 }
 
 /// Describes a row of an action table, and adds its source to the rights.
-fn table_limit(rights: &mut Rights, row: &ActionRight) -> Right {
+fn add_table_limit(rights: &mut Rights, row: &ActionRight) -> Right {
     let sources = vec![rights.sources.len()];
     rights.sources.push(Source {
         through: "a scope, while it is held".to_owned(),

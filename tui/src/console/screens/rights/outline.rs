@@ -11,11 +11,13 @@ use super::FullRights;
 use crate::console::screens::records::styled::{self, split_module};
 use crate::console::widgets::canvas::width;
 
-/// The number of scopes from which they are grouped by domain.
+/// The smallest number of scopes that are grouped by domain.
 const GROUP_SCOPES_FROM: usize = 16;
 
+/// The settings that decide which lines an outline shows.
 pub struct Options<'a> {
     pub shows_all: bool,
+    /// The keys of the folds that are not in their initial state.
     pub toggled: &'a BTreeSet<String>,
     pub filter: &'a str,
 }
@@ -99,60 +101,75 @@ struct Section {
     entries: Vec<Entry>,
 }
 
+/// Applies the options to the entries and the headings of a section.
+struct Visibility<'a> {
+    options: &'a Options<'a>,
+    /// The filter, normalised for searching.
+    search_words: String,
+}
+
+impl Visibility<'_> {
+    fn is_listed(&self, entry: &Entry) -> bool {
+        (entry.is_held || self.options.shows_all)
+            && entry.lines.iter().any(|line| self.matches(line))
+    }
+
+    /// Whether the filter matches the name of a right, or an assignment that grants it.
+    fn matches(&self, line: &Line) -> bool {
+        let mut assignments = line.extent.iter().flat_map(|extent| &extent.through);
+        has_words(&line.name, &self.search_words)
+            || assignments.any(|name| has_words(name, &self.search_words))
+    }
+
+    /// The fold of a heading. A filter opens every fold, and a toggle inverts the result.
+    fn fold(&self, section: &Section, depth: u16, label: &str, starts_open: bool) -> Fold {
+        let key = format!("{}/{depth}/{label}", section.title);
+        let is_open_by_default = starts_open || !self.search_words.is_empty();
+        let is_open = is_open_by_default != self.options.toggled.contains(&key);
+        Fold { key, is_open }
+    }
+}
+
 impl Outline {
     pub fn new(rights: &FullRights, options: &Options<'_>) -> Self {
+        let visibility = Visibility { options, search_words: search_form(options.filter) };
+
         let mut outline = Self::default();
         for section in sections(rights) {
-            outline.add_section(section, options);
+            outline.add_section(&section, &visibility);
         }
         outline
     }
 
-    fn add_section(&mut self, section: Section, options: &Options<'_>) {
-        let words = search_form(options.filter);
-        let is_listed = |entry: &Entry| {
-            let matches = |line: &Line| {
-                let mut through = line.extent.iter().flat_map(|extent| &extent.through);
-                has_words(&line.name, &words) || through.any(|name| has_words(name, &words))
-            };
-            (entry.is_held || options.shows_all) && entry.lines.iter().any(matches)
-        };
-        if !section.entries.iter().any(is_listed) {
+    fn add_section(&mut self, section: &Section, visibility: &Visibility<'_>) {
+        if !section.entries.iter().any(|entry| visibility.is_listed(entry)) {
             return;
         }
-        let heading = |depth, label: &str, entries: &[&Entry], starts_open: bool| {
-            let key = format!("{}/{depth}/{label}", section.title);
-            let is_open = (starts_open || !words.is_empty()) != options.toggled.contains(&key);
-            let held = entries.iter().filter(|entry| entry.is_held).count();
-            let note = match entries.len() {
-                total if total == held => held.to_string(),
-                total => format!("{held} of {total}"),
-            };
-            let fold = Some(Fold { key, is_open });
-            (Line { depth, label: label.to_owned(), note, fold, ..Line::default() }, is_open)
-        };
-        let all: Vec<&Entry> = section.entries.iter().collect();
-        let (line, is_section_open) = heading(0, section.title, &all, section.starts_open);
-        self.add(Line { cells: section.cells, ..line }, true);
-        let mut groups: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
-        for entry in all {
-            groups.entry(&entry.group).or_default().push(entry);
-        }
-        for (group, entries) in groups {
-            let (mut depth, mut is_open) = (1, is_section_open);
-            if !group.is_empty() && entries.iter().any(|entry| is_listed(entry)) {
-                let (line, is_group_open) = heading(1, group, &entries, true);
-                self.add(line, is_section_open);
-                (depth, is_open) = (2, is_section_open && is_group_open);
+
+        let entries: Vec<&Entry> = section.entries.iter().collect();
+        let fold = visibility.fold(section, 0, section.title, section.starts_open);
+        let is_open = fold.is_open;
+        self.add(Line { cells: section.cells, ..heading(0, section.title, &entries, fold) }, true);
+
+        for (group, mut entries) in by_group(entries) {
+            let has_heading =
+                !group.is_empty() && entries.iter().any(|entry| visibility.is_listed(entry));
+            let mut is_shown = is_open;
+            if has_heading {
+                let fold = visibility.fold(section, 1, group, true);
+                is_shown &= fold.is_open;
+                self.add(heading(1, group, &entries, fold), is_open);
             }
-            for entry in entries.into_iter().filter(|entry| is_listed(entry)) {
-                for line in &entry.lines {
-                    self.add(Line { depth, ..line.clone() }, is_open);
-                }
+
+            entries.retain(|entry| visibility.is_listed(entry));
+            let depth = if has_heading { 2 } else { 1 };
+            for line in entries.iter().flat_map(|entry| &entry.lines) {
+                self.add(Line { depth, ..line.clone() }, is_shown);
             }
         }
     }
 
+    /// Widens the columns for a line, and appends the line unless it is folded away.
     fn add(&mut self, line: Line, is_shown: bool) {
         let widths = &mut self.widths;
         let label = line.indent() + width(&line.label);
@@ -164,6 +181,7 @@ impl Outline {
         if let Some(extent) = &line.extent {
             widths.through = widths.through.max(width(&extent.through_text()));
         }
+
         if is_shown {
             self.lines.push(line);
         }
@@ -177,12 +195,29 @@ impl Line {
     }
 }
 
+fn by_group(entries: Vec<&Entry>) -> BTreeMap<&str, Vec<&Entry>> {
+    let mut groups: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
+    for entry in entries {
+        groups.entry(&entry.group).or_default().push(entry);
+    }
+    groups
+}
+
+/// The heading of a section or a group, with the number of its entries that are granted.
+fn heading(depth: u16, label: &str, entries: &[&Entry], fold: Fold) -> Line {
+    let granted = entries.iter().filter(|entry| entry.is_held).count();
+    let total = entries.len();
+    let note = if granted == total { total.to_string() } else { format!("{granted} of {total}") };
+    Line { depth, label: label.to_owned(), note, fold: Some(fold), ..Line::default() }
+}
+
 fn sections(FullRights { rights, limits, .. }: &FullRights) -> [Section; 8] {
     let section = |title, cells, entries| Section { title, cells, starts_open: true, entries };
-    let plain = |title, all: &[Right], groups: bool| {
-        let entries = all.iter().map(|right| plain_entry(rights, right, groups)).collect();
+    let plain = |title, all: &[Right], is_grouped: bool| {
+        let entries = all.iter().map(|right| plain_entry(rights, right, is_grouped)).collect();
         section(title, Cells::None, entries)
     };
+
     // For stores and tills, the resources summarise the endpoints.
     let is_summarised = !rights.resources.is_empty() && !rights.subject.starts_with("application:");
     [
@@ -200,11 +235,11 @@ fn sections(FullRights { rights, limits, .. }: &FullRights) -> [Section; 8] {
 /// The scheduled assignments, each with its start as the note.
 fn with_start_dates(rights: &Rights) -> Vec<Right> {
     let start = |right: &Right| rights.sources.get(*right.sources.first()?)?.bounds.not_before;
-    let noted = |right: &Right| {
+    let with_note = |right: &Right| {
         let note = start(right).map(|start| format!("from {}", styled::date_and_time(start)));
         Right { note: note.unwrap_or_default(), ..right.clone() }
     };
-    rights.scheduled.iter().map(noted).collect()
+    rights.scheduled.iter().map(with_note).collect()
 }
 
 fn module_entries(rights: &Rights) -> Vec<Entry> {
@@ -226,6 +261,8 @@ fn resource_entries(rights: &Rights) -> Vec<Entry> {
         let name = resource.resource.to_string();
         let cells = Cells::Levels(resource.cells);
         let line = Line { label: name.clone(), name, cells, ..Line::default() };
+
+        // Every right on a resource comes from the access group.
         let is_held = resource.cells.iter().any(|cell| !cell.levels.is_empty());
         match &rights.group {
             Some(group) if is_held => entry(rights, "", &line, &[(Actions::empty(), group.source)]),
@@ -241,42 +278,57 @@ fn plain_entry(rights: &Rights, right: &Right, is_grouped: bool) -> Entry {
         _ if is_grouped => ("other", right.name.as_str()),
         _ => ("", right.name.as_str()),
     };
-    let (label, name, note) = (label.to_owned(), right.name.clone(), right.note.clone());
+    let line = Line {
+        label: label.to_owned(),
+        name: right.name.clone(),
+        note: right.note.clone(),
+        ..Line::default()
+    };
+
     let grants: Vec<_> = right.sources.iter().map(|source| (Actions::empty(), *source)).collect();
-    Entry {
-        is_held: true,
-        ..entry(rights, group, &Line { label, name, note, ..Line::default() }, &grants)
-    }
+    Entry { is_held: true, ..entry(rights, group, &line, &grants) }
 }
 
 /// Gives a right one line for each combination of places and period, so that a tick never appears
 /// beside a place or a date for which it is not granted.
 fn entry(rights: &Rights, group: &str, line: &Line, grants: &[(Actions, usize)]) -> Entry {
-    let mut extents: BTreeMap<(String, Bounds), (Actions, Vec<String>)> = BTreeMap::new();
-    for (actions, source) in grants {
-        let Some(source) = rights.sources.get(*source) else { continue };
-        let (held, through) = extents.entry((places(source), source.bounds)).or_default();
-        *held |= *actions;
-        if !through.contains(&source.through) {
-            through.push(source.through.clone());
-        }
-    }
     let mut lines = Vec::new();
-    for ((places, bounds), (actions, through)) in extents {
+    for ((places, bounds), (actions, through)) in merge_by_extent(rights, grants) {
         let mut line = Line { extent: Some(Extent { places, bounds, through }), ..line.clone() };
-        if let Cells::Actions(held) = &mut line.cells {
-            *held = actions;
+        if let Cells::Actions(granted) = &mut line.cells {
+            *granted = actions;
         }
+        // Only the first line names the right.
         if !lines.is_empty() {
-            (line.label, line.note) = (" ↳ also".to_owned(), String::new());
+            line.label = " ↳ also".to_owned();
+            line.note = String::new();
         }
         lines.push(line);
     }
+
     let is_held = !lines.is_empty();
     if !is_held {
         lines.push(line.clone());
     }
     Entry { group: group.to_owned(), is_held, lines }
+}
+
+/// The actions and the assignments that apply to each combination of places and period.
+type GrantsByExtent = BTreeMap<(String, Bounds), (Actions, Vec<String>)>;
+
+/// Merges the grants that have the same places and period. Each grant has an index into
+/// `rights.sources`.
+fn merge_by_extent(rights: &Rights, grants: &[(Actions, usize)]) -> GrantsByExtent {
+    let mut extents = GrantsByExtent::new();
+    for (actions, source_index) in grants {
+        let Some(source) = rights.sources.get(*source_index) else { continue };
+        let (granted, through) = extents.entry((places(source), source.bounds)).or_default();
+        *granted |= *actions;
+        if !through.contains(&source.through) {
+            through.push(source.through.clone());
+        }
+    }
+    extents
 }
 
 pub(super) fn places(source: &Source) -> String {
