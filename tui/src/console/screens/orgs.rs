@@ -77,12 +77,7 @@ pub static SCREEN: Screen = Screen {
             "J",
             "Switch",
             "Switch the console to this organisation",
-            |model, _| {
-                if let Some(Item::Org { org, .. }) = model.item() {
-                    let org = org.org.clone();
-                    model.enter(org);
-                }
-            },
+            |model, _| enter(model),
         )
         .when(can_enter),
         NEW_ORG,
@@ -117,10 +112,7 @@ pub static SCREEN: Screen = Screen {
         "Press ! and run `whoami` to see your permissions and whom to contact.",
     ),
     fields: &[
-        own(text("code", 10, 24, 0), |model, item| {
-            let is_here = model.org.as_ref().is_some_and(|org| *org.as_str() == item.key());
-            Cell::from(if is_here { format!("{} (here)", item.key()) } else { item.key() })
-        }),
+        own(text("code", 10, 24, 0), code_cell),
         field("name", 14, 36, 1),
         named("default", "default_group", 9, 20, 3),
         own(figure("stores", 8, 2), |_, item| Cell::from(value(item, "stores"))),
@@ -129,34 +121,50 @@ pub static SCREEN: Screen = Screen {
     ],
     tabs: &[
         ABOUT,
-        Tab::Asked("Settings", |model, item| {
-            let verb = OrgVerb::Settings {
-                contact: None,
-                least_privilege_registration: None,
-                approval: None,
-            };
-            tab_request(model, Invocation::in_org(item.key(), Subcommand::Org(verb)))
-        }),
-        Tab::Asked("Issuers", |model, item| {
-            tab_request(model, Invocation::in_org(item.key(), Subcommand::Issuer(IssuerVerb::List)))
-        }),
+        Tab::Asked("Settings", read_settings),
+        Tab::Asked("Issuers", read_issuers),
         HISTORY,
     ],
     ..RECORDS
 };
 
+fn is_current_org(model: &Model, item: &Item) -> bool {
+    model.org.as_ref().is_some_and(|org| *org.as_str() == item.key())
+}
+
+fn code_cell(model: &Model, item: &Item) -> Cell {
+    let code = item.key();
+    Cell::from(if is_current_org(model, item) { format!("{code} (here)") } else { code })
+}
+
+fn read_settings(model: &Model, item: &Item) -> Option<Read> {
+    // Without flags, `org settings` only prints the settings.
+    let verb =
+        OrgVerb::Settings { contact: None, least_privilege_registration: None, approval: None };
+    tab_request(model, Invocation::in_org(item.key(), Subcommand::Org(verb)))
+}
+
+fn read_issuers(model: &Model, item: &Item) -> Option<Read> {
+    tab_request(model, Invocation::in_org(item.key(), Subcommand::Issuer(IssuerVerb::List)))
+}
+
 fn can_enter(model: &Model) -> Result<(), &'static str> {
     has_record(model)?;
-    if model
-        .item()
-        .is_some_and(|item| model.org.as_ref().is_some_and(|org| *org.as_str() == item.key()))
-    {
+    if model.item().is_some_and(|item| is_current_org(model, item)) {
         return Err("this is already the current organisation");
     }
     if !model.stage.edits.is_empty() {
         return Err("apply or discard the pending changes first");
     }
     none_runs(model)
+}
+
+/// Switches the console to the selected organisation.
+fn enter(model: &mut Model) {
+    if let Some(Item::Org { org, .. }) = model.item() {
+        let code = org.org.clone();
+        model.enter(code);
+    }
 }
 
 fn rename(model: &mut Model) {
@@ -173,6 +181,7 @@ fn edit_settings(model: &mut Model) {
     let note = "Empty fields keep their value.";
     let words = ["org", "settings", "--org", IT];
     let lines = [(CONTACT, ""), (APPROVAL, ""), (LEAST_PRIVILEGE_REGISTRATION, "")];
+
     fill(model, "Settings", note, &words, lines, |org, [contact, approval, least_privilege]| {
         let verb = OrgVerb::Settings {
             contact: contact.text,
@@ -200,58 +209,74 @@ fn set_issuer(model: &mut Model) {
     ]
     .map(|field| (field, ""));
     let words = ["issuer", "set", "--org", IT];
+
     fill(model, "Trust an issuer", note, &words, lines, |org, entries| {
-        let [
-            id,
-            issuer,
-            audience,
-            keys,
-            user,
-            till,
-            application,
-            audience_claim,
-            verification,
-            client,
-            scopes,
-        ] = entries;
-        let claims =
-            [&user, &till, &application].iter().filter(|claim| claim.text.is_some()).count();
-        let flags = IssuerFlags {
-            id: id.required()?,
-            issuer: issuer.required()?,
-            audiences: audience.list(),
-            keys: keys.text,
-            algorithms: vec![Algorithm::RS256],
-            subject: SubjectClaims {
-                user: user.text,
-                till: till.parse(parse_till_claims)?,
-                application: application.text,
-            },
-            leeway: LEEWAY,
-            audience_claim: audience_claim.text,
-            email_verification: verification.parse(str::parse::<EmailVerification>)?,
-            sign_in_client: client.text,
-            sign_in_scopes: scopes.list(),
-        };
-        if flags.audiences.is_empty() && flags.sign_in_client.is_none() {
-            return Err("fill in the audiences, or a sign-in client".to_owned());
-        }
-        if flags.sign_in_client.is_none() && !flags.sign_in_scopes.is_empty() {
-            return Err("sign-in scopes need a sign-in client".to_owned());
-        }
-        let is_for_users = flags.email_verification.is_some() || flags.sign_in_client.is_some();
-        if is_for_users && flags.subject.user.is_none() {
-            return Err("email verification and sign-in need a user claim".to_owned());
-        }
-        if claims != 1 {
-            return Err("fill in exactly one of the three claims".to_owned());
-        }
+        let flags = parse_issuer(entries)?;
+        validate_issuer(&flags)?;
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Set(Box::new(flags)))))
     });
 }
 
+/// Parses the entries of the form that `set_issuer` opens.
+fn parse_issuer(entries: [FormEntry; 11]) -> Result<IssuerFlags, String> {
+    let [
+        id,
+        issuer,
+        audience,
+        keys,
+        user,
+        till,
+        application,
+        audience_claim,
+        verification,
+        client,
+        scopes,
+    ] = entries;
+
+    Ok(IssuerFlags {
+        id: id.required()?,
+        issuer: issuer.required()?,
+        audiences: audience.list(),
+        keys: keys.text,
+        algorithms: vec![Algorithm::RS256],
+        subject: SubjectClaims {
+            user: user.text,
+            till: till.parse(parse_till_claims)?,
+            application: application.text,
+        },
+        leeway: LEEWAY,
+        audience_claim: audience_claim.text,
+        email_verification: verification.parse(str::parse::<EmailVerification>)?,
+        sign_in_client: client.text,
+        sign_in_scopes: scopes.list(),
+    })
+}
+
+/// Checks the rules that involve several fields.
+fn validate_issuer(flags: &IssuerFlags) -> Result<(), String> {
+    if flags.audiences.is_empty() && flags.sign_in_client.is_none() {
+        return Err("fill in the audiences, or a sign-in client".to_owned());
+    }
+    if flags.sign_in_client.is_none() && !flags.sign_in_scopes.is_empty() {
+        return Err("sign-in scopes need a sign-in client".to_owned());
+    }
+
+    let is_for_users = flags.email_verification.is_some() || flags.sign_in_client.is_some();
+    if is_for_users && flags.subject.user.is_none() {
+        return Err("email verification and sign-in need a user claim".to_owned());
+    }
+
+    let SubjectClaims { user, till, application } = &flags.subject;
+    let claims = [user.is_some(), till.is_some(), application.is_some()];
+    if claims.into_iter().filter(|is_set| *is_set).count() != 1 {
+        return Err("fill in exactly one of the three claims".to_owned());
+    }
+    Ok(())
+}
+
 fn remove_issuer(model: &mut Model) {
-    let (title, note) = ("Remove an issuer", "Its tokens are no longer accepted.");
+    let title = "Remove an issuer";
+    let note = "Its tokens are no longer accepted.";
     fill(model, title, note, &["issuer", "remove", "--org", IT], [(ISSUER_ID, "")], |org, [id]| {
         Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Remove { id: id.required()? })))
     });

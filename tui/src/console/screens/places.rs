@@ -13,7 +13,7 @@ const PARENT_CONCEPT: FormField =
         .flag("--parent");
 
 /// The note of the forms for zones and concepts.
-const PARENT: &str = "Parent: the parent's code. Leave it empty for the top level.";
+const PARENT_NOTE: &str = "Parent: the parent's code. Leave it empty for the top level.";
 
 const CODE: FormField = FormField::text("Code", fields::PERMANENT);
 const TILL_ID: FormField =
@@ -95,10 +95,12 @@ fn new_place(
 ) {
     let lines = [(CODE, ""), (fields::NAME, ""), (parent, "")];
     let build = move |[code, name, parent]: [FormEntry; 3]| {
-        let (code, name) = (code.required()?, name.required()?);
+        let code = code.required()?;
+        let name = name.required()?;
         Ok(subcommand(PlaceVerb::Create { code, name, parent: parent.text }))
     };
-    Form::command(format!("New {noun}"), PARENT, &[noun, "create"], lines, build).open(model);
+
+    Form::command(format!("New {noun}"), PARENT_NOTE, &[noun, "create"], lines, build).open(model);
 }
 
 fn edit_place(
@@ -109,15 +111,15 @@ fn edit_place(
 ) {
     let words = [noun, "edit", IT];
     let lines = [(fields::NAME, "name"), (parent, "parent")];
-    edit(model, PARENT, &words, lines, move |code, [name, parent]| {
+    edit(model, PARENT_NOTE, &words, lines, move |code, [name, parent]| {
         Ok(subcommand(PlaceVerb::Edit { code, name: name.text, parent: parent.text }))
     });
 }
 
-/// Opens the form that creates a till, with the start of its ID.
-pub fn new_till(model: &mut Model, start: &str) {
+/// Opens the form that creates a till, with `id_prefix` already typed as its ID.
+pub fn new_till(model: &mut Model, id_prefix: &str) {
     let note = "The ID has the form STORE/TILL, as in north-7/t9.";
-    let lines = [(TILL_ID, start), (fields::NAME, "")];
+    let lines = [(TILL_ID, id_prefix), (fields::NAME, "")];
     let build = |[id, name]: [FormEntry; 2]| {
         Ok(Subcommand::Till(TillVerb::Create { id: id.required()?, name: name.text }))
     };

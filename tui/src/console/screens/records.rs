@@ -16,7 +16,7 @@ mod view;
 
 use std::cell::LazyCell;
 
-use bailiwick_policy::object::UserType;
+use bailiwick_policy::object::{User, UserType};
 use bailiwick_policy::scopes::Tier;
 
 pub use self::attached::{is_linked, permanent_places};
@@ -33,8 +33,8 @@ use crate::console::links::Link;
 use crate::console::listing::Listing;
 use crate::show;
 
-/// A column and its content: the field of this name as the command line shows it, unless a function
-/// makes the cells.
+/// A column and its content. `cell` builds the cells if it is set. Otherwise, they show the
+/// record's field `name` as the command line prints it.
 pub struct Field {
     pub column: Column,
     name: &'static str,
@@ -113,7 +113,7 @@ pub const USER_FIELDS: &[Field] = &[
     field("name", 17, 26, 0),
     own(text("groups", 14, 30, 1), super::users::group_names),
     own(text("places", 10, 30, 2), user_places),
-    own(text("permission sets", 16, 48, 4), permission_sets),
+    own(text("permission sets", 16, 48, 4), permission_sets_cell),
     field("type", 8, 8, 5),
     own(text("status", 9, 9, 3), super::allocate::status),
     field("id", 16, 24, 5),
@@ -150,12 +150,11 @@ pub fn only(list: List, text: &str) -> Result<(List, String), String> {
     let (columns, text) = split(text, COLUMNS)?;
     let active = columns.get("status").map(|word| status(word, "inactive")).transpose()?;
     let kind = columns.get("kind").map(|word| (*word).into());
-    let list = if active.is_none() && kind.is_none() {
-        list
-    } else {
-        List::Only { list: Box::new(list), active, kind }
-    };
-    Ok((list, text))
+
+    if active.is_none() && kind.is_none() {
+        return Ok((list, text));
+    }
+    Ok((List::Only { list: Box::new(list), active, kind }, text))
 }
 
 /// The id of a record; none if only the platform's catalogue has the record.
@@ -163,20 +162,19 @@ pub fn id(item: &Item) -> Option<ObjectId> {
     show::object_of(item.clone()).map(|object| object.id())
 }
 
-/// A record as the subject of a question; none if it isn't a subject.
+/// A record as the subject of an access check; `None` if it cannot be one.
 pub fn subject(item: &Item) -> Option<String> {
-    matches!(
-        item,
-        Item::User { .. } | Item::Application { .. } | Item::Store { .. } | Item::Till { .. }
-    )
-    .then(|| id(item))
-    .flatten()
-    .map(|id| id.to_string())
+    match item {
+        Item::User { .. } | Item::Application { .. } | Item::Store { .. } | Item::Till { .. } => {
+            id(item).map(|id| id.to_string())
+        }
+        _ => None,
+    }
 }
 
 /// Whether a staged edit is about a record.
 pub fn is_staged(model: &Model, item: &Item) -> bool {
-    // Another default is about two groups, though its edit is one of the org.
+    // A new default group edits the organisation, but marks both the old and the new group.
     id(item).is_some_and(|id| model.stage.touches(&id))
         || default_word(model, item).text.starts_with('±')
 }
@@ -216,36 +214,37 @@ pub const REMOVE: Binding = Binding::change(
 /// The keys of a screen: those of its tabs, its own, and those that import and export its records.
 pub fn keys_of(screen: &'static Screen) -> impl Iterator<Item = &'static Binding> {
     let has_rights = screen.tabs.iter().any(|tab| matches!(tab, Tab::Rights));
-    let of_tabs = if has_rights { rights::TAB_KEYS } else { &[] };
-    of_tabs.iter().chain(screen.keys).chain(transfer::keys(screen))
+    let tab_keys = if has_rights { rights::TAB_KEYS } else { &[] };
+    tab_keys.iter().chain(screen.keys).chain(transfer::keys(screen))
 }
 
 fn can_open(model: &Model) -> Result<(), &'static str> {
     match shown_tab(model) {
-        None => has_item(model),
+        None | Some(Tab::Rows { .. }) => has_item(model),
         Some(Tab::Rights) => rights::can_fold(model),
-        Some(Tab::Rows { .. }) => has_item(model),
         Some(Tab::Report(_)) if focus(model) == Focus::Rows(0) => Err("no row selected"),
         Some(Tab::Report(_)) => Ok(()),
         Some(_) => Err("the record is already open"),
     }
 }
 
-fn open(model: &mut Model, fx: &mut Effects) {
+fn open(model: &mut Model, effects: &mut Effects) {
     if follow_row(model) {
         return;
     }
 
     match shown_tab(model) {
-        Some(Tab::Rights) => rights::fold(model, fx),
+        Some(Tab::Rights) => rights::fold(model, effects),
         // A row of Usage is a grant, and Rights shows what the grants permit.
-        Some(Tab::Report(_)) => {
-            let mut tabs = model.view.screen().tabs.iter().zip(1..);
-            let rights = tabs.find(|(tab, _)| matches!(tab, Tab::Rights));
-            *pane_mut(model) = rights.map_or(1, |(_, pane)| pane);
-        }
+        Some(Tab::Report(_)) => *pane_mut(model) = rights_pane(model).unwrap_or(1),
         _ => *pane_mut(model) = 1,
     }
+}
+
+/// The pane of the Rights tab, if the current screen has one.
+fn rights_pane(model: &Model) -> Option<u8> {
+    let mut tabs = model.view.screen().tabs.iter().zip(1..);
+    tabs.find(|(tab, _)| matches!(tab, Tab::Rights)).map(|(_, pane)| pane)
 }
 
 /// Shows the object or the change that the selected row of the open tab refers to. Returns false
@@ -259,15 +258,16 @@ pub fn follow_row(model: &mut Model) -> bool {
 fn row_link(model: &Model) -> Option<Link> {
     let object = selected_item(model).and_then(id)?.to_string();
     let at = model.cursor(model.view).at;
-    match (shown_tab(model)?, tab_response(model)) {
-        (Tab::Rows { .. }, _) => Some(Link::Object(object)),
-        (_, Some(Response::History(reply))) => {
+    if let Tab::Rows { .. } = shown_tab(model)? {
+        return Some(Link::Object(object));
+    }
+
+    match tab_response(model)? {
+        Response::History(reply) => {
             let (entry, _) = reply.lines().nth(at)?;
             Some(Link::Change(object, entry.at))
         }
-        (_, Some(Response::WhoCan(reply))) => {
-            Some(Link::Object(reply.rows.get(at)?.subject.clone()))
-        }
+        Response::WhoCan(reply) => Some(Link::Object(reply.rows.get(at)?.subject.clone())),
         _ => None,
     }
 }
@@ -360,54 +360,80 @@ pub fn user_places(model: &Model, item: &Item) -> Cell {
     }
 }
 
-fn permission_sets(model: &Model, item: &Item) -> Cell {
+fn permission_sets_cell(model: &Model, item: &Item) -> Cell {
     let Item::User { user } = item else { return Cell::default() };
-    let inherited = group_sets::of_user(model, user).into_iter().map(|held| held.grant);
-    let grants = user.more().sets.iter().chain(inherited);
-    let mut sets: Vec<&str> = grants.map(|grant| grant.set.as_str()).collect();
-    sets.sort_unstable();
-    sets.dedup();
-    let sets: Vec<&str> = sets.into_iter().map(|set| super::users::set_name(model, set)).collect();
-    match sets.as_slice() {
-        _ if user.user_type == UserType::Owner => Cell::new("all rights", model.theme.dim),
-        _ if super::users::has_inactive_set(model, user) => {
-            Cell::new(format!("▲ {}", sets.join(", ")), model.theme.warn)
-        }
-        [] => Cell::new("·", model.theme.dim),
-        [set] => (*set).into(),
-        _ => format!("{}: {}", sets.len(), sets.join(", ")).into(),
+    let theme = &model.theme;
+    if user.user_type == UserType::Owner {
+        return Cell::new("all rights", theme.dim);
+    }
+
+    let names = permission_set_names(model, user);
+    if super::users::has_inactive_set(model, user) {
+        return Cell::new(format!("▲ {}", names.join(", ")), theme.warn);
+    }
+    match names.as_slice() {
+        [] => Cell::new("·", theme.dim),
+        [name] => (*name).into(),
+        _ => format!("{}: {}", names.len(), names.join(", ")).into(),
     }
 }
 
+/// The names of a user's own and inherited permission sets, in the order of their IDs.
+fn permission_set_names<'a>(model: &'a Model, user: &'a User) -> Vec<&'a str> {
+    let inherited = group_sets::of_user(model, user).into_iter().map(|set| set.grant);
+    let grants = user.more().sets.iter().chain(inherited);
+
+    let mut ids: Vec<&str> = grants.map(|grant| grant.set.as_str()).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    ids.into_iter().map(|id| super::users::set_name(model, id)).collect()
+}
+
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    let Screen { list, tabs, needs_org, .. } = model.view.screen();
-    let key = |pane| QueryKey::Rows(model.view, pane);
-    let (list, text) = list(model.filter_text(model.view))?;
-    let main = Query::rows(model, key(0), list, text);
-    // Organisations and the credentials of operators belong to no organisation.
-    let mut queries = vec![if *needs_org { main } else { main.with(|query| query.org = None) }];
-    // Each list depends on those before it, up to the one that is shown.
-    let mut chosen = Vec::from_iter(record(model));
-    for (pane, tab) in (1..=pane(model).max(1)).zip(*tabs) {
-        if let Tab::Rows { list, .. } = tab {
-            let Some(list) = list(&chosen) else { break };
-            queries.push(Query::rows(model, key(pane), list, ""));
-            chosen.extend(model.row(key(pane)));
-        }
-    }
+    let mut queries = vec![list_query(model)?];
+    queries.extend(list_tab_queries(model));
     queries.extend(overview::queries(model));
     queries.extend(attached::query(model));
     queries.extend(group_sets::query(model));
     queries.extend(user_group::queries(model));
-    if let Some(read) = tab_read(model) {
-        // Usage is collected from all nodes, so it is read only once.
-        let fresh = if matches!(read, Read::Usage(_)) { Fresh::Once } else { Fresh::OnChange };
-        queries.push(Query::read(tab_key(model), read, fresh));
-    }
+    queries.extend(tab_query(model));
     Ok(queries)
 }
 
-/// The query of the open tab, unless that is a list.
+/// The query for the screen's records. Fails if the filter is invalid.
+fn list_query(model: &Model) -> Result<Query, String> {
+    let screen = model.view.screen();
+    let (list, text) = (screen.list)(model.filter_text(model.view))?;
+    let query = Query::rows(model, QueryKey::Rows(model.view, 0), list, text);
+
+    // Organisations and the credentials of operators belong to no organisation.
+    Ok(if screen.needs_org { query } else { query.with(|query| query.org = None) })
+}
+
+/// The queries for the list tabs up to the open one. Each list depends on the rows that are
+/// selected in the lists before it.
+fn list_tab_queries(model: &Model) -> Vec<Query> {
+    let mut queries = Vec::new();
+    let mut selected = Vec::from_iter(record(model));
+
+    for (pane, tab) in (1..=pane(model).max(1)).zip(model.view.screen().tabs) {
+        let Tab::Rows { list, .. } = tab else { continue };
+        let Some(list) = list(&selected) else { break };
+        let key = QueryKey::Rows(model.view, pane);
+        queries.push(Query::rows(model, key, list, ""));
+        selected.extend(model.row(key));
+    }
+    queries
+}
+
+fn tab_query(model: &Model) -> Option<Query> {
+    let read = tab_read(model)?;
+    // Usage is collected from all nodes, so it is read only once.
+    let fresh = if matches!(read, Read::Usage(_)) { Fresh::Once } else { Fresh::OnChange };
+    Some(Query::read(tab_key(model), read, fresh))
+}
+
+/// The query key of the open tab, unless that is a list.
 fn tab_key(model: &Model) -> QueryKey {
     QueryKey::Data(model.view, pane(model))
 }
@@ -442,14 +468,17 @@ fn is_list_loading(model: &Model) -> bool {
 fn refresh_derived(model: &mut Model) {
     let key = record(model).map(Item::key);
     // The filter belongs to the list, and an empty list has no record to show.
-    if model.is_filtering || key.is_none() && !is_list_loading(model) {
+    if model.is_filtering || (key.is_none() && !is_list_loading(model)) {
         model.panes.remove(&model.view);
     }
+
+    // Another tab or another record starts with its cursor at the top.
     let shown = key.map(|key| (model.view, pane(model), key));
     if model.open_tab.0 != shown {
         model.cursors.remove(&model.view);
         model.open_tab = OpenTab(shown);
     }
+
     if let Some(Tab::Rights) = shown_tab(model) {
         rights::refresh(model);
     }
@@ -481,9 +510,11 @@ fn parent_list(model: &Model) -> Option<u8> {
     are_lists.then(|| pane(model) - 1)
 }
 
+/// Goes back to the parent list, or else to the list of records. Returns false if already there.
 fn close(model: &mut Model) -> bool {
-    let to = parent_list(model).unwrap_or(0);
-    std::mem::replace(pane_mut(model), to) != to
+    let target = parent_list(model).unwrap_or(0);
+    let previous = std::mem::replace(pane_mut(model), target);
+    previous != target
 }
 
 fn trail(model: &Model) -> Vec<String> {
@@ -497,15 +528,17 @@ fn trail(model: &Model) -> Vec<String> {
 }
 
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
-    let noun = model.view.screen().noun;
     if let Some(Tab::Rights) = shown_tab(model) {
         return rights::equivalent_command(model);
     }
+
+    let noun = model.view.screen().noun;
     let list = model.lists.get(&QueryKey::Rows(model.view, pane(model)));
-    match list.and_then(|list| list_words(model, noun, &list.query.list, &list.query.text)) {
-        None if pane(model) > 0 => {
-            Some(of_org(model.org.as_ref(), &[noun, "show", &record(model)?.key()]))
-        }
-        words => words,
+    let words = list.and_then(|list| list_words(model, noun, &list.query.list, &list.query.text));
+    if words.is_some() || pane(model) == 0 {
+        return words;
     }
+
+    // A tab without a list command falls back to showing its record.
+    Some(of_org(model.org.as_ref(), &[noun, "show", &record(model)?.key()]))
 }

@@ -11,7 +11,8 @@ use crate::cli::attachments::target_of;
 use crate::console::screens::prelude::*;
 use crate::show;
 
-/// The lower numbers belong to the tabs, and the highest to the screen itself.
+/// The query key. Its number avoids those of the tabs, which count up from zero, and that of the
+/// screen, which is the highest.
 fn key(model: &Model) -> QueryKey {
     QueryKey::Data(model.view, u8::MAX - 1)
 }
@@ -19,8 +20,12 @@ fn key(model: &Model) -> QueryKey {
 /// The query for the selected record, if that can have attachments.
 pub(super) fn query(model: &Model) -> Option<Query> {
     let (org, target) = target_of(record(model)?)?;
-    let (org, targets, at) = (Some(org), vec![target], model.at());
-    let request = AttachmentsRequest { org, targets, at, ..AttachmentsRequest::default() };
+    let request = AttachmentsRequest {
+        org: Some(org),
+        targets: vec![target],
+        at: model.at(),
+        ..AttachmentsRequest::default()
+    };
     Some(Query::read(key(model), Read::Attachments(request), Fresh::OnChange))
 }
 
@@ -32,6 +37,8 @@ pub(super) fn fields(model: &Model, item: &Item) -> Option<AttachedFields> {
     else {
         return None;
     };
+
+    // The last reply may be about the record that was selected before.
     let values = all.iter().map(|attachment| &attachment.value);
     request.targets.contains(&object.id()).then(|| AttachedFields::new(&kinds_of(&object), values))
 }
@@ -41,6 +48,7 @@ pub(super) fn placed_memberships<'a>(model: &'a Model, user: &User) -> Vec<&'a P
     let Some((_, Response::Attachments(all))) = model.requests.reply(key(model)) else {
         return Vec::new();
     };
+
     let of_user = all.iter().filter_map(|Attachment { target, value, .. }| match (target, value) {
         (ObjectId::User(_, id), AttachmentValue::PlacedMemberships(placed)) if *id == user.id => {
             Some(placed)
@@ -68,19 +76,28 @@ pub(super) fn failure(model: &Model) -> Option<String> {
 
 /// An attached field as its flag takes it; `None` if the record has no such field.
 pub(super) fn typed(model: &Model, item: &Item, name: &str) -> Option<String> {
-    // An edit that names a temporary place would make it permanent.
-    if let (Item::User { user }, "places") = (item, name) {
-        let temporary = fields(model, item).and_then(|it| it.temporary_places).unwrap_or_default();
-        let places = user.more().places.iter();
-        let permanent = places.filter(|place| temporary.iter().all(|it| it.place != **place));
-        return Some(permanent.map(ToString::to_string).collect::<Vec<_>>().join(","));
+    if let Item::User { user } = item
+        && name == "places"
+    {
+        return Some(join_permanent_places(model, item, user));
     }
+
     let fields = fields(model, item)?;
     if name == "directory_places" {
         return Some(fields.directory()?.places.join(","));
     }
+
     Some(match show::fields(&fields).get(name)? {
         serde_json::Value::Bool(is_on) => if *is_on { "on" } else { "off" }.to_owned(),
         other => show::word(other),
     })
+}
+
+/// Joins a user's places with commas. Temporary places are left out, because an edit that names one
+/// would make it permanent.
+fn join_permanent_places(model: &Model, item: &Item, user: &User) -> String {
+    let temporary = fields(model, item).and_then(|it| it.temporary_places).unwrap_or_default();
+    let places = user.more().places.iter();
+    let permanent = places.filter(|place| temporary.iter().all(|it| it.place != **place));
+    permanent.map(ToString::to_string).collect::<Vec<_>>().join(",")
 }

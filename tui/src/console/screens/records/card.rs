@@ -9,10 +9,16 @@ use crate::console::names;
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::{Canvas, TextLine, width, wrap};
 
-/// The columns between two columns of a card.
+/// The space between two columns of a card.
 const GAP: u16 = 3;
 /// The width of labels, unless a section has longer ones.
 const LABEL_WIDTH: u16 = 12;
+/// The space between a label and its value.
+const LABEL_GAP: u16 = 2;
+/// Sections of up to this many lines are split only if the card is too short for them.
+const UNSPLIT_SECTION_LINES: usize = 20;
+/// The fewest lines of a long section that may start at the bottom of a column.
+const SECTION_START_LINES_MIN: usize = 3;
 
 pub struct Card<'a> {
     model: &'a Model,
@@ -72,10 +78,11 @@ impl<'a> Card<'a> {
 
     /// Draws the whole card in `count` columns, from its line `top` on.
     pub fn draw_scrolled(&self, canvas: &mut Canvas<'_>, area: Rect, count: u16, top: usize) {
-        let columns = self.columns(area.width, count, usize::MAX);
+        let columns = self.lay_out(area.width, count, usize::MAX);
         let lines = columns.iter().map(Vec::len).max().unwrap_or(0);
         canvas.scroll_end = lines.saturating_sub(usize::from(area.height));
         let top = top.min(canvas.scroll_end);
+
         draw_columns(canvas, area, count, &columns, top);
         if top < canvas.scroll_end {
             draw_more(canvas, area, "… ↓ for more");
@@ -84,24 +91,30 @@ impl<'a> Card<'a> {
 
     /// Draws as much of the card as fits in `count` columns.
     pub fn draw_summary(&self, canvas: &mut Canvas<'_>, area: Rect, count: u16) {
-        let columns = self.columns(area.width, count, usize::from(area.height));
+        let columns = self.lay_out(area.width, count, usize::from(area.height));
         draw_columns(canvas, area, count, &columns, 0);
         if columns.len() > usize::from(count) {
-            let wide = column_width(area.width, count);
-            let last = Rect { x: area.x + (count - 1) * (wide + GAP), width: wide, ..area };
+            let column_width = width_per_column(area.width, count);
+            let last = Rect {
+                x: area.x + (count - 1) * (column_width + GAP),
+                width: column_width,
+                ..area
+            };
             draw_more(canvas, last, "… → for more");
         }
     }
 
     /// Distributes the sections evenly. There are more than `count` columns only if the card does
     /// not fit in `height` lines.
-    fn columns(&self, total_width: u16, count: u16, height: usize) -> Vec<Vec<Spans>> {
-        let wide = column_width(total_width, count);
+    fn lay_out(&self, total_width: u16, count: u16, height: usize) -> Vec<Vec<Spans>> {
+        let column_width = width_per_column(total_width, count);
         let shown = self.sections.iter().filter(|section| !section.rows.is_empty());
-        let sections: Vec<Vec<Spans>> = shown.map(|section| self.lines(section, wide)).collect();
+        let sections: Vec<Vec<Spans>> =
+            shown.map(|section| self.section_lines(section, column_width)).collect();
         let total: usize = sections.iter().map(|lines| lines.len() + 1).sum();
-        // Short sections stay in one piece.
-        let longest = sections.iter().map(Vec::len).max().unwrap_or(0).min(20);
+
+        // Start with an even split, and lengthen the columns until the sections fit.
+        let longest = sections.iter().map(Vec::len).max().unwrap_or(0).min(UNSPLIT_SECTION_LINES);
         let mut lines = total.div_ceil(usize::from(count)).max(longest);
         loop {
             let columns = pack(&sections, lines.min(height).max(1));
@@ -112,50 +125,58 @@ impl<'a> Card<'a> {
         }
     }
 
-    fn lines(&self, section: &Section, wide: u16) -> Vec<Spans> {
+    fn section_lines(&self, section: &Section, column_width: u16) -> Vec<Spans> {
+        // Labels take at most three fifths of the column.
         let widest = section.rows.iter().map(|(label, _)| width(label)).max().unwrap_or(0);
-        let indent = widest.max(LABEL_WIDTH).min(wide * 3 / 5) + 2;
+        let indent = widest.max(LABEL_WIDTH).min(column_width * 3 / 5) + LABEL_GAP;
+
         let mut lines = vec![vec![(section.title.clone(), self.theme.accent)]];
         for (label, value) in &section.rows {
             let indent = if label.is_empty() { 0 } else { indent };
-            let mut lead = label.as_str();
-            if width(label) + 2 > indent && indent > 0 {
+
+            // A label that does not fit before its value gets its own line.
+            let mut prefix = label.as_str();
+            if indent > 0 && width(label) + LABEL_GAP > indent {
                 lines.push(vec![(label.clone(), self.theme.dim)]);
-                lead = "";
+                prefix = "";
             }
-            let values = match value.as_slice() {
-                [(text, style)] => wrap(text, usize::from(wide.saturating_sub(indent)).max(1))
-                    .into_iter()
-                    .map(|line| vec![(line, *style)])
-                    .collect(),
-                _ => vec![value.clone()],
-            };
-            for value in values {
-                let padding = " ".repeat(usize::from(indent.saturating_sub(width(lead))));
-                lines.push([vec![(format!("{lead}{padding}"), self.theme.dim)], value].concat());
-                lead = "";
+
+            for value in wrap_value(value, column_width.saturating_sub(indent)) {
+                let padding = " ".repeat(usize::from(indent.saturating_sub(width(prefix))));
+                lines.push([vec![(format!("{prefix}{padding}"), self.theme.dim)], value].concat());
+                prefix = "";
             }
         }
         lines
     }
 }
 
-fn column_width(total_width: u16, count: u16) -> u16 {
+/// Wraps a value that has one style. A value of several pieces stays on one line.
+fn wrap_value(value: &[TextLine], room: u16) -> Vec<Spans> {
+    let [(text, style)] = value else { return vec![value.to_vec()] };
+    let lines = wrap(text, usize::from(room).max(1));
+    lines.into_iter().map(|line| vec![(line, *style)]).collect()
+}
+
+fn width_per_column(total_width: u16, count: u16) -> u16 {
     (total_width + GAP).checked_div(count).unwrap_or(0).saturating_sub(GAP)
 }
 
 /// Fills columns of `height` lines. A section starts a new column if that keeps it in one piece.
 fn pack(sections: &[Vec<Spans>], height: usize) -> Vec<Vec<Spans>> {
-    let (mut columns, mut column) = (Vec::new(), Vec::new());
+    let mut columns = Vec::new();
+    let mut column = Vec::new();
+
     for section in sections {
         if !column.is_empty() {
             let room = height.saturating_sub(column.len() + 1);
-            if room < section.len() && (section.len() <= height || room < 3) {
+            if room < section.len() && (section.len() <= height || room < SECTION_START_LINES_MIN) {
                 columns.push(std::mem::take(&mut column));
             } else {
                 column.push(Spans::new());
             }
         }
+
         for line in section {
             if column.len() == height {
                 columns.push(std::mem::take(&mut column));
@@ -163,6 +184,7 @@ fn pack(sections: &[Vec<Spans>], height: usize) -> Vec<Vec<Spans>> {
             column.push(line.clone());
         }
     }
+
     columns.push(column);
     columns
 }
@@ -174,10 +196,14 @@ fn draw_columns(
     columns: &[Vec<Spans>],
     top: usize,
 ) {
-    let wide = column_width(area.width, count);
+    let column_width = width_per_column(area.width, count);
     for (at, column) in (0..count).zip(columns) {
         for (y, line) in (area.top()..area.bottom()).zip(column.iter().skip(top)) {
-            styled::draw(canvas, Rect::new(area.x + at * (wide + GAP), y, wide, 1), line);
+            styled::draw(
+                canvas,
+                Rect::new(area.x + at * (column_width + GAP), y, column_width, 1),
+                line,
+            );
         }
     }
 }

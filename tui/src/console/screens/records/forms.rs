@@ -1,6 +1,7 @@
 //! Forms and commands about the selected record.
 
 use super::attached;
+use crate::console::screens::marks;
 use crate::console::screens::prelude::*;
 use crate::show;
 
@@ -14,9 +15,11 @@ fn with_key<'a>(words: &[&'a str], key: &'a str) -> Vec<&'a str> {
 /// Runs the subcommand that `build` returns for the key of the record under the cursor.
 pub fn ask(model: &mut Model, words: &[&str], build: impl FnOnce(String) -> Subcommand) {
     let Some(item) = record(model) else { return };
-    let (key, about) = (item.key(), id(item));
+    let key = item.key();
+    let object = id(item);
+
     let command = Invocation::shown_as(build(key.clone()), &with_key(words, &key));
-    command_line::ask(model, command, about, None);
+    command_line::ask(model, command, object, None);
 }
 
 /// Opens the form that creates a record of the current screen. See [`Form::command`].
@@ -53,18 +56,18 @@ pub fn fill_for_users<const N: usize>(
     lines: [(FormField, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
 ) {
-    let users: Vec<&Item> = crate::console::screens::marks::chosen(model).collect();
+    let users: Vec<&Item> = marks::chosen(model).collect();
     let form = match users.as_slice() {
         [] => return,
         [user] => form_about(user, title, note, words, lines, build),
         [first, ..] => {
             let ids = users.iter().map(|user| user.key()).collect::<Vec<_>>().join(",");
-            let (title, words) =
-                (format!("{title}: {} marked users", users.len()), with_key(words, &ids));
+            let title = format!("{title}: {} marked users", users.len());
+            let words = with_key(words, &ids);
+
             let key = ids.clone();
-            let form = Form::command(title, note, &words, lines, move |entries| {
-                build(key.clone(), entries)
-            });
+            let build = move |entries| build(key.clone(), entries);
+            let form = Form::command(title, note, &words, lines, build);
             Form { about: Some((*first).clone()), ..form }
         }
     };
@@ -81,10 +84,12 @@ pub fn edit<const N: usize>(
     build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
 ) {
     let Some(item) = record(model).or_else(|| model.item()) else { return };
+
     let texts = lines.map(|(field, name)| {
         (field, attached::typed(model, item, name).unwrap_or_else(|| typed(item, name)))
     });
     let lines = texts.each_ref().map(|(field, text)| (*field, text.as_str()));
+
     Form { only_changed: true, ..form_about(item, "Edit", note, words, lines, build) }.open(model);
 }
 
@@ -97,8 +102,10 @@ pub fn form_about<const N: usize, I: Into<Invocation>>(
     lines: [(FormField, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<I, String> + Send + Sync + 'static,
 ) -> Form {
-    let (title, key) = (format!("{title}: {}", name_of(item)), item.key());
+    let title = format!("{title}: {}", name_of(item));
+    let key = item.key();
     let words = with_key(words, &key);
+
     let build = {
         let key = key.clone();
         move |entries| build(key.clone(), entries)
@@ -106,21 +113,19 @@ pub fn form_about<const N: usize, I: Into<Invocation>>(
     Form { about: Some(item.clone()), ..Form::command(title, note, &words, lines, build) }
 }
 
-/// A field of a record as a flag takes it: several values are separated by a sign alone, without
-/// blanks.
+/// Formats a field of a record as its flag takes it. Several values are separated without spaces.
 pub fn typed(item: &Item, name: &str) -> String {
     match show::item(item).get(name) {
-        Some(serde_json::Value::Array(values)) => values
-            .iter()
-            .map(show::word)
-            .collect::<Vec<_>>()
-            .join(if name == "external_ids" { ";" } else { "," }),
-        one => one.map(show::word).unwrap_or_default(),
+        Some(serde_json::Value::Array(values)) => {
+            let separator = if name == "external_ids" { ";" } else { "," };
+            values.iter().map(show::word).collect::<Vec<_>>().join(separator)
+        }
+        value => value.map(show::word).unwrap_or_default(),
     }
 }
 
-/// What the record has first in a field that lists its grants; none if it has none.
+/// The first ID in a field that lists the grants of the chosen record; `None` if it is empty.
 pub fn first_held(model: &Model, name: &str) -> Option<String> {
-    let held = value(crate::console::screens::marks::chosen(model).next()?, name);
-    held.split([' ', ',']).next().filter(|first| !first.is_empty()).map(str::to_owned)
+    let grants = value(marks::chosen(model).next()?, name);
+    grants.split([' ', ',']).next().filter(|first| !first.is_empty()).map(str::to_owned)
 }

@@ -7,7 +7,8 @@ use bailiwick_policy::object::{SetGrant, User};
 use crate::cli::group_sets::{assignments, request};
 use crate::console::screens::prelude::*;
 
-/// The lower numbers belong to the tabs, and the highest to the screen and its attachments.
+/// The query key. Its number avoids those of the tabs, which count up from zero, and those of the
+/// screen and its attachments, which are the highest.
 fn key(model: &Model) -> QueryKey {
     QueryKey::Data(model.view, u8::MAX - 8)
 }
@@ -28,10 +29,11 @@ pub(super) fn failure(model: &Model) -> Option<String> {
 
 /// Every assignment to a user group. Empty until they have been read.
 pub fn all(model: &Model) -> impl Iterator<Item = (&UserGroupId, &SetGrant)> {
-    assignments(match model.requests.reply(key(model)) {
+    let attachments = match model.requests.reply(key(model)) {
         Some((_, Response::Attachments(all))) => all.as_slice(),
         _ => &[],
-    })
+    };
+    assignments(attachments)
 }
 
 /// The sets of a record, if it is a user group.

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_admin::results::attachments::ActionTableRecord;
+use bailiwick_admin::results::attachments::{ActionTableRecord, AttachedFields};
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{ResourceId, ScopeId, Tick};
+use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::object::{
     Application, Credential, Group, Meta, PermissionSet, RoleGrant, Store, User, UserGroup,
     UserType,
 };
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::proposal::Proposal;
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::Via;
 
@@ -35,24 +37,30 @@ pub fn heading(model: &Model, item: &Item) -> Spans {
     };
     let attached = attached::fields(model, item).unwrap_or_default();
     let kind = if attached.directory().is_some() { "directory".to_owned() } else { kind(item) };
+
     let mut spans = vec![(name, theme.title), (format!(" · {kind}"), theme.dim)];
     if attached.service_account == Some(true) {
         spans.extend([(" · ".to_owned(), theme.dim), ("service account".to_owned(), theme.accent)]);
     }
-    let status = match (item, status(model, item)) {
-        (Item::Credential { credential }, _) => credential_status(model, credential),
-        _ if attached.link().is_some_and(|link| link.deactivated) => {
-            Cell::new("deactivated", theme.warn)
-        }
-        (_, status) if status.text == "active" => Cell::new(status.text, theme.good),
-        (_, status) => status,
-    };
-    for cell in [status, default_word(model, item)] {
+    for cell in [status_cell(model, item, &attached), default_word(model, item)] {
         if !cell.text.is_empty() {
             spans.extend([(" · ".to_owned(), theme.dim), (cell.text, cell.style)]);
         }
     }
     spans
+}
+
+/// The status in a heading, where an active record is highlighted instead of dimmed.
+fn status_cell(model: &Model, item: &Item, attached: &AttachedFields) -> Cell {
+    if let Item::Credential { credential } = item {
+        return credential_status(model, credential);
+    }
+    if attached.link().is_some_and(|link| link.deactivated) {
+        return Cell::new("deactivated", model.theme.warn);
+    }
+
+    let cell = status(model, item);
+    if cell.text == "active" { Cell::new(cell.text, model.theme.good) } else { cell }
 }
 
 /// The queries that are too costly for a summary, so that only an open overview sends them.
@@ -69,14 +77,11 @@ pub(super) fn queries(model: &Model) -> Vec<Query> {
 
 pub fn card<'a>(model: &'a Model, item: &Item) -> Card<'a> {
     let mut card = Card::new(model);
-    card.section("Staged");
-    if let Some(object) = id(item) {
-        for staged in model.stage.edits.iter().filter(|staged| staged.is_about(&object)) {
-            card.styled("", format!("± {}", staged.title()), model.theme.changed);
-        }
-    }
+    add_staged_edits(&mut card, model, item);
+
     card.section("Description");
     card.fact("", value(item, "description"));
+
     let attached = attached::fields(model, item).unwrap_or_default();
     if let Some(link) = attached.link() {
         directory::add_link(&mut card, model, link);
@@ -85,32 +90,55 @@ pub fn card<'a>(model: &'a Model, item: &Item) -> Card<'a> {
         Some(settings) => directory::add_directory(&mut card, model, item, settings),
         None => add_details(&mut card, model, item),
     }
+
+    add_attachments(&mut card, model, &attached);
+    add_record(&mut card, model, item, attached.external_id.flatten());
+    card
+}
+
+fn add_staged_edits(card: &mut Card<'_>, model: &Model, item: &Item) {
+    card.section("Staged");
+    if let Some(object) = id(item) {
+        for staged in model.stage.edits.iter().filter(|staged| staged.is_about(&object)) {
+            card.styled("", format!("± {}", staged.title()), model.theme.changed);
+        }
+    }
+}
+
+fn add_attachments(card: &mut Card<'_>, model: &Model, attached: &AttachedFields) {
     if let Some(labels) = attached.labels.as_ref().filter(|labels| !labels.is_empty()) {
         card.section("Labels");
         for (key, value) in labels {
             card.fact("", format!("{key}={value}"));
         }
     }
+
     card.section("Its admins may assign");
     for group in attached.may_assign.iter().flatten() {
         card.named("", format!("user-group:{group}"), model.theme.text);
     }
+
     if let Some(is_allowed) = attached.allow_search {
         card.section("Credential");
         card.fact("Searches", if is_allowed { "allowed" } else { "not allowed" });
     }
+
     if let Some(table) = attached.action_table() {
-        add_action_table(&mut card, table);
+        add_action_table(card, table);
     }
+}
+
+/// Adds the last section: failed reads, identifiers and timestamps.
+fn add_record(card: &mut Card<'_>, model: &Model, item: &Item, external_id: Option<String>) {
     card.section("Record");
     card.styled("", attached::failure(model).unwrap_or_default(), model.theme.warn);
     card.styled("", group_sets::failure(model).unwrap_or_default(), model.theme.warn);
+
     card.fact("ID", item.key());
-    card.optional("External ID", attached.external_id.flatten());
+    card.optional("External ID", external_id);
     if let Some(object) = show::object_of(item.clone()).filter(|_| !is_predefined(item)) {
-        add_timestamps(&mut card, model, object.meta());
+        add_timestamps(card, model, object.meta());
     }
-    card
 }
 
 pub fn user_kind(user_type: UserType) -> &'static str {
@@ -147,6 +175,7 @@ fn credential_status(model: &Model, credential: &Credential) -> Cell {
     }
 }
 
+/// Adds the sections that are specific to the kind of record.
 fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
     match item {
         Item::Org { org, stores, tills } => {
@@ -163,9 +192,7 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             add_closure(card, model, closed_by.as_ref());
             card.fact("Direct", count(*stores));
             card.fact("In total", count(*below));
-            card.section("Hierarchy");
-            let parent = value(item, "parent");
-            card.fact("Parent", if parent.is_empty() { "none (top level)" } else { &parent });
+            add_hierarchy(card, item);
         }
         Item::Store { store, tills, closed_by, .. } => {
             card.section("Access");
@@ -219,23 +246,12 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             card.section("Scope");
             card.fact("Domain", domain);
             card.fact("Covers", if *own { "the holder's own records" } else { "all records" });
-            let origin = match tier {
-                Tier::Platform => "the platform",
-                Tier::Tenant => "the organisation",
-                Tier::Generated => "a custom entity",
-            };
-            card.fact("Defined by", origin);
+            card.fact("Defined by", scope_origin(tier));
             add_list(card, "Includes", implies);
         }
         Item::Entity { scopes, .. } => add_list(card, "Scopes", scopes),
         Item::Credential { credential } => add_credential(card, model, credential),
-        Item::Proposal { proposal } => {
-            card.section("Proposal");
-            card.styled("", capitalised(&proposals::change(model, proposal)), model.theme.title);
-            card.named("Proposed by", value(item, "proposed_by"), model.theme.text);
-            card.optional("Reason", proposal.reason.as_ref());
-            card.fact("Expires", styled::date_and_time(proposal.until));
-        }
+        Item::Proposal { proposal } => add_proposal(card, model, item, proposal),
         // No screen opens these as records.
         Item::Endpoint { .. }
         | Item::Module { .. }
@@ -246,6 +262,30 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
     }
 }
 
+fn add_hierarchy(card: &mut Card<'_>, item: &Item) {
+    card.section("Hierarchy");
+    let parent = value(item, "parent");
+    card.fact("Parent", if parent.is_empty() { "none (top level)" } else { &parent });
+}
+
+fn scope_origin(tier: &Tier) -> &'static str {
+    match tier {
+        Tier::Platform => "the platform",
+        Tier::Tenant => "the organisation",
+        Tier::Generated => "a custom entity",
+    }
+}
+
+fn add_proposal(card: &mut Card<'_>, model: &Model, item: &Item, proposal: &Proposal) {
+    card.section("Proposal");
+    card.styled("", capitalised(&proposals::change(model, proposal)), model.theme.title);
+    card.named("Proposed by", value(item, "proposed_by"), model.theme.text);
+    card.optional("Reason", proposal.reason.as_ref());
+    card.fact("Expires", styled::date_and_time(proposal.until));
+}
+
+/// Warns of offline shops that may still admit a suspended user. Only an open overview has the
+/// data.
 fn add_offline_shops(card: &mut Card<'_>, model: &Model, user: &User) {
     if user.active || pane(model) == 0 {
         return;
@@ -265,39 +305,39 @@ fn add_closure(card: &mut Card<'_>, model: &Model, closed_by: Option<&Place>) {
 }
 
 fn add_effective_group(card: &mut Card<'_>, model: &Model, item: &Item) {
-    let Item::Store { store, group, via, over, .. } = item else { return };
+    let Item::Store { store, group, via, over: break_glass, .. } = item else { return };
     let theme = &model.theme;
     let Some((_, name)) = group else {
         return card.styled("Access group", "▲ none: every request is denied", theme.warn);
     };
     card.styled("Access group", name, theme.title);
+
     let is_inherited = *via == Some(Via::Default);
-    match over {
-        Some(over) => {
-            let text = format!("▲ break-glass until {}", styled::date_and_time(over.until));
+    match break_glass {
+        Some(break_glass) => {
+            let text = format!("▲ break-glass until {}", styled::date_and_time(break_glass.until));
             card.styled("Applies as", text, theme.warn);
-            let before = over.before.as_ref().map_or("the default", |(group, _)| group.as_str());
+            let before =
+                break_glass.before.as_ref().map_or("the default", |(group, _)| group.as_str());
             card.fact("Returns to", before);
         }
         None if is_inherited => card.fact("Applies as", "inherited default"),
         None => card.fact("Applies as", "explicit allocation"),
     }
-    let observes = if is_inherited { model.default_observes() } else { store.observe };
-    if observes {
+
+    let is_observing = if is_inherited { model.default_observes() } else { store.observe };
+    if is_observing {
         card.styled("Mode", "▲ observing: denials are logged, not enforced", theme.warn);
     }
 }
 
 fn add_location(card: &mut Card<'_>, model: &Model, item: &Item, store: &Store) {
     card.section("Location");
-    card.optional(
-        "Zone",
-        store.zone.as_ref().map(|it| place_name(model, QueryKey::Zones, it.as_str())),
-    );
-    card.optional(
-        "Concept",
-        store.concept.as_ref().map(|it| place_name(model, QueryKey::Concepts, it.as_str())),
-    );
+    let zone = store.zone.as_ref().map(|zone| zone.as_str());
+    card.optional("Zone", zone.map(|code| place_name(model, QueryKey::Zones, code)));
+    let concept = store.concept.as_ref().map(|concept| concept.as_str());
+    card.optional("Concept", concept.map(|code| place_name(model, QueryKey::Concepts, code)));
+
     let fields = [
         ("Latitude", "latitude"),
         ("Longitude", "longitude"),
@@ -328,97 +368,127 @@ fn add_grants(card: &mut Card<'_>, model: &Model, group: &Group) {
     if group.grants.is_empty() {
         return card.styled("", "none", theme.dim);
     }
+
     let mut resources: BTreeMap<&ResourceId, Vec<&Grant>> = BTreeMap::new();
     for grant in group.grants.iter() {
         resources.entry(&grant.resource).or_default().push(grant);
     }
     for (resource, grants) in resources {
-        let mut spans = Spans::new();
-        for class in Class::ALL {
-            let grant = grants.iter().find(|grant| grant.class == class);
-            let levels = grant.map_or(Levels::empty(), |grant| grant.levels);
-            let is_limited = grant.is_some_and(|grant| grant.narrow.is_some());
-            spans.push((format!("{class} "), theme.dim));
-            spans.extend(styled::levels(theme, levels, is_limited));
-            spans.push((" ".to_owned(), theme.dim));
-        }
-        spans.pop();
-        card.spans(resource.as_str(), spans);
+        card.spans(resource.as_str(), level_spans(model, &grants));
     }
 }
 
+/// The access levels that the grants on one resource give, for each class.
+fn level_spans(model: &Model, grants: &[&Grant]) -> Spans {
+    let theme = &model.theme;
+    let mut spans = Spans::new();
+    for class in Class::ALL {
+        let grant = grants.iter().find(|grant| grant.class == class);
+        let levels = grant.map_or(Levels::empty(), |grant| grant.levels);
+        let is_limited = grant.is_some_and(|grant| grant.narrow.is_some());
+        spans.push((format!("{class} "), theme.dim));
+        spans.extend(styled::levels(theme, levels, is_limited));
+        spans.push((" ".to_owned(), theme.dim));
+    }
+
+    // The last class needs no separator.
+    spans.pop();
+    spans
+}
+
 fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
-    let (theme, more) = (&model.theme, user.more());
+    let more = user.more();
     let placed = attached::placed_memberships(model, user);
+
     card.section("Access");
-    if user.user_type == UserType::Owner {
-        card.fact("Rights", "all, everywhere");
-    } else if more.places.is_empty() && !placed.is_empty() {
-        card.fact("Places", "only those of the memberships below");
-    } else if more.places.is_empty() {
-        card.styled("Places", "▲ none: the user cannot act anywhere", theme.warn);
-    } else {
-        card.named("Places", styled::places(&more.places), theme.text);
-    }
-    for it in attached::fields(model, item).and_then(|it| it.temporary_places).unwrap_or_default() {
-        let [not_before, not_after] =
-            [it.validity.from, it.validity.until].map(|time| time.map(|time| time.0));
-        let bounds = Bounds { not_before, not_after };
-        let place = styled::temporary_place(model.wall_ms, &it.place, bounds);
-        card.named("Temporary", place, theme.text);
-    }
+    add_user_places(card, model, user, &placed);
+    add_temporary_places(card, model, item);
     card.fact("Audience", more.audience);
     card.optional("Designation", more.designation.as_ref().map(|designation| &designation.name));
+
+    add_user_sets(card, model, user, &placed);
+    add_memberships(card, model, user, &placed);
+    add_roles(card, model, &more.roles);
+    add_contact(card, user);
+}
+
+fn add_user_places(card: &mut Card<'_>, model: &Model, user: &User, placed: &[&PlacedMembership]) {
+    let places = &user.more().places;
+    if user.user_type == UserType::Owner {
+        card.fact("Rights", "all, everywhere");
+    } else if places.is_empty() && !placed.is_empty() {
+        card.fact("Places", "only those of the memberships below");
+    } else if places.is_empty() {
+        card.styled("Places", "▲ none: the user cannot act anywhere", model.theme.warn);
+    } else {
+        card.named("Places", styled::places(places), model.theme.text);
+    }
+}
+
+fn add_temporary_places(card: &mut Card<'_>, model: &Model, item: &Item) {
+    let places = attached::fields(model, item).and_then(|fields| fields.temporary_places);
+    for temporary in places.unwrap_or_default() {
+        let bounds = Bounds {
+            not_before: temporary.validity.from.map(|time| time.0),
+            not_after: temporary.validity.until.map(|time| time.0),
+        };
+        let text = styled::temporary_place(model.wall_ms, &temporary.place, bounds);
+        card.named("Temporary", text, model.theme.text);
+    }
+}
+
+/// Adds a user's own permission sets, followed by those inherited from user groups.
+fn add_user_sets(card: &mut Card<'_>, model: &Model, user: &User, placed: &[&PlacedMembership]) {
+    let theme = &model.theme;
+    let own_sets = &user.more().sets;
+
     card.section("Permission sets");
-    for grant in &more.sets {
-        add_assignment(
-            card,
-            model,
-            users::set_name(model, grant.set.as_str()),
-            Some(&grant.places),
-            grant.bounds,
-        );
+    for grant in own_sets {
+        let name = users::set_name(model, grant.set.as_str());
+        add_assignment(card, model, name, Some(&grant.places), grant.bounds);
     }
     if users::has_inactive_set(model, user) {
-        card.styled(
-            "",
-            "▲ A set lies outside the user's places and has no effect: move it with m",
-            theme.warn,
-        );
+        let warning = "▲ A set lies outside the user's places and has no effect: move it with m";
+        card.styled("", warning, theme.warn);
     }
+
     let inherited = group_sets::of_user(model, user);
-    for held in &inherited {
-        let group = held.group.map_or("", |group| group.as_str());
-        let name = format!(
-            "{} through user-group:{group}",
-            users::set_name(model, held.grant.set.as_str())
-        );
-        add_assignment(card, model, &name, Some(&held.grant.places), held.bounds);
+    for set in &inherited {
+        let name = users::set_name(model, set.grant.set.as_str());
+        let group = set.group.map_or("", |group| group.as_str());
+        let text = format!("{name} through user-group:{group}");
+        add_assignment(card, model, &text, Some(&set.grant.places), set.bounds);
     }
-    if group_sets::all(model).any(|(group, _)| placed.iter().any(|it| it.group == *group)) {
+
+    let has_placed_sets = group_sets::all(model)
+        .any(|(group, _)| placed.iter().any(|membership| membership.group == *group));
+    if has_placed_sets {
         card.styled("", "Memberships at places give further sets: see Rights", theme.dim);
-    } else if more.sets.is_empty() && inherited.is_empty() && user.user_type != UserType::Owner {
+    } else if own_sets.is_empty() && inherited.is_empty() && user.user_type != UserType::Owner {
         card.styled("", "none", theme.dim);
     }
+}
+
+fn add_memberships(card: &mut Card<'_>, model: &Model, user: &User, placed: &[&PlacedMembership]) {
     card.section("User groups");
-    for membership in &more.groups {
-        add_assignment(
-            card,
-            model,
-            &format!("user-group:{}", membership.group),
-            None,
-            membership.bounds,
-        );
+    for membership in &user.more().groups {
+        let name = format!("user-group:{}", membership.group);
+        add_assignment(card, model, &name, None, membership.bounds);
     }
+
     for membership in placed {
         let name = format!("user-group:{}", membership.group);
         let places = std::slice::from_ref(&membership.place);
         add_assignment(card, model, &name, Some(places), membership.bounds);
     }
-    add_roles(card, model, &more.roles);
-    card.section("Contact");
+}
+
+fn add_contact(card: &mut Card<'_>, user: &User) {
+    let more = user.more();
     let profile = &more.profile;
     let parts = [&profile.title, &profile.first, &profile.middle, &profile.last];
+
+    card.section("Contact");
     card.fact("Full name", parts.into_iter().flatten().cloned().collect::<Vec<_>>().join(" "));
     card.optional("Email", more.email.as_ref());
     card.optional("Mobile", profile.mobile.as_ref());
@@ -428,30 +498,23 @@ fn add_user_group(card: &mut Card<'_>, model: &Model, group: &UserGroup, members
     card.section("Members");
     card.fact("Users", count(members));
     card.fact("Audience", group.audience);
+
     user_group::add_placed_members(card, model);
     user_group::add_rules(card, model);
+
     card.section("Access controls");
     for grant in group.controls.iter() {
-        add_assignment(
-            card,
-            model,
-            &format!("access-control:{}", grant.control),
-            Some(&grant.places),
-            grant.bounds,
-        );
+        let name = format!("access-control:{}", grant.control);
+        add_assignment(card, model, &name, Some(&grant.places), grant.bounds);
     }
     if group.controls.is_empty() {
         card.styled("", "none", model.theme.dim);
     }
+
     card.section("Permission sets");
     for (_, grant) in group_sets::all(model).filter(|(id, _)| **id == group.id) {
-        add_assignment(
-            card,
-            model,
-            &format!("permission-set:{}", grant.set),
-            Some(&grant.places),
-            grant.bounds,
-        );
+        let name = format!("permission-set:{}", grant.set);
+        add_assignment(card, model, &name, Some(&grant.places), grant.bounds);
     }
 }
 
@@ -461,6 +524,7 @@ fn add_application(card: &mut Card<'_>, model: &Model, application: &Application
     card.optional("Access group", application.group.as_ref());
     card.fact("Owned by", if application.external { "a third party" } else { "the organisation" });
     card.optional("Source", application.source.as_ref());
+
     add_roles(card, model, &application.roles);
     add_list(card, "Roles without effect", &application.inert_roles);
     add_list(card, "Scopes", &application.scopes);
@@ -469,16 +533,13 @@ fn add_application(card: &mut Card<'_>, model: &Model, application: &Application
 fn add_set(card: &mut Card<'_>, model: &Model, set: &PermissionSet, users: u64) {
     card.section("Assigned to");
     card.fact("Users", count(users));
+
     card.section("User groups");
     for (group, grant) in group_sets::all(model).filter(|(_, grant)| grant.set == set.id) {
-        add_assignment(
-            card,
-            model,
-            &format!("user-group:{group}"),
-            Some(&grant.places),
-            grant.bounds,
-        );
+        let name = format!("user-group:{group}");
+        add_assignment(card, model, &name, Some(&grant.places), grant.bounds);
     }
+
     for grant in set.grants.iter() {
         let (module, name) = styled::split_module(grant.module.as_str());
         card.section(module);
@@ -487,7 +548,6 @@ fn add_set(card: &mut Card<'_>, model: &Model, set: &PermissionSet, users: u64) 
 }
 
 fn add_credential(card: &mut Card<'_>, model: &Model, credential: &Credential) {
-    card.section("Credential");
     let holder = match credentials::principal(model, credential) {
         Principal::Operator => "a platform operator".to_owned(),
         Principal::User { user, .. } => format!("user {user}"),
@@ -499,6 +559,8 @@ fn add_credential(card: &mut Card<'_>, model: &Model, credential: &Credential) {
         Principal::Platform(role) => format!("a program that can only {}", role.task()),
         Principal::Invitation { user, .. } => format!("user {user} (invitation)"),
     };
+
+    card.section("Credential");
     card.fact("Held by", holder);
     card.optional("Organisation", credential.kind.org());
     card.optional("Valid from", credential.bounds.not_before.map(styled::date_and_time));
@@ -508,14 +570,13 @@ fn add_credential(card: &mut Card<'_>, model: &Model, credential: &Credential) {
 
 fn add_action_table(card: &mut Card<'_>, table: &ActionTableRecord) {
     card.section("Action table");
-    card.optional(
-        "Creator",
-        table.creator_property.as_ref().map(|name| format!("property {name}")),
-    );
+    let creator = table.creator_property.as_ref().map(|name| format!("property {name}"));
+    card.optional("Creator", creator);
+
     for row in &table.rows {
         let scopes: Vec<&str> = row.scopes.iter().map(ScopeId::as_str).collect();
-        let when = (!row.tests.is_empty()).then(|| format!("if {}: ", row.tests));
-        card.fact(&row.action, format!("{}{}", when.unwrap_or_default(), scopes.join(" or ")));
+        let condition = (!row.tests.is_empty()).then(|| format!("if {}: ", row.tests));
+        card.fact(&row.action, format!("{}{}", condition.unwrap_or_default(), scopes.join(" or ")));
     }
 }
 
@@ -526,6 +587,7 @@ fn add_roles(card: &mut Card<'_>, model: &Model, roles: &[RoleGrant]) {
     }
 }
 
+/// Adds an assignment with its places and period. The row is dimmed outside that period.
 pub(super) fn add_assignment(
     card: &mut Card<'_>,
     model: &Model,
@@ -537,6 +599,7 @@ pub(super) fn add_assignment(
     parts.extend(places.map(styled::places));
     parts.push(styled::period(model.wall_ms, bounds));
     parts.retain(|part| !part.is_empty());
+
     let style = if bounds.hold(Tick(model.wall_ms)) { model.theme.text } else { model.theme.dim };
     card.named("", parts.join(" · "), style);
 }
@@ -549,7 +612,7 @@ fn add_list(card: &mut Card<'_>, title: &str, entries: &[impl ToString]) {
 }
 
 fn add_timestamps(card: &mut Card<'_>, model: &Model, meta: &Meta) {
-    let event = |at: Tick, by: &str| format!("{} by {by}", ago(model.wall_ms, at.0));
+    let event = |at: Tick, author: &str| format!("{} by {author}", ago(model.wall_ms, at.0));
     card.named("Created", event(meta.created_at, &meta.created_by), model.theme.text);
     if (meta.updated_at, &meta.updated_by) != (meta.created_at, &meta.created_by) {
         card.named("Updated", event(meta.updated_at, &meta.updated_by), model.theme.text);

@@ -4,8 +4,8 @@ use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::stored::AttachmentKind;
 use bailiwick_rpc::api::{
-    AbleRow, AuditEntry, AuditQuery, CheckContext, HistoryEvent, UsageReply, UsageRequest,
-    UsageRow, WhoCanRequest,
+    AbleRow, AuditEntry, AuditQuery, CheckContext, HistoryEvent, HistoryReply, UsageReply,
+    UsageRequest, UsageRow, WhoCanRequest,
 };
 
 use crate::cli::audit::history::OWN_CHANGES_ONLY;
@@ -90,36 +90,41 @@ pub(super) fn prose(model: &Model, response: &Response) -> Vec<TextLine> {
 
 /// The lines below the table: the selected row in full, and what the report leaves out.
 pub(super) fn notes(model: &Model, response: &Response, at: usize) -> Vec<TextLine> {
+    match response {
+        Response::Usage(reply) => usage_notes(model, reply, at),
+        Response::History(reply) => history_notes(model, reply, at),
+        Response::WhoCan(reply) if reply.next.is_some() => {
+            vec![("▲ More users may edit this store: press W.".to_owned(), model.theme.warn)]
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn usage_notes(model: &Model, reply: &UsageReply, at: usize) -> Vec<TextLine> {
+    let selected = reply.rows.get(at).map(|row| (row.grant.replace('`', ""), model.theme.text));
+    selected.into_iter().chain([usage_coverage(model, reply)]).collect()
+}
+
+fn history_notes(model: &Model, reply: &HistoryReply, at: usize) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut notes = Vec::new();
-    match response {
-        Response::Usage(reply) => {
-            notes.extend(reply.rows.get(at).map(|row| (row.grant.replace('`', ""), theme.text)));
-            notes.push(usage_coverage(model, reply));
-        }
-        Response::History(reply) => {
-            if let Some((entry, event)) = reply.lines().nth(at) {
-                notes.push((describe_line(model, entry, event), theme.text));
-                let reason = entry.reason.as_ref().map(|reason| format!(" · reason: {reason}"));
-                let when = styled::date_and_time(entry.at);
-                let line = format!("{when} · {}{}", entry.command, reason.unwrap_or_default());
-                notes.push((line, theme.dim));
-            }
-            if reply.page.next.is_some() && at + 1 >= reply.lines().count() {
-                let object =
-                    record(model).and_then(id).map(|id| id.to_string()).unwrap_or_default();
-                let note =
-                    format!("For older changes, filter the audit log (7) by object:{object}");
-                notes.push((note, theme.dim));
-            }
-            if reply.object.is_none() {
-                notes.push((format!("▲ {OWN_CHANGES_ONLY}"), theme.warn));
-            }
-        }
-        Response::WhoCan(reply) if reply.next.is_some() => {
-            notes.push(("▲ More users may edit this store: press W.".to_owned(), theme.warn));
-        }
-        _ => {}
+    if let Some((entry, event)) = reply.lines().nth(at) {
+        notes.push((describe_line(model, entry, event), theme.text));
+        let reason = entry.reason.as_ref().map(|reason| format!(" · reason: {reason}"));
+        let when = styled::date_and_time(entry.at);
+        let line = format!("{when} · {}{}", entry.command, reason.unwrap_or_default());
+        notes.push((line, theme.dim));
+    }
+
+    let is_on_last_row = at + 1 >= reply.lines().count();
+    if reply.page.next.is_some() && is_on_last_row {
+        let object = record(model).and_then(id).map(|id| id.to_string()).unwrap_or_default();
+        let note = format!("For older changes, filter the audit log (7) by object:{object}");
+        notes.push((note, theme.dim));
+    }
+
+    if reply.object.is_none() {
+        notes.push((format!("▲ {OWN_CHANGES_ONLY}"), theme.warn));
     }
     notes
 }
@@ -128,13 +133,17 @@ fn read_usage(model: &Model, item: &Item) -> Result<Read, &'static str> {
     if !model.sees_all() {
         return Err("Usage is visible to owners and platform operators");
     }
-    let of = match (item, id(item)) {
+
+    let object = match item {
         // A till has no grants of its own.
-        (Item::Till { till, .. }, _) => ObjectId::Store(till.org.clone(), till.store.clone()),
-        (_, id) => id.ok_or("Usage is not recorded for this item")?,
+        Item::Till { till, .. } => ObjectId::Store(till.org.clone(), till.store.clone()),
+        _ => id(item).ok_or("Usage is not recorded for this item")?,
     };
-    let (org, of) = (model.org.clone(), Some(of.to_string()));
-    Ok(Read::Usage(UsageRequest { org, of, ..UsageRequest::default() }))
+    Ok(Read::Usage(UsageRequest {
+        org: model.org.clone(),
+        of: Some(object.to_string()),
+        ..UsageRequest::default()
+    }))
 }
 
 fn read_history(model: &Model, item: &Item) -> Result<Read, &'static str> {
@@ -167,6 +176,7 @@ fn usage_row(model: &Model, row: &UsageRow) -> Vec<Cell> {
         None => Cell::new("never", model.theme.dim),
     };
     let kind = Cell::new(row.kind.replace('-', " "), model.theme.dim);
+
     let (grant, place) = grant_and_place(&row.grant);
     let place = place.map(|place| names::in_cell(model, &place));
     vec![last, kind, grant.into(), place.map_or(Cell::new("·", model.theme.dim), Cell::from)]
@@ -185,6 +195,7 @@ fn grant_and_place(description: &str) -> (String, Option<String>) {
     (grant.replace('`', ""), Some(place))
 }
 
+/// Says since when usage has been counted, and what the counts are missing.
 fn usage_coverage(model: &Model, reply: &UsageReply) -> TextLine {
     let mut gaps = Vec::new();
     if !reply.silent.is_empty() {
@@ -196,6 +207,7 @@ fn usage_coverage(model: &Model, reply: &UsageReply) -> TextLine {
     if reply.next.is_some() {
         gaps.push("`bailiwick audit usage` lists more grants".to_owned());
     }
+
     let since = styled::date_and_time(reply.since);
     if gaps.is_empty() {
         (format!("Counted since {since}. Press R to refresh."), model.theme.dim)
@@ -217,43 +229,51 @@ fn history_row(model: &Model, entry: &AuditEntry, event: Option<&HistoryEvent>) 
 }
 
 fn describe_line(model: &Model, entry: &AuditEntry, event: Option<&HistoryEvent>) -> String {
-    let text = event.map_or_else(|| describe_change(model, entry), |event| event.text.clone());
+    let text = event.map_or_else(|| describe_entry(model, entry), |event| event.text.clone());
     match entry.undone_by {
         Some(revision) => format!("(undone in r{revision}) {text}"),
         None => text,
     }
 }
 
-/// What an audit entry did to the open record.
-fn describe_change(model: &Model, entry: &AuditEntry) -> String {
+/// Describes what an audit entry did to the open record and its attachments.
+fn describe_entry(model: &Model, entry: &AuditEntry) -> String {
     let object = record(model).and_then(id);
-    let describe = |change: &Change| match change {
-        Change { before: None, .. } if change.id() == object => "created".to_owned(),
-        Change { after: None, .. } if change.id() == object => "deleted".to_owned(),
+    let is_created_or_deleted = entry
+        .changes
+        .iter()
+        .any(|change| change.id() == object && (change.before.is_none() || change.after.is_none()));
+
+    let parts: Vec<String> = entry
+        .changes
+        .iter()
+        .filter(|change| change.id().map(ObjectId::subject) == object)
+        // A link that is created or deleted with its target adds no information.
+        .filter(|change| !(is_created_or_deleted && is_link(change)))
+        .map(|change| describe_change(change, change.id() == object))
+        .collect();
+
+    if parts.is_empty() {
+        format!("{} ({})", entry.command, counted(entry.changes_total, "change"))
+    } else {
+        parts.join("; ")
+    }
+}
+
+fn is_link(change: &Change) -> bool {
+    matches!(change.id().map(|id| id.classify()), Some(IdKind::Attachment(AttachmentKind::Link, _)))
+}
+
+/// Describes a change to the record itself or, if `is_record` is false, to one of its attachments.
+fn describe_change(change: &Change, is_record: bool) -> String {
+    match change {
+        Change { before: None, .. } if is_record => "created".to_owned(),
+        Change { after: None, .. } if is_record => "deleted".to_owned(),
         _ => {
             // The first line names the object.
             let lines = show::change_lines(change);
             lines.iter().skip(1).map(|line| line.trim()).collect::<Vec<_>>().join("; ")
         }
-    };
-    let own = entry.changes.iter().filter(|change| change.id().map(ObjectId::subject) == object);
-    // A link that comes and goes with its target says nothing new.
-    let is_created_or_deleted = entry
-        .changes
-        .iter()
-        .any(|change| change.id() == object && (change.before.is_none() || change.after.is_none()));
-    let is_link = |change: &Change| {
-        matches!(
-            change.id().map(|id| id.classify()),
-            Some(IdKind::Attachment(AttachmentKind::Link, _))
-        )
-    };
-    let own = own.filter(|change| !(is_created_or_deleted && is_link(change)));
-    let parts: Vec<String> = own.map(describe).collect();
-    if parts.is_empty() {
-        format!("{} ({})", entry.command, counted(entry.changes_total, "change"))
-    } else {
-        parts.join("; ")
     }
 }
 

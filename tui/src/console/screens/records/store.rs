@@ -1,14 +1,14 @@
-//! What an open store's overview shows beyond its row: scheduled changes, follower, hours and staff.
+//! The extra sections of an open store's overview: scheduled changes, follower, hours and staff.
 
 use bailiwick_admin::results::rules::HoursList;
 use bailiwick_admin::schedule::local_time;
-use bailiwick_policy::object::Store;
+use bailiwick_policy::object::{Store, User};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::schedule::ScheduleStatus;
 use bailiwick_rpc::api::{
     ApiError, HoursFilter, PlacedMemberFilter, RowsRequest, SchedulesRequest,
 };
-use bailiwick_rpc::call::ScheduleObjectsRequest;
+use bailiwick_rpc::call::{ScheduleObjects, ScheduleObjectsRequest};
 
 use super::card::Card;
 use super::overview::add_assignment;
@@ -28,6 +28,7 @@ const USERS_MAX: usize = 20;
 pub(super) fn queries(model: &Model, store: &Store) -> Vec<Query> {
     let place = Place::Store(store.code.clone());
     let schedules = SchedulesRequest { org: model.org.clone(), id: None, at: model.at() };
+    let schedules = ScheduleObjectsRequest::new(schedules);
     let hours =
         RowsRequest::new(model.org.clone(), HoursFilter::Effective(place.clone()), model.at());
 
@@ -36,11 +37,7 @@ pub(super) fn queries(model: &Model, store: &Store) -> Vec<Query> {
     members.max = USERS_MAX;
 
     let mut queries = vec![
-        Query::read(
-            SCHEDULES,
-            Read::ScheduleObjects(ScheduleObjectsRequest::new(schedules)),
-            Fresh::OnChange,
-        ),
+        Query::read(SCHEDULES, Read::ScheduleObjects(schedules), Fresh::OnChange),
         Query::read(HOURS, Read::Hours(hours), Fresh::OnChange),
         Query::read(PLACED_MEMBERS, Read::PlacedMembers(members), Fresh::OnChange),
     ];
@@ -68,33 +65,36 @@ pub(super) fn add_sections(card: &mut Card<'_>, model: &Model, store: &Store) {
 }
 
 fn add_schedules(card: &mut Card<'_>, model: &Model, store: &Store) {
-    let Some(Response::ScheduleObjects(reply)) = response(card, model, store, SCHEDULES) else {
+    let Some(Response::ScheduleObjects(reply)) = response_or_warn(card, model, store, SCHEDULES)
+    else {
         return;
     };
-    let own = ObjectId::Store(store.org.clone(), store.code.clone()).to_string();
+    let store_id = ObjectId::Store(store.org.clone(), store.code.clone()).to_string();
 
     let all = reply.schedules.schedules.iter().zip(&reply.objects);
     for (schedule, objects) in all.filter(|(it, _)| it.status == ScheduleStatus::Pending) {
         let due = local_time(schedule.due, schedule.time_zone.as_deref());
         let text = format!("{due}: {}", schedule.change);
 
-        // A node lists only the first objects of a large change.
-        let omits_stores = objects.total > objects.ids.len() as u64
-            && objects
-                .ids
-                .last()
-                .is_some_and(|id| matches!(id.parse::<Place>(), Ok(Place::Store(_))));
-        if objects.ids.contains(&own) {
+        if objects.ids.contains(&store_id) {
             card.styled("", text, model.theme.changed);
-        } else if omits_stores {
+        } else if may_omit_stores(objects) {
             card.styled("", format!("{text} (may include this store)"), model.theme.dim);
         }
     }
 }
 
+/// A node lists only the first objects of a large change, in sorted order. If a truncated list ends
+/// with a store, more stores may follow.
+fn may_omit_stores(objects: &ScheduleObjects) -> bool {
+    let is_truncated = objects.total > objects.ids.len() as u64;
+    let is_store = |id: &String| matches!(id.parse::<Place>(), Ok(Place::Store(_)));
+    is_truncated && objects.ids.last().is_some_and(is_store)
+}
+
 fn add_followers(card: &mut Card<'_>, model: &Model, store: &Store) {
     for row in followers::all(model) {
-        if lies_in(model, store, &row.settings.place) {
+        if is_in_place(model, store, &row.settings.place) {
             let status = followers::status_cell(model, row);
             let text =
                 format!("{} · last contact {}", status.text, followers::last_contact(model, row));
@@ -103,22 +103,23 @@ fn add_followers(card: &mut Card<'_>, model: &Model, store: &Store) {
     }
 }
 
-fn lies_in(model: &Model, store: &Store, place: &Place) -> bool {
-    let is_within = |key, own: &str| places::is_within(model, key, own, place.code());
+fn is_in_place(model: &Model, store: &Store, place: &Place) -> bool {
+    let is_within = |key, code: &str| places::is_within(model, key, code, place.code());
     match place {
         Place::Org => true,
         Place::Zone(_) => {
-            store.zone.as_ref().is_some_and(|it| is_within(QueryKey::Zones, it.as_str()))
+            store.zone.as_ref().is_some_and(|zone| is_within(QueryKey::Zones, zone.as_str()))
         }
-        Place::Concept(_) => {
-            store.concept.as_ref().is_some_and(|it| is_within(QueryKey::Concepts, it.as_str()))
-        }
+        Place::Concept(_) => store
+            .concept
+            .as_ref()
+            .is_some_and(|concept| is_within(QueryKey::Concepts, concept.as_str())),
         Place::Store(code) => *code == store.code,
     }
 }
 
 fn add_hours(card: &mut Card<'_>, model: &Model, store: &Store) {
-    let Some(Response::Hours(reply)) = response(card, model, store, HOURS) else { return };
+    let Some(Response::Hours(reply)) = response_or_warn(card, model, store, HOURS) else { return };
 
     let has_time_zone = store.details.as_ref().is_some_and(|it| it.time_zone.is_some());
     if !has_time_zone && !reply.rows.is_empty() {
@@ -130,20 +131,14 @@ fn add_hours(card: &mut Card<'_>, model: &Model, store: &Store) {
 }
 
 fn add_staff(card: &mut Card<'_>, model: &Model, store: &Store) {
-    let Some(Response::List(reply)) = response(card, model, store, STAFF) else { return };
+    let Some(Response::List(reply)) = response_or_warn(card, model, store, STAFF) else { return };
 
     for item in &reply.window.items {
-        let Item::User { user } = item else { continue };
-        if !user.active {
-            card.styled(user.name.as_str(), "suspended", model.theme.warn);
-            continue;
+        if let Item::User { user } = item {
+            add_staff_member(card, model, user);
         }
-
-        let groups =
-            Vec::from_iter(user.more().groups.iter().map(|it| format!("user-group:{}", it.group)));
-        let text = if groups.is_empty() { "·".to_owned() } else { groups.join(", ") };
-        card.named(user.name.as_str(), text, model.theme.text);
     }
+
     if !reply.window.items.is_empty() {
         let key = model.keymap.key(Some(View::Allocate), "open");
         let whom = if reply.window.more_after { "these and more" } else { "them" };
@@ -151,8 +146,20 @@ fn add_staff(card: &mut Card<'_>, model: &Model, store: &Store) {
     }
 }
 
+fn add_staff_member(card: &mut Card<'_>, model: &Model, user: &User) {
+    if !user.active {
+        return card.styled(user.name.as_str(), "suspended", model.theme.warn);
+    }
+
+    let memberships = user.more().groups.iter();
+    let groups = Vec::from_iter(memberships.map(|it| format!("user-group:{}", it.group)));
+    let text = if groups.is_empty() { "·".to_owned() } else { groups.join(", ") };
+    card.named(user.name.as_str(), text, model.theme.text);
+}
+
 fn add_placed_members(card: &mut Card<'_>, model: &Model, store: &Store) {
-    let Some(Response::PlacedMembers(reply)) = response(card, model, store, PLACED_MEMBERS) else {
+    let Some(Response::PlacedMembers(reply)) = response_or_warn(card, model, store, PLACED_MEMBERS)
+    else {
         return;
     };
 
@@ -166,7 +173,7 @@ fn add_placed_members(card: &mut Card<'_>, model: &Model, store: &Store) {
 }
 
 /// The response to a query, unless it is about another store. A failure is added to the card.
-fn response<'a>(
+fn response_or_warn<'a>(
     card: &mut Card<'_>,
     model: &'a Model,
     store: &Store,

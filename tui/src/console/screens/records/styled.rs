@@ -14,6 +14,9 @@ use crate::time::moment;
 pub type Spans = Vec<TextLine>;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+/// The distance from now beyond which a date is shown with its year.
+const HALF_YEAR_MS: u64 = 183 * DAY_MS;
+const WEEK_MS: u64 = 7 * DAY_MS;
 
 /// Draws the pieces in the first line of an area, and returns the width used.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, spans: &[TextLine]) -> u16 {
@@ -53,6 +56,7 @@ pub fn levels(theme: &Theme, levels: Levels, is_limited: bool) -> Spans {
             ("·".to_owned(), theme.dim)
         }
     };
+
     vec![
         letter(Levels::R, "R", theme.read),
         letter(Levels::W, "W", theme.write),
@@ -112,12 +116,12 @@ pub fn end_date(now_ms: u64, end: Tick) -> String {
 /// `26 Mar`, with the year if the date is more than half a year away.
 fn date(now_ms: u64, tick: Tick) -> String {
     let (day, year, _) = date_parts(tick);
-    if now_ms.abs_diff(tick.0) > 183 * DAY_MS { format!("{day} {year}") } else { day }
+    if now_ms.abs_diff(tick.0) > HALF_YEAR_MS { format!("{day} {year}") } else { day }
 }
 
 /// Whether an end date is less than a week away.
 pub fn is_soon(now_ms: u64, tick: Tick) -> bool {
-    tick.0.saturating_sub(now_ms) < 7 * DAY_MS
+    tick.0.saturating_sub(now_ms) < WEEK_MS
 }
 
 /// `from 1 Mar until 26 Mar`. A start that has passed is left out.
@@ -125,7 +129,8 @@ pub fn period(now_ms: u64, bounds: Bounds) -> String {
     let start = bounds.not_before.filter(|start| start.0 > now_ms);
     let start = start.map(|start| format!("from {}", date(now_ms, start)));
     let end = bounds.not_after.map(|end| {
-        format!("{} {}", if end.0 > now_ms { "until" } else { "expired" }, end_date(now_ms, end))
+        let prefix = if end.0 > now_ms { "until" } else { "expired" };
+        format!("{prefix} {}", end_date(now_ms, end))
     });
     start.into_iter().chain(end).collect::<Vec<_>>().join(" ")
 }
@@ -141,9 +146,11 @@ pub fn temporary_place(now_ms: u64, place: &Place, bounds: Bounds) -> String {
 fn date_parts(tick: Tick) -> (String, String, String) {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
     let timestamp = moment(tick);
     let mut fields = timestamp.split(['-', 'T', ':']);
     let [year, month, day, hour, minute] = std::array::from_fn(|_| fields.next().unwrap_or(""));
+
     let name = month.parse::<usize>().ok().and_then(|month| MONTHS.get(month.checked_sub(1)?));
     let day = format!("{} {}", day.trim_start_matches('0'), name.unwrap_or(&month));
     (day, year.to_owned(), format!("{hour}:{minute}"))

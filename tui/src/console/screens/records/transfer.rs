@@ -75,14 +75,18 @@ fn export(model: &mut Model, _: &mut Effects) {
     let note = "The file lists all records, whatever the filter. An import can read it.";
     // The revision keeps the name apart from that of an imported file, which probably exists.
     let file = format!("{}-r{}.csv", kind.name(), model.revision);
-    if kind == ImportKind::Users {
-        return export_users(model, note, &file);
+
+    match kind {
+        ImportKind::Users => export_users(model, note, &file),
+        ImportKind::Stores | ImportKind::Tills => export_selection(model, kind, &file),
+        _ => export_all(model, kind, note, &file),
     }
-    if matches!(kind, ImportKind::Stores | ImportKind::Tills) {
-        return export_selection(model, kind, &file);
-    }
+}
+
+/// Opens the form for an export that has no options.
+fn export_all(model: &mut Model, kind: ImportKind, note: &'static str, file: &str) {
     let build = move |[file]: [FormEntry; 1]| {
-        let to = Destination { file: Some(PathBuf::from(file.required()?)), delimiter: None };
+        let to = parse_destination(file)?;
         Ok(Subcommand::Export(match kind {
             ImportKind::Stores | ImportKind::Allocations => {
                 Export::Stores { group: None, selector: None, to }
@@ -94,17 +98,19 @@ fn export(model: &mut Model, _: &mut Effects) {
             ImportKind::Endpoints | ImportKind::OpenApi => Export::Endpoints { to },
         }))
     };
+
     let title = format!("Export {}", kind.name());
-    Form::command(title, note, &["export", kind.name()], [(fields::NEW_FILE, &file)], build)
+    Form::command(title, note, &["export", kind.name()], [(fields::NEW_FILE, file)], build)
         .open(model);
 }
 
 fn export_users(model: &mut Model, note: &'static str, file: &str) {
     let build = |[file, sets]: [FormEntry; 2]| {
-        let to = Destination { file: Some(PathBuf::from(file.required()?)), delimiter: None };
+        let to = parse_destination(file)?;
         let with_sets = sets.parse(parse_switch)?.unwrap_or(false);
         Ok(Subcommand::Export(Export::Users { with_sets, to }))
     };
+
     let lines = [(fields::NEW_FILE, file), (fields::EXPORT_WITH_SETS, "")];
     Form::command("Export users", note, &["export", "users"], lines, build).open(model);
 }
@@ -114,16 +120,19 @@ fn export_selection(model: &mut Model, kind: ImportKind, file: &str) {
     let note = "The file lists the records that match the filter. An import can read it.";
     let filter = model.filter_text(model.view).trim().to_owned();
     let build = move |[file, selector]: [FormEntry; 2]| {
-        let to = Destination { file: Some(PathBuf::from(file.required()?)), delimiter: None };
+        let to = parse_destination(file)?;
         let selector = selector.parse(str::parse::<Selector>)?;
         Ok(Subcommand::Export(match kind {
             ImportKind::Tills => Export::Tills { selector, to },
             _ => Export::Stores { group: None, selector, to },
         }))
     };
-    let (title, lines) = (
-        format!("Export {}", kind.name()),
-        [(fields::NEW_FILE, file), (fields::STORE_SELECTOR, filter.as_str())],
-    );
+
+    let title = format!("Export {}", kind.name());
+    let lines = [(fields::NEW_FILE, file), (fields::STORE_SELECTOR, filter.as_str())];
     Form::command(title, note, &["export", kind.name()], lines, build).open(model);
+}
+
+fn parse_destination(file: FormEntry) -> Result<Destination, String> {
+    Ok(Destination { file: Some(PathBuf::from(file.required()?)), delimiter: None })
 }

@@ -18,6 +18,10 @@ const SUMMARY_WIDTH: u16 = 50;
 const SUMMARY_LINES: u16 = 5;
 /// The most lines of notes below a report.
 const NOTE_LINES: usize = 4;
+/// The width that an open overview needs for each of its columns.
+const OVERVIEW_COLUMN_WIDTH: u16 = 55;
+/// The height from which an open overview starts with a blank line.
+const OVERVIEW_GAP_FROM_LINES: u16 = 21;
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match (record(model), shown_tab(model)) {
@@ -44,12 +48,17 @@ pub fn prose(model: &Model) -> Vec<TextLine> {
     };
 
     if let Some(list) = model.lists.get(&QueryKey::Rows(model.view, pane(model))) {
-        prose.extend(names::of_rows(model, &list.rows, list.top, |item| match item {
-            Item::User { user } => styled::places(&user.more().places),
-            _ => String::new(),
-        }));
+        prose.extend(names::of_rows(model, &list.rows, list.top, places_of_user));
     }
     prose
+}
+
+/// The places of a user; empty for any other record.
+fn places_of_user(item: &Item) -> String {
+    match item {
+        Item::User { user } => styled::places(&user.more().places),
+        _ => String::new(),
+    }
 }
 
 /// Like `draw`, but with the summary in the space that a short list leaves free.
@@ -57,12 +66,13 @@ pub fn draw_list_above_summary(model: &Model, canvas: &mut Canvas<'_>, area: Rec
     let rows = u16::try_from(model.rows(QueryKey::Rows(model.view, 0)).len()).unwrap_or(u16::MAX);
     // The list has a title, column headings and a blank line below.
     let height = rows.saturating_add(3);
+
     match record(model) {
         Some(record) if pane(model) == 0 && height.saturating_add(SUMMARY_LINES) <= area.height => {
             let heights = [Constraint::Length(height), Constraint::Min(0)];
             let [list, below] = Layout::vertical(heights).areas(area);
             draw_list(model, canvas, list);
-            draw_summary(model, canvas, below, record, (area.width / 50).clamp(2, 4));
+            draw_summary(model, canvas, below, record, (area.width / SUMMARY_WIDTH).clamp(2, 4));
         }
         _ => draw(model, canvas, area),
     }
@@ -79,12 +89,14 @@ pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, tit
     } else {
         model.none(empty)
     };
+
     let columns: Vec<Column> = fields.iter().map(|field| field.column).collect();
     let row = |_, item: &Item| Row {
         cells: cells(model, fields, item),
         marked: at == 0 && model.marks(model.view).contains_key(&item.key()),
         changed: is_staged(model, item),
     };
+
     let key = QueryKey::Rows(model.view, at);
     Table::new(title, &columns, at == pane(model)).list(canvas, area, model, key, empty, row);
 }
@@ -95,21 +107,35 @@ fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         marks => format!("{} · {} marked", model.view.title(), count(marks as u64)),
     };
     draw_rows(model, canvas, area, 0, title);
-    // Enter opens the grants or endpoints of these records, so the key bar does not lead to the
-    // tabs.
-    if let Some(
-        Item::Group { .. }
-        | Item::Set { .. }
-        | Item::Control { .. }
-        | Item::Role { .. }
-        | Item::Resource { .. },
-    ) = record(model)
-    {
-        let hint = Rect::new(area.x + width(title) + 5, area.y, 11, 1).intersection(area);
-        let theme = &model.theme;
-        styled::draw(canvas, hint, &[(" →".into(), theme.key), (" Details ".into(), theme.dim)]);
-        canvas.target(hint, Target::Pane(1));
+
+    if record(model).is_some_and(opens_another_screen) {
+        draw_details_hint(model, canvas, area, title);
     }
+}
+
+/// Whether Enter opens a record's grants or endpoints, so that the key bar does not lead to its
+/// tabs.
+fn opens_another_screen(record: &Item) -> bool {
+    matches!(
+        record,
+        Item::Group { .. }
+            | Item::Set { .. }
+            | Item::Control { .. }
+            | Item::Role { .. }
+            | Item::Resource { .. }
+    )
+}
+
+/// Draws the key that opens the tabs, beside the title of the list.
+fn draw_details_hint(model: &Model, canvas: &mut Canvas<'_>, area: Rect, title: &str) {
+    const KEY: &str = " →";
+    const LABEL: &str = " Details ";
+    let theme = &model.theme;
+
+    let x = area.x + width(title) + 5;
+    let hint = Rect::new(x, area.y, width(KEY) + width(LABEL), 1).intersection(area);
+    styled::draw(canvas, hint, &[(KEY.into(), theme.key), (LABEL.into(), theme.dim)]);
+    canvas.target(hint, Target::Pane(1));
 }
 
 fn draw_summary(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item, columns: u16) {
@@ -118,6 +144,7 @@ fn draw_summary(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Ite
     let blank = vec![(" ".to_owned(), theme.text)];
     let heading = [blank.clone(), overview::heading(model, record), blank].concat();
     styled::draw(canvas, Rect { x: area.x + 1, width: area.width - 1, ..area }, &heading);
+
     overview::card(model, record).draw_summary(canvas, padded(below, 2), columns);
     canvas.target(area, Target::Pane(1));
 }
@@ -132,16 +159,10 @@ fn draw_rule(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
 fn draw_record(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item, tab: &Tab) {
     let [heading, body] = Layout::vertical([Constraint::Length(1), Constraint::Min(0)]).areas(area);
     styled::draw(canvas, padded(heading, 1), &overview::heading(model, record));
+
     // The content starts with a rule, and the tabs are drawn over it.
     match tab {
-        Tab::Overview => {
-            let mut inner = padded(canvas.titled(body, "", "", true), 2);
-            if inner.height > 20 {
-                inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
-            }
-            let (columns, top) = ((area.width / 55).clamp(1, 3), model.cursor(model.view).scroll);
-            overview::card(model, record).draw_scrolled(canvas, inner, columns, top);
-        }
+        Tab::Overview => draw_overview(model, canvas, body, record),
         Tab::Rights => {
             let inner = canvas.titled(body, "", "", true);
             rights::draw_grid(model, canvas, inner);
@@ -151,13 +172,25 @@ fn draw_record(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item
         Tab::Asked(..) => draw_text(model, canvas, body, record, output_lines),
         Tab::Text { lines, .. } => draw_text(model, canvas, body, record, *lines),
     }
+
     let names = model.view.screen().tabs.iter().zip(1..);
     let names: Vec<_> = names.map(|(tab, at)| (tab.name(), Target::Pane(at))).collect();
     tabs::draw(canvas, padded(body, 1), &names, usize::from(pane(model)).saturating_sub(1));
 }
 
-/// Draws why the open tab has no response yet.
-fn draw_pending(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+fn draw_overview(model: &Model, canvas: &mut Canvas<'_>, area: Rect, record: &Item) {
+    let mut inner = padded(canvas.titled(area, "", "", true), 2);
+    if inner.height >= OVERVIEW_GAP_FROM_LINES {
+        inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
+    }
+
+    let columns = (area.width / OVERVIEW_COLUMN_WIDTH).clamp(1, 3);
+    let top = model.cursor(model.view).scroll;
+    overview::card(model, record).draw_scrolled(canvas, inner, columns, top);
+}
+
+/// Draws the loading message or the error of a tab that has no response.
+fn draw_loading(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let load = model.requests.error(tab_key(model)).cloned().map_or(Load::Loading, Load::Failed);
     let inner = canvas.titled(area, "", "", true);
     absent(canvas, inner, &load, false, ("", ""));
@@ -169,32 +202,52 @@ fn refresh_failure(model: &Model) -> Option<TextLine> {
 }
 
 fn draw_report(model: &Model, canvas: &mut Canvas<'_>, area: Rect, item: &Item, tab: &ReportTab) {
-    let theme = &model.theme;
-    if let Err(why) = (tab.read)(model, item) {
-        let inner = canvas.titled(area, "", "", true);
-        return canvas.centered(inner, why, theme.text, "");
+    if let Err(reason) = (tab.read)(model, item) {
+        return draw_message(model, canvas, area, reason);
     }
-    let Some(response) = tab_response(model) else { return draw_pending(model, canvas, area) };
-    let (cursor, rows) = (model.cursor(model.view), report_tabs::row_count(response));
-    let notes = refresh_failure(model).into_iter();
-    let notes = notes.chain(report_tabs::notes(model, response, cursor.at));
+    let Some(response) = tab_response(model) else { return draw_loading(model, canvas, area) };
+
+    let notes = report_tabs::notes(model, response, model.cursor(model.view).at);
+    let notes = refresh_failure(model).into_iter().chain(notes);
     let notes = folded(notes, usize::from(area.width.saturating_sub(2)));
+
+    // The notes have a rule above them.
     let height = if notes.is_empty() { 0 } else { notes.len().clamp(2, NOTE_LINES) as u16 + 1 };
-    let [table, foot] =
+    let [table, footer] =
         Layout::vertical([Constraint::Min(0), Constraint::Length(height)]).areas(area);
-    if rows == 0 {
-        let inner = canvas.titled(table, "", "", true);
-        canvas.centered(inner, tab.empty, theme.text, "");
-    } else {
-        let note = format!("{} of {}", count(cursor.at as u64 + 1), count(rows as u64));
-        let row = |at, (): &()| report_tabs::row(model, response, at).into();
-        let view = Table { note, ..Table::new("", tab.columns, true) };
-        view.rows(canvas, table, &vec![(); rows], Some(cursor), row);
-    }
+
+    draw_report_table(model, canvas, table, tab, response);
     if height > 0 {
-        let inner = draw_rule(canvas, foot);
+        let inner = draw_rule(canvas, footer);
         canvas.lines(padded(inner, 1), &notes);
     }
+}
+
+fn draw_report_table(
+    model: &Model,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    tab: &ReportTab,
+    response: &Response,
+) {
+    let row_count = report_tabs::row_count(response);
+    if row_count == 0 {
+        return draw_message(model, canvas, area, tab.empty);
+    }
+
+    let cursor = model.cursor(model.view);
+    let note = format!("{} of {}", count(cursor.at as u64 + 1), count(row_count as u64));
+    let table = Table { note, ..Table::new("", tab.columns, true) };
+
+    // A report builds its rows by position, so the table needs only placeholders.
+    let row = |at, (): &()| report_tabs::row(model, response, at).into();
+    table.rows(canvas, area, &vec![(); row_count], Some(cursor), row);
+}
+
+/// Draws a tab that has only a message.
+fn draw_message(model: &Model, canvas: &mut Canvas<'_>, area: Rect, message: &str) {
+    let inner = canvas.titled(area, "", "", true);
+    canvas.centered(inner, message, model.theme.text, "");
 }
 
 fn output_lines(model: &Model, _: &Item, response: &Response) -> Vec<TextLine> {
@@ -209,8 +262,9 @@ fn draw_text(
     record: &Item,
     lines: fn(&Model, &Item, &Response) -> Vec<TextLine>,
 ) {
-    let Some(response) = tab_response(model) else { return draw_pending(model, canvas, area) };
+    let Some(response) = tab_response(model) else { return draw_loading(model, canvas, area) };
     let lines = names::in_lines(model, lines(model, record, response)).into_iter();
+
     let inner = padded(canvas.titled(area, "", "", true), 2);
     let lines = folded(lines.chain(refresh_failure(model)), usize::from(inner.width) + 2);
     canvas.paged(inner, &lines, model.cursor(model.view).scroll);
