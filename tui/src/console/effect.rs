@@ -127,7 +127,7 @@ pub enum Response {
     Rules(RowsReply<Object>),
     Hours(RowsReply<Object>),
     PlacedMembers(RowsReply<PlacedMemberRow>),
-    /// With a request id under which what was previewed can be sent.
+    /// A preview, and the request ID with which the previewed change can be submitted.
     Preview(RequestId, PreviewReply),
     Forecast(Box<DeferredPreviewReply>),
     RunWarnings(Vec<String>),
@@ -142,7 +142,7 @@ pub enum Response {
     Lint(LintReply),
     Usage(UsageReply),
     Matrix(Box<MatrixReply>),
-    /// With the number of hidden users, on a first page.
+    /// A page of holders, and the number of hidden users if it is the first page.
     Holders(Box<HoldersReply>, u64),
     Tenures(TenuresReply),
     Summaries(Vec<ChangeSummary>),
@@ -163,7 +163,7 @@ pub enum Response {
     ScheduleObjects(ScheduleObjectsReply),
     Abilities(Box<AbilitiesReply>),
     Overview(Box<OverviewReply>),
-    /// Sorted names. Those of directories end with a slash.
+    /// Sorted file names. The name of a directory ends with a slash.
     Directory(Vec<String>),
     Answer(Answer),
 }
@@ -226,8 +226,7 @@ pub enum Effect {
 #[derive(Clone, PartialEq, Debug)]
 #[expect(
     clippy::large_enum_variant,
-    reason = "few are on their way at a time, and the large one is an answer that somebody waits \
-        for"
+    reason = "few messages are queued at a time, so boxing the replies would save little memory"
 )]
 pub enum Msg {
     /// The time: milliseconds of a monotonic clock, and milliseconds of the wall clock since 1970.

@@ -9,7 +9,7 @@ use super::abilities;
 use super::effect::{Effect, Effects};
 use super::model::{Model, Tone};
 use super::mouse::toggle_mouse;
-use super::navigation::*;
+use super::navigation::{back, can_sort, edge, is_waiting, nearest_tab, next_tab, sort_next, step};
 use super::query::QueryKey;
 use super::screen::{View, go, open_tab, travel};
 use super::screens::records::{has_record, keys_of};
@@ -17,7 +17,7 @@ use super::screens::{answers, audit, explain, grants, rights, who_can};
 use super::stage::pipeline::preview_again;
 use super::widgets::dialog::{Overlay, ask_to_quit};
 
-/// The names of keys that are no characters.
+/// The names of keys that are not characters.
 const NAMED: [&str; 15] = [
     "enter",
     "esc",
@@ -94,7 +94,7 @@ pub struct Binding {
     /// Whether the user has the permission for an action that changes nothing.
     is_permitted: fn(&Model) -> bool,
     /// Whether the action is available now; the error says why not.
-    can: fn(&Model) -> Result<(), &'static str>,
+    precondition: fn(&Model) -> Result<(), &'static str>,
     pub run: Run,
 }
 
@@ -118,7 +118,7 @@ impl Binding {
             moves: false,
             rowless: false,
             is_permitted: |_| true,
-            can: |_| Ok(()),
+            precondition: |_| Ok(()),
             run,
         }
     }
@@ -157,7 +157,7 @@ impl Binding {
     }
 
     /// Creates a binding that leads to another view or pane.
-    const fn lead(
+    const fn navigate(
         name: &'static str,
         keys: &'static str,
         label: &'static str,
@@ -167,9 +167,9 @@ impl Binding {
         Self::new(name, keys, label, help, run).rowless().moves()
     }
 
-    /// Makes the action available only while `can` returns `Ok`.
-    pub const fn when(self, can: fn(&Model) -> Result<(), &'static str>) -> Self {
-        Self { can, ..self }
+    /// Makes the action available only while `precondition` returns `Ok`.
+    pub const fn when(self, precondition: fn(&Model) -> Result<(), &'static str>) -> Self {
+        Self { precondition, ..self }
     }
 
     /// Hides the action from users without a permission.
@@ -188,14 +188,18 @@ impl Binding {
     /// Whether the action is available now; the error says why not. Key bar, help and dispatch all
     /// follow this answer.
     pub fn availability(&self, model: &Model) -> Result<(), &'static str> {
-        match self.writes {
-            true if model.read_only => Err("read-only"),
-            true if !self.is_offered(model, model.view) => {
-                Err("you have no permission to make this change")
+        if self.writes {
+            if model.read_only {
+                return Err("read-only");
             }
-            false if !(self.is_permitted)(model) => Err("you have no permission to do this"),
-            _ => (self.can)(model),
+            if !self.is_offered(model, model.view) {
+                return Err("you have no permission to make this change");
+            }
+        } else if !(self.is_permitted)(model) {
+            return Err("you have no permission to do this");
         }
+
+        (self.precondition)(model)
     }
 
     /// Whether the user may perform the action in a view at all, whatever is selected. Other
@@ -211,9 +215,9 @@ impl Binding {
     }
 
     /// Performs the action, or shows why it isn't available.
-    pub fn perform(&self, model: &mut Model, fx: &mut Effects) {
+    pub fn perform(&self, model: &mut Model, effects: &mut Effects) {
         match self.availability(model) {
-            Ok(()) => (self.run)(model, fx),
+            Ok(()) => (self.run)(model, effects),
             // Esc on the home screen and the end of the history need no message.
             Err(_) if self.moves => {}
             Err(reason) => {
@@ -244,7 +248,7 @@ static FILTER: Binding = Binding::new(
 /// A binding that opens a tab, or another of its section if the user may not open that one.
 macro_rules! go_to {
     ($name:literal, $keys:literal, $help:literal, $view:path) => {
-        Binding::lead($name, $keys, "", $help, |model, _| {
+        Binding::navigate($name, $keys, "", $help, |model, _| {
             if let Some(view) = nearest_tab(model, $view) {
                 open_tab(model, view);
             }
@@ -263,7 +267,7 @@ pub static EVERYWHERE: &[Binding] = &[
         |model, _| go(model, View::Pending),
     )
     .rowless(),
-    Binding::lead(
+    Binding::navigate(
         "palette",
         ": ctrl-p /",
         "Search",
@@ -276,20 +280,14 @@ pub static EVERYWHERE: &[Binding] = &[
         model.overlay = Some(Overlay::Help { scroll: 0 })
     })
     .rowless(),
-    Binding::lead(
+    Binding::navigate(
         "back",
         "esc",
         "Back",
         "Go back, clear the filter or cancel a slow request",
         back,
     )
-    .when(|model| {
-        if model.view == View::Home && !is_waiting(model) {
-            Err("already on the home screen")
-        } else {
-            Ok(())
-        }
-    }),
+    .when(can_go_back),
     // Released profiles bind these actions by name, so the names differ from the sections.
     go_to!("go-pulse", "1", "Home", View::Home),
     go_to!("go-allocate", "2", "Stores: allocation, places, offline shops", View::Allocate),
@@ -306,7 +304,7 @@ pub static EVERYWHERE: &[Binding] = &[
     go_to!("go-cluster", "8", "Cluster: nodes, organisations", View::Cluster),
     go_to!("go-bundles", "", "Show the permission sets", View::Sets),
     go_to!("go-proposals", "", "Show the proposals", View::Proposals),
-    Binding::lead("go-explain", "", "", "Show the last explanation", |model, _| {
+    Binding::navigate("go-explain", "", "", "Show the last explanation", |model, _| {
         go(model, View::Explain)
     }),
     Binding::new(
@@ -347,26 +345,32 @@ pub static EVERYWHERE: &[Binding] = &[
     .when(|model| {
         model.last_commit.as_ref().map(|_| ()).ok_or("no change to undo; press 7 for the audit log")
     }),
-    Binding::lead("last-view", "-", "", "Switch to the previous screen", |model, _| {
+    Binding::navigate("last-view", "-", "", "Switch to the previous screen", |model, _| {
         go(model, model.last_view.unwrap_or_default())
     })
     .when(|model| model.last_view.map(|_| ()).ok_or("no previous screen")),
-    Binding::lead("history-back", "[", "", "Go back in the screen history", |model, _| {
+    Binding::navigate("history-back", "[", "", "Go back in the screen history", |model, _| {
         travel(model, model.history_at.saturating_sub(1))
     })
     .when(|model| if model.history_at == 0 { Err("no history") } else { Ok(()) }),
-    Binding::lead("history-forward", "]", "", "Go forward in the screen history", |model, _| {
-        travel(model, model.history_at + 1)
-    })
-    .when(|model| {
-        if model.history_at + 1 >= model.history.len() { Err("no history") } else { Ok(()) }
-    }),
+    Binding::navigate(
+        "history-forward",
+        "]",
+        "",
+        "Go forward in the screen history",
+        |model, _| travel(model, model.history_at + 1),
+    )
+    .when(
+        |model| {
+            if model.history_at + 1 >= model.history.len() { Err("no history") } else { Ok(()) }
+        },
+    ),
     Binding::new("up", "up k", "", "Move up", |model, _| step(model, -1)).moves(),
     Binding::new("down", "down j", "", "Move down", |model, _| step(model, 1)).moves(),
-    Binding::lead("left", "left h", "", "Move left", |model, _| {
+    Binding::navigate("left", "left h", "", "Move left", |model, _| {
         (model.view.screen().sideways)(model, false)
     }),
-    Binding::lead("right", "right l", "", "Move right", |model, _| {
+    Binding::navigate("right", "right l", "", "Move right", |model, _| {
         (model.view.screen().sideways)(model, true)
     }),
     Binding::new("page-up", "pgup ctrl-b", "", "Page up", |model, _| {
@@ -379,8 +383,8 @@ pub static EVERYWHERE: &[Binding] = &[
     .moves(),
     Binding::new("first", "home", "", "Go to the first row", |model, _| edge(model, true)).moves(),
     Binding::new("last", "end G", "", "Go to the last row", |model, _| edge(model, false)).moves(),
-    Binding::lead("next-pane", "tab", "", "Next tab", |model, _| next_tab(model, true)),
-    Binding::lead("previous-pane", "backtab", "", "Previous tab", |model, _| {
+    Binding::navigate("next-pane", "tab", "", "Next tab", |model, _| next_tab(model, true)),
+    Binding::navigate("previous-pane", "backtab", "", "Previous tab", |model, _| {
         next_tab(model, false)
     }),
     Binding::new("sort", "s", "", "Sort by the next column", |model, _| sort_next(model, false))
@@ -394,34 +398,15 @@ pub static EVERYWHERE: &[Binding] = &[
         "y",
         "",
         "Copy the selected ID (in Help: the equivalent command)",
-        |model, fx| {
-            if let Some(text) = (model.view.screen().copied)(model) {
-                model.notify(Tone::Plain, format!("copied to the clipboard: {text}"));
-                fx.push(Effect::Copy(text));
-            }
-        },
+        copy_selection,
     ),
-    Binding::new("dump", "D", "", "Save the screen to a file", |_, fx| fx.push(Effect::Dump))
-        .rowless(),
-    Binding::new("tour", "", "", "Tour: start or end the guided tour", |model, _| {
-        model.tour = model.tour.xor(Some(0));
+    Binding::new("dump", "D", "", "Save the screen to a file", |_, effects| {
+        effects.push(Effect::Dump)
     })
     .rowless(),
-    Binding::new("refresh", "R", "", "Refresh", |model, _| {
-        model.requests.restart();
-        preview_again(model);
-    })
-    .rowless(),
-    Binding::new("freeze", "F", "", "Freeze or resume live updates", |model, _| {
-        model.frozen = !model.frozen;
-        // The next change mustn't come in on the watch that is in progress.
-        model.requests.forget(QueryKey::Watch);
-        model.notify(
-            Tone::Plain,
-            if model.frozen { "live updates are frozen" } else { "live updates resumed" },
-        );
-    })
-    .rowless(),
+    Binding::new("tour", "", "", "Tour: start or end the guided tour", toggle_tour).rowless(),
+    Binding::new("refresh", "R", "", "Refresh", refresh).rowless(),
+    Binding::new("freeze", "F", "", "Freeze or resume live updates", toggle_freeze).rowless(),
     Binding::new(
         "toggle-mouse",
         "M",
@@ -430,14 +415,16 @@ pub static EVERYWHERE: &[Binding] = &[
         toggle_mouse,
     )
     .rowless(),
-    Binding::new("redraw", "ctrl-l", "", "Redraw the screen", |_, fx| fx.push(Effect::Redraw))
-        .rowless(),
+    Binding::new("redraw", "ctrl-l", "", "Redraw the screen", |_, effects| {
+        effects.push(Effect::Redraw)
+    })
+    .rowless(),
     Binding::new(
         "suspend-console",
         "ctrl-z",
         "",
         "Suspend the console (resume it with `fg`)",
-        |_, fx| fx.push(Effect::Suspend),
+        |_, effects| effects.push(Effect::Suspend),
     )
     .rowless(),
     super::sign_in::BINDING,
@@ -451,6 +438,44 @@ pub static EVERYWHERE: &[Binding] = &[
     .rowless(),
 ];
 
+fn can_go_back(model: &Model) -> Result<(), &'static str> {
+    if model.view == View::Home && !is_waiting(model) {
+        Err("already on the home screen")
+    } else {
+        Ok(())
+    }
+}
+
+fn copy_selection(model: &mut Model, effects: &mut Effects) {
+    if let Some(text) = (model.view.screen().copied)(model) {
+        model.notify(Tone::Plain, format!("copied to the clipboard: {text}"));
+        effects.push(Effect::Copy(text));
+    }
+}
+
+fn toggle_tour(model: &mut Model, _: &mut Effects) {
+    model.tour = if model.tour.is_some() { None } else { Some(0) };
+}
+
+fn refresh(model: &mut Model, _: &mut Effects) {
+    model.requests.restart();
+    preview_again(model);
+}
+
+fn toggle_freeze(model: &mut Model, _: &mut Effects) {
+    model.frozen = !model.frozen;
+    // The watch that is in progress must not deliver another change.
+    model.requests.forget(QueryKey::Watch);
+
+    let message = if model.frozen { "live updates are frozen" } else { "live updates resumed" };
+    model.notify(Tone::Plain, message);
+}
+
+/// The action that a name in the configuration stands for.
+fn resolve_alias(name: &str) -> &str {
+    ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, action)| action)
+}
+
 /// All key bindings, with the changes from the configuration.
 #[derive(Clone, Debug)]
 pub struct Keymap {
@@ -461,43 +486,63 @@ pub struct Keymap {
 
 impl Default for Keymap {
     fn default() -> Self {
-        let own = View::ALL.iter().flat_map(|view| {
+        let mut rows = Vec::new();
+        for view in View::ALL {
             let screen = view.screen();
-            keys_of(screen).chain(screen.filter.map(|_| &FILTER)).map(|row| (Some(*view), row))
-        });
-        let all = own.chain(EVERYWHERE.iter().map(|row| (None, row)));
-        Self { rows: all.map(|(view, row)| (view, row, row.keys.to_owned())).collect() }
+            let filter = screen.filter.map(|_| &FILTER);
+            for binding in keys_of(screen).chain(filter) {
+                rows.push((Some(*view), binding, binding.keys.to_owned()));
+            }
+        }
+
+        for binding in EVERYWHERE {
+            rows.push((None, binding, binding.keys.to_owned()));
+        }
+        Self { rows }
     }
 }
 
 impl Keymap {
-    /// Creates a keymap with changed keys: by an action's name its keys, separated by spaces.
+    /// Creates a keymap with changed keys. `changes` maps the name of an action to its keys,
+    /// separated by spaces.
     pub fn remapped(changes: &BTreeMap<String, String>) -> Result<Self, String> {
         let mut map = Self::default();
         let mut configured = BTreeSet::new();
         for (name, keys) in changes {
             keys.split_whitespace().try_for_each(check_name)?;
-            let name = ALIASES
-                .iter()
-                .find(|(alias, _)| alias == name)
-                .map_or(name.as_str(), |(_, action)| action);
-            let mut named = map.rows.iter_mut().filter(|(_, row, _)| row.name == name).peekable();
-            if named.peek().is_none() {
-                let all: BTreeSet<String> = map
-                    .rows
-                    .iter()
-                    .map(|(_, row, _)| format!("{} ({})", row.name, row.keys))
-                    .collect();
-                return Err(format!(
-                    "unknown action `{name}`: expected one of {}",
-                    Vec::from_iter(all).join(", ")
-                ));
-            }
-            named.for_each(|(.., of)| *of = keys.trim().to_owned());
-            configured.insert(name);
+            let action = resolve_alias(name);
+            map.rebind(action, keys.trim())?;
+            configured.insert(action);
         }
+
         map.drop_overridden_defaults(&configured);
-        map.check().map(|()| map)
+        map.check()?;
+        Ok(map)
+    }
+
+    /// Replaces the keys of an action in every view that has it.
+    fn rebind(&mut self, action: &str, new_keys: &str) -> Result<(), String> {
+        if !self.rows.iter().any(|(_, binding, _)| binding.name == action) {
+            let expected = self.describe_actions();
+            return Err(format!("unknown action `{action}`: expected one of {expected}"));
+        }
+
+        for (_, binding, keys) in &mut self.rows {
+            if binding.name == action {
+                *keys = new_keys.to_owned();
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists all actions in alphabetical order, each with its default keys.
+    fn describe_actions(&self) -> String {
+        let actions: BTreeSet<String> = self
+            .rows
+            .iter()
+            .map(|(_, binding, _)| format!("{} ({})", binding.name, binding.keys))
+            .collect();
+        Vec::from_iter(actions).join(", ")
     }
 
     /// Takes the keys of configured actions away from the actions that have them by default. A
@@ -506,11 +551,12 @@ impl Keymap {
         let taken: BTreeSet<(Option<View>, String)> = self
             .rows
             .iter()
-            .filter(|(_, row, _)| configured.contains(row.name))
+            .filter(|(_, binding, _)| configured.contains(binding.name))
             .flat_map(|(view, _, keys)| keys.split_whitespace().map(|key| (*view, key.to_owned())))
             .collect();
-        for (view, row, keys) in &mut self.rows {
-            if !configured.contains(row.name) {
+
+        for (view, binding, keys) in &mut self.rows {
+            if !configured.contains(binding.name) {
                 let is_free = |key: &&str| !taken.contains(&(*view, (*key).to_owned()));
                 *keys = keys.split_whitespace().filter(is_free).collect::<Vec<_>>().join(" ");
             }
@@ -520,10 +566,10 @@ impl Keymap {
     /// Checks that each key has one action in each view, and that there is a key to quit.
     fn check(&self) -> Result<(), String> {
         let mut taken = BTreeMap::new();
-        let all = self.rows.iter().flat_map(|(view, row, keys)| {
-            keys.split_whitespace().map(move |key| (view, key, row.name))
+        let bound_keys = self.rows.iter().flat_map(|(view, binding, keys)| {
+            keys.split_whitespace().map(move |key| (view, key, binding.name))
         });
-        for (view, key, name) in all {
+        for (view, key, name) in bound_keys {
             if let Some(other) = taken.insert((view, key), name).filter(|other| *other != name) {
                 let place =
                     view.map_or("on all screens".to_owned(), |view| format!("in {}", view.title()));
@@ -533,40 +579,47 @@ impl Keymap {
                 ));
             }
         }
-        let quits = self.rows.iter().any(|(_, row, keys)| row.name == "quit" && !keys.is_empty());
-        if quits { Ok(()) } else { Err("`quit` must be bound to a key".to_owned()) }
+
+        let has_quit_key =
+            self.rows.iter().any(|(_, binding, keys)| binding.name == "quit" && !keys.is_empty());
+        if has_quit_key { Ok(()) } else { Err("`quit` must be bound to a key".to_owned()) }
     }
 
     pub fn binding(&self, view: View, key: &str) -> Option<&'static Binding> {
         self.of_view(view)
             .find(|(.., keys)| keys.split_whitespace().any(|other| other == key))
-            .map(|(_, row, _)| row)
+            .map(|(_, binding, _)| binding)
     }
 
     /// The bindings that apply in a view, its own first: whether it is the view's own, the action,
     /// and its keys.
     pub fn of_view(&self, view: View) -> impl Iterator<Item = (bool, &'static Binding, &str)> {
-        let rows = |of: Option<View>| self.rows.iter().filter(move |(view, ..)| *view == of);
-        rows(Some(view))
-            .chain(rows(None))
-            .map(|(view, row, keys)| (view.is_some(), *row, keys.as_str()))
+        let rows_in =
+            |scope: Option<View>| self.rows.iter().filter(move |(view, ..)| *view == scope);
+        rows_in(Some(view))
+            .chain(rows_in(None))
+            .map(|(view, binding, keys)| (view.is_some(), *binding, keys.as_str()))
     }
 
     /// Like `of_view`, without the actions whose keys do something else in the view.
     pub fn pressed_in(&self, view: View) -> impl Iterator<Item = (bool, &'static Binding, &str)> {
-        // The first action with a key has it. `any` would stop before an action has taken all of
-        // its keys.
-        let mut taken = BTreeMap::new();
-        let mut has = move |row: &Binding, key| *taken.entry(key).or_insert(row.name) == row.name;
-        self.of_view(view).filter(move |(_, row, keys)| {
-            keys.is_empty() || keys.split_whitespace().filter(|key| has(row, *key)).count() > 0
+        // A key belongs to the first action that claims it.
+        let mut owners = BTreeMap::new();
+        self.of_view(view).filter(move |(_, binding, keys)| {
+            let mut owns_a_key = false;
+            for key in keys.split_whitespace() {
+                let owner = *owners.entry(key).or_insert(binding.name);
+                owns_a_key |= owner == binding.name;
+            }
+            keys.is_empty() || owns_a_key
         })
     }
 
     /// The first key of an action, for messages that mention it.
     pub fn key(&self, view: Option<View>, name: &str) -> String {
-        let row = self.rows.iter().find(|(of, row, _)| *of == view && row.name == name);
-        row.and_then(|(.., keys)| keys.split_whitespace().next()).unwrap_or_default().to_owned()
+        let entry =
+            self.rows.iter().find(|(scope, binding, _)| *scope == view && binding.name == name);
+        entry.and_then(|(.., keys)| keys.split_whitespace().next()).unwrap_or_default().to_owned()
     }
 }
 
@@ -578,7 +631,7 @@ mod tests {
     use crate::console::tests::driver::event_of;
 
     #[test]
-    fn every_key_reads_and_shows_itself_and_does_one_thing() {
+    fn default_keys_are_valid_and_do_not_conflict() {
         let map = Keymap::default();
         assert_eq!(map.check(), Ok(()));
         for (_, row, keys) in &map.rows {
@@ -661,7 +714,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_shown_only_beside_what_it_does() {
+    fn an_action_whose_keys_are_all_shadowed_is_not_listed() {
         let map = Keymap::default();
         for view in View::ALL {
             let does = |row: &Binding, key: &str| {

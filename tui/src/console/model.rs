@@ -34,6 +34,14 @@ pub const WAIT_CANCEL_MS: u64 = 1_000;
 pub const NARROW_COLUMNS: u16 = 84;
 /// Columns and rows below which nothing useful can be shown.
 pub const SMALLEST: (u16, u16) = (60, 15);
+/// Rows from which the header has a line for the sections.
+const SECTIONS_ROWS_MIN: u16 = 20;
+/// Rows of the header, without the line for the sections.
+const HEADER_ROWS: u16 = 2;
+/// Rows below the body, without the tour.
+const FOOTER_ROWS: u16 = 2;
+/// Rows of the body that the frame and the headings of a list take.
+const LIST_FRAME_ROWS: u16 = 4;
 
 /// The severity of a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -71,8 +79,8 @@ pub struct Model {
     pub size: (u16, u16),
     /// The monotonic clock, in milliseconds.
     pub now_ms: u64,
-    /// The cluster's clock, in milliseconds since 1970; this machine's until the cluster has said
-    /// what its own says.
+    /// The cluster's clock, in milliseconds since 1970; this machine's clock until the cluster has
+    /// reported its time.
     pub wall_ms: u64,
     pub theme: Theme,
     pub keymap: Keymap,
@@ -152,7 +160,7 @@ pub struct Model {
     /// The forms that staged edits come from, and the one that was left last. If an edit is refused
     /// or discarded, its form opens again with its texts.
     pub forms: BTreeMap<StagedId, Box<Form>>,
-    /// Secrets that are in force. The first one is shown until it is closed.
+    /// Secrets that have become valid. The first one is shown until it is closed.
     pub secrets: VecDeque<Secret>,
     /// The step of the tour that comes next.
     pub tour: Option<usize>,
@@ -233,22 +241,28 @@ impl Model {
         self.size.0 <= NARROW_COLUMNS
     }
 
+    /// Whether the terminal is too small to show anything useful.
+    pub fn is_too_small(&self) -> bool {
+        let (columns_min, rows_min) = SMALLEST;
+        self.size.0 < columns_min || self.size.1 < rows_min
+    }
+
     /// The part of the screen that a view has to itself.
     pub fn body(&self) -> Rect {
-        let above = 2 + u16::from(self.shows_sections());
-        let below = 2 + if self.tour.is_some() { tour::LINES } else { 0 };
+        let above = HEADER_ROWS + u16::from(self.shows_sections());
+        let below = FOOTER_ROWS + if self.tour.is_some() { tour::LINES } else { 0 };
         let height = self.size.1.saturating_sub(above + below);
         Rect { x: 0, y: above, width: self.size.0, height }
     }
 
     /// Whether the terminal is tall enough to spare a line for the sections.
     pub fn shows_sections(&self) -> bool {
-        self.size.1 >= 20
+        self.size.1 >= SECTIONS_ROWS_MIN
     }
 
     /// The approximate number of rows that a list shows: the body without frame and headings.
     pub fn list_rows(&self) -> usize {
-        usize::from(self.body().height.saturating_sub(4)).max(1)
+        usize::from(self.body().height.saturating_sub(LIST_FRAME_ROWS)).max(1)
     }
 
     /// The row under the cursor of a list.
@@ -263,23 +277,20 @@ impl Model {
 
     /// Whether the answer to a query is there, and if not, why.
     pub fn load(&self, key: QueryKey) -> Load {
-        let refused = if self.view.age_query() == Some(key) {
-            (self.view.screen().queries)(self).err()
-        } else {
-            None
-        };
-        match (refused, self.requests.error(key)) {
-            (Some(why), _) => Load::Refused(why),
-            (None, _)
-                if self
-                    .lists
-                    .get(&key)
-                    .is_some_and(|list| list.rows.is_empty() && list.is_expected()) =>
-            {
-                Load::Loading
-            }
-            (None, Some(error)) => Load::Failed(error.clone()),
-            (None, None) => self.requests.answered(key).map_or(Load::Loading, |_| Load::Ready),
+        let is_main_query = self.view.age_query() == Some(key);
+        if is_main_query && let Err(filter_error) = (self.view.screen().queries)(self) {
+            return Load::Refused(filter_error);
+        }
+
+        // An empty list that is being read again counts as loading, whatever its last result was.
+        if self.lists.get(&key).is_some_and(|list| list.rows.is_empty() && list.is_expected()) {
+            return Load::Loading;
+        }
+
+        match self.requests.error(key) {
+            Some(error) => Load::Failed(error.clone()),
+            None if self.requests.answered(key).is_some() => Load::Ready,
+            None => Load::Loading,
         }
     }
 
@@ -327,17 +338,17 @@ impl Model {
 
     /// How long the view has been waiting for its slowest answer, in milliseconds.
     pub fn waiting_ms(&self) -> Option<u64> {
-        let shown = self.shown.iter().filter_map(|key| self.requests.since(*key));
-        shown.min().map(|since| self.now_ms.saturating_sub(since))
+        let oldest_sent_ms = self.shown.iter().filter_map(|key| self.requests.since(*key)).min()?;
+        Some(self.now_ms.saturating_sub(oldest_sent_ms))
     }
 
     /// Shows a message at the foot of the screen.
     pub fn notify(&mut self, tone: Tone, text: impl Into<String>) {
-        let stays_ms = match tone {
+        let duration_ms = match tone {
             Tone::Good | Tone::Plain => 4_000,
             Tone::Warn => 6_000,
             Tone::Bad => 10_000,
         };
-        self.toast = Some(Toast { text: text.into(), tone, until_ms: self.now_ms + stays_ms });
+        self.toast = Some(Toast { text: text.into(), tone, until_ms: self.now_ms + duration_ms });
     }
 }

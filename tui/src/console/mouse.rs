@@ -48,18 +48,19 @@ pub enum Target {
     Suggestion(usize),
 }
 
-pub fn on_mouse(model: &mut Model, event: &MouseEvent, fx: &mut Effects) {
+pub fn on_mouse(model: &mut Model, event: &MouseEvent, effects: &mut Effects) {
     // Keys that wait for a list are meant for the row that is selected now.
     if !model.typeahead.is_empty() {
         return;
     }
+
     match event.kind {
         MouseEventKind::Down(MouseButton::Left) => {
             model.confirming = None;
-            click(model, Position::new(event.column, event.row), fx);
+            click(model, Position::new(event.column, event.row), effects);
         }
-        MouseEventKind::ScrollUp => move_rows(model, -WHEEL_ROWS, fx),
-        MouseEventKind::ScrollDown => move_rows(model, WHEEL_ROWS, fx),
+        MouseEventKind::ScrollUp => move_rows(model, -WHEEL_ROWS, effects),
+        MouseEventKind::ScrollDown => move_rows(model, WHEEL_ROWS, effects),
         MouseEventKind::ScrollLeft if model.overlay.is_none() => move_columns(model, -1),
         MouseEventKind::ScrollRight if model.overlay.is_none() => move_columns(model, 1),
         _ => {}
@@ -67,16 +68,18 @@ pub fn on_mouse(model: &mut Model, event: &MouseEvent, fx: &mut Effects) {
 }
 
 /// Leaves the mouse to the terminal so that text can be selected, or captures it again.
-pub fn toggle_mouse(model: &mut Model, fx: &mut Effects) {
+pub fn toggle_mouse(model: &mut Model, effects: &mut Effects) {
     model.mouse_released = !model.mouse_released;
-    fx.push(Effect::CaptureMouse(!model.mouse_released));
+    effects.push(Effect::CaptureMouse(!model.mouse_released));
+
     let state = if model.mouse_released { "off: the terminal selects text" } else { "on" };
     model.notify(Tone::Plain, format!("mouse {state}"));
 }
 
-fn click(model: &mut Model, at: Position, fx: &mut Effects) {
-    let Some(target) = target_at(model, at) else { return };
+fn click(model: &mut Model, position: Position, effects: &mut Effects) {
+    let Some(target) = target_at(model, position) else { return };
     model.is_filtering = false;
+
     match target {
         Target::View(view) => open_tab(model, view),
         Target::Pane(to) => {
@@ -85,49 +88,52 @@ fn click(model: &mut Model, at: Position, fx: &mut Effects) {
         }
         Target::Sideways { right } => {
             (model.view.screen().sideways)(model, right);
-            if let Some(Target::Cursor { rows, .. }) = target_at(model, at) {
-                move_rows(model, rows, fx);
+            // The pane has the focus now, so the same position yields the clicked row.
+            if let Some(Target::Cursor { rows, .. }) = target_at(model, position) {
+                move_rows(model, rows, effects);
             }
         }
-        Target::Cursor { rows: 0, columns: 0 } => open_selection(model, fx),
+        Target::Cursor { rows: 0, columns: 0 } => open_selection(model, effects),
         Target::Cursor { rows, columns } => {
-            move_rows(model, rows, fx);
+            move_rows(model, rows, effects);
             move_columns(model, columns);
         }
         Target::Open { rows } => {
             step(model, rows);
-            open_selection(model, fx);
+            open_selection(model, effects);
         }
-        Target::Action(binding) => binding.perform(model, fx),
-        Target::Field(at) => form::focus_field(model, at),
-        Target::Suggestion(at) => form::accept_suggestion(model, at),
-        Target::Key(key) => dialog::on_key(model, &KeyEvent::from(key), fx),
+        Target::Action(binding) => binding.perform(model, effects),
+        Target::Field(index) => form::focus_field(model, index),
+        Target::Suggestion(index) => form::accept_suggestion(model, index),
+        Target::Key(key) => dialog::on_key(model, &KeyEvent::from(key), effects),
     }
 }
 
 /// The topmost target at a position.
-fn target_at(model: &Model, at: Position) -> Option<Target> {
+fn target_at(model: &Model, position: Position) -> Option<Target> {
     let mut buffer = Buffer::empty(Rect::new(0, 0, model.size.0, model.size.1));
     let mut canvas = Canvas::new(&mut buffer, &model.theme);
     draw_all(model, &mut canvas);
-    canvas.targets.iter().rev().find(|(area, _)| area.contains(at)).map(|(_, target)| *target)
+
+    canvas.targets.iter().rev().find(|(area, _)| area.contains(position)).map(|(_, target)| *target)
 }
 
-fn open_selection(model: &mut Model, fx: &mut Effects) {
+fn open_selection(model: &mut Model, effects: &mut Effects) {
     if model.overlay.is_some() {
-        return dialog::on_key(model, &KeyEvent::from(KeyCode::Enter), fx);
+        return dialog::on_key(model, &KeyEvent::from(KeyCode::Enter), effects);
     }
+
     let open = model.keymap.of_view(model.view).find(|(_, binding, _)| binding.name == "open");
     if let Some((_, binding, _)) = open {
-        binding.perform(model, fx);
+        binding.perform(model, effects);
     }
 }
 
-fn move_rows(model: &mut Model, rows: isize, fx: &mut Effects) {
+fn move_rows(model: &mut Model, rows: isize, effects: &mut Effects) {
     let key = KeyEvent::from(if rows < 0 { KeyCode::Up } else { KeyCode::Down });
     for _ in 0..rows.unsigned_abs() {
         if model.overlay.is_some() {
-            dialog::on_key(model, &key, fx);
+            dialog::on_key(model, &key, effects);
         } else {
             step(model, rows.signum());
         }

@@ -5,6 +5,7 @@ use ratatui::buffer::Buffer;
 
 use super::abilities;
 use super::effect::{Effect, Effects};
+use super::listing::Listing;
 use super::model::{Model, WAIT_CANCEL_MS};
 use super::query::{self, QueryKey};
 use super::screen::{Focus, Section, View, go, open_tab, travel};
@@ -16,45 +17,62 @@ use super::widgets::dialog::Overlay;
 use super::widgets::{form, palette};
 
 /// Moves the cursor of the list that has the focus, or scrolls its text.
-pub fn step(model: &mut Model, by: isize) {
-    let focus = (model.view.screen().focus)(model);
-    let (len, scrolls) = match focus {
+pub fn step(model: &mut Model, delta: isize) {
+    match (model.view.screen().focus)(model) {
         Focus::List(key) => {
             if let Some(list) = model.lists.get_mut(&key) {
-                list.step(by);
+                list.step(delta);
             }
+            // The text beside the list starts at its top again.
             model.cursors.remove(&model.view);
-            return;
         }
-        Focus::Rows(len) => (len, false),
-        Focus::Text => (0, true),
-        Focus::RowsOverText(len) => (len, by.unsigned_abs() > 1 || len == 0),
-    };
-    let end = if scrolls { scroll_lines(model).0 } else { len.saturating_sub(1) };
-    let cursor = model.cursors.entry(model.view).or_default();
-    if scrolls {
-        // The text may have become shorter: start from its end then.
-        cursor.scroll = cursor.scroll.min(end).saturating_add_signed(by).min(end);
-    } else {
-        let before = cursor.at;
-        cursor.at = cursor.at.saturating_add_signed(by).min(end);
-        let scroll = if cursor.at == before { cursor.scroll } else { 0 };
-        let (first, last) = if let Focus::RowsOverText(_) = focus {
-            scroll_lines(model).1
-        } else {
-            (0, usize::MAX)
-        };
-        model.cursors.entry(model.view).or_default().scroll = scroll.min(last).max(first);
+        Focus::Rows(len) => {
+            let scroll = move_cursor(model, delta, len);
+            model.cursors.entry(model.view).or_default().scroll = scroll;
+        }
+        Focus::Text => scroll_text(model, delta),
+        // Page keys scroll the text. Arrows do so only if there are no rows.
+        Focus::RowsOverText(len) if delta.unsigned_abs() > 1 || len == 0 => {
+            scroll_text(model, delta)
+        }
+        Focus::RowsOverText(len) => {
+            let scroll = move_cursor(model, delta, len);
+            let (first, last) = measure_text(model).showing_selection;
+            model.cursors.entry(model.view).or_default().scroll = scroll.min(last).max(first);
+        }
     }
 }
 
-/// The last line from which the view's text can start, and the first and the last from which its
-/// chosen line can be seen. Drawing the view tells them.
-fn scroll_lines(model: &Model) -> (usize, (usize, usize)) {
+/// Moves the cursor within the view's own `len` rows. Returns the scroll position for the text,
+/// which is the top if the cursor has reached another row.
+fn move_cursor(model: &mut Model, delta: isize, len: usize) -> usize {
+    let cursor = model.cursors.entry(model.view).or_default();
+    let previous_row = cursor.at;
+    cursor.at = cursor.at.saturating_add_signed(delta).min(len.saturating_sub(1));
+    if cursor.at == previous_row { cursor.scroll } else { 0 }
+}
+
+fn scroll_text(model: &mut Model, delta: isize) {
+    let end = measure_text(model).end;
+    let cursor = model.cursors.entry(model.view).or_default();
+    // The text may have become shorter, so the old position is clamped too.
+    cursor.scroll = cursor.scroll.min(end).saturating_add_signed(delta).min(end);
+}
+
+/// The limits of the scroll position of a view's text.
+struct ScrollLimits {
+    /// The last position.
+    end: usize,
+    /// The first and the last position at which the selected line is visible.
+    showing_selection: (usize, usize),
+}
+
+/// Draws the view into a scratch buffer to find out how far its text can scroll.
+fn measure_text(model: &Model) -> ScrollLimits {
     let mut buffer = Buffer::empty(model.body());
     let mut canvas = Canvas::new(&mut buffer, &model.theme);
     (model.view.screen().draw)(model, &mut canvas, model.body());
-    (canvas.scroll_end, canvas.scroll_chosen)
+    ScrollLimits { end: canvas.scroll_end, showing_selection: canvas.scroll_chosen }
 }
 
 /// The tabs of a section that the user may open. Any other view has a tab while it is open.
@@ -84,15 +102,23 @@ fn has_tab(model: &Model, view: View) -> bool {
 pub fn next_tab(model: &mut Model, forward: bool) {
     let view = model.view;
     let (pane, last) = (view.screen().pane)(model);
+
+    // Moving back by one equals moving forward by `count - 1`, modulo `count`.
     match view.section() {
-        None => *pane = (*pane + if forward { 1 } else { last }) % (last + 1),
+        None => {
+            let distance = if forward { 1 } else { last };
+            *pane = (*pane + distance) % (last + 1);
+        }
+        // A record is open and has several tabs, which are the panes from 1 to `last`.
         Some(_) if *pane > 0 && last > 1 => {
-            *pane = 1 + (*pane - 1 + if forward { 1 } else { last - 1 }) % last;
+            let distance = if forward { 1 } else { last - 1 };
+            *pane = 1 + (*pane - 1 + distance) % last;
         }
         Some(section) => {
             let views = tabs_of(model, section);
-            let at = views.iter().position(|other| *other == view).unwrap_or(0);
-            let next = (at + if forward { 1 } else { views.len() - 1 }) % views.len();
+            let current = views.iter().position(|other| *other == view).unwrap_or(0);
+            let distance = if forward { 1 } else { views.len() - 1 };
+            let next = (current + distance) % views.len();
             open_tab(model, views.get(next).copied().unwrap_or(view));
         }
     }
@@ -100,7 +126,7 @@ pub fn next_tab(model: &mut Model, forward: bool) {
 
 /// Moves to the first or the last row of the whole list.
 pub fn edge(model: &mut Model, first: bool) {
-    match list_with_keys(model).and_then(|key| model.lists.get_mut(&key)) {
+    match focused_list(model).and_then(|key| model.lists.get_mut(&key)) {
         Some(list) => list.go_to_edge(first),
         None => step(model, if first { isize::MIN } else { isize::MAX }),
     }
@@ -108,7 +134,7 @@ pub fn edge(model: &mut Model, first: bool) {
 
 /// Whether the list with the focus can be sorted by its columns.
 pub fn can_sort(model: &Model) -> Result<(), &'static str> {
-    match list_with_keys(model).and_then(|key| model.lists.get(&key)) {
+    match focused_list(model).and_then(|key| model.lists.get(&key)) {
         Some(list) if list.is_whole() && !list.rows.is_empty() => Ok(()),
         Some(_) => Err("the list is too long to sort; filter it first"),
         None => Err("this pane has no sortable list"),
@@ -117,15 +143,17 @@ pub fn can_sort(model: &Model) -> Result<(), &'static str> {
 
 /// Sorts the list by its next column, or reverses its order.
 pub fn sort_next(model: &mut Model, reverse: bool) {
-    let Some(key @ QueryKey::Rows(view, pane)) = list_with_keys(model) else { return };
+    let Some(key @ QueryKey::Rows(view, pane)) = focused_list(model) else { return };
     let Some(mut list) = model.lists.remove(&key) else { return };
+
     let (column, backwards) = list.order;
     let columns = listed_in(view, pane).0.len();
     list.order =
         if reverse { (column, !backwards) } else { ((column + 1) % columns.max(1), false) };
-    let here = list.current().map(Item::key).unwrap_or_default();
+
+    let selected_key = list.current().map(Item::key).unwrap_or_default();
     query::sort(model, key, list.order, &mut list.rows);
-    list.go_to(&here);
+    list.go_to(&selected_key);
     model.lists.insert(key, list);
 }
 
@@ -135,64 +163,74 @@ pub fn is_waiting(model: &Model) -> bool {
 }
 
 /// Esc: stops waiting; else leaves a selection or a pane; else clears the filter; else goes up.
-pub fn back(model: &mut Model, fx: &mut Effects) {
+pub fn back(model: &mut Model, effects: &mut Effects) {
     if is_waiting(model) {
-        for key in model.shown.clone() {
-            if let Some((ticket, read)) = model.requests.give_up(key) {
-                fx.push(Effect::Cancel(ticket));
-                on_response(model, key, &read, Err(query::cancelled()));
-            }
-        }
+        cancel_shown_reads(model, effects);
         return;
     }
-    if (model.view.screen().close)(model) {
+
+    let has_closed = (model.view.screen().close)(model);
+    if has_closed {
         return;
     }
+
     if !model.filter_text(model.view).is_empty() {
         model.filters.remove(&model.view);
         return;
     }
-    if matches!(
-        model.view,
-        View::Pending | View::Explain | View::WhoCan | View::Answers | View::Rights
-    ) && model.history_at > 0
-    {
-        // These are opened from anywhere.
+
+    if opens_from_anywhere(model.view) && model.history_at > 0 {
         travel(model, model.history_at - 1);
     } else if let Some(parent) = (model.view.screen().parent)(model) {
         go(model, parent);
     }
 }
 
-/// The query that the keys wait for, unless they are for a list or an overlay.
-pub fn awaited(model: &Model) -> Option<QueryKey> {
+/// Cancels the reads that the screen waits for, and handles each as if it had failed.
+fn cancel_shown_reads(model: &mut Model, effects: &mut Effects) {
+    for key in model.shown.clone() {
+        if let Some((ticket, read)) = model.requests.cancel(key) {
+            effects.push(Effect::Cancel(ticket));
+            on_response(model, key, &read, Err(query::cancelled()));
+        }
+    }
+}
+
+/// Whether any screen can lead to a view, so that Esc returns to the previous screen.
+fn opens_from_anywhere(view: View) -> bool {
+    matches!(view, View::Pending | View::Explain | View::WhoCan | View::Answers | View::Rights)
+}
+
+/// The query for the screen's own rows that buffered keys wait for. Lists and overlays have none.
+pub fn awaited_query(model: &Model) -> Option<QueryKey> {
     if model.overlay.is_some() {
         return None;
     }
+
     let staged_cells = if model.view == View::Pending { matrices::awaited(model) } else { None };
     staged_cells.or_else(|| (model.view.screen().awaits)(model))
 }
 
-/// Whether what the keys are for is still loading, so that keys typed ahead wait for it.
-pub fn is_expected(model: &Model) -> bool {
+/// Whether the overlay, the rows or the list with the focus are still loading, so that keys typed
+/// ahead must wait.
+pub fn is_focus_loading(model: &Model) -> bool {
     if let Some(Overlay::Palette { input, cursor }) = &model.overlay {
         return palette::is_expected(model, input.value().trim(), *cursor);
     }
     if let Some(Overlay::Form(open)) = &model.overlay {
         return form::is_loading(model, open);
     }
-    if let Some(key) = awaited(model) {
+
+    if let Some(key) = awaited_query(model) {
         return model.requests.since(key).is_some();
     }
-    list_with_keys(model)
-        .and_then(|key| model.lists.get(&key))
-        .is_some_and(super::listing::Listing::is_expected)
+    focused_list(model).and_then(|key| model.lists.get(&key)).is_some_and(Listing::is_expected)
 }
 
-/// Whether the keys have waited long enough for what they are for. Other answers don't count.
+/// Whether the read that buffered keys wait for is overdue. Other slow reads don't count.
 pub fn is_late(model: &Model) -> bool {
     // The palette searches several lists.
-    let Some(key) = awaited(model).or_else(|| list_with_keys(model)) else {
+    let Some(key) = awaited_query(model).or_else(|| focused_list(model)) else {
         return is_waiting(model);
     };
     model
@@ -201,8 +239,8 @@ pub fn is_late(model: &Model) -> bool {
         .is_some_and(|since| model.now_ms.saturating_sub(since) >= WAIT_CANCEL_MS)
 }
 
-/// The list that has the keys: a picker's, else the view's.
-pub fn list_with_keys(model: &Model) -> Option<QueryKey> {
+/// The list with the keyboard focus: that of an open picker, or else that of the view.
+pub fn focused_list(model: &Model) -> Option<QueryKey> {
     match (&model.overlay, (model.view.screen().focus)(model)) {
         (Some(Overlay::Picker(_)), _) => Some(QueryKey::Picker),
         (None, Focus::List(key)) => Some(key),

@@ -24,8 +24,7 @@ use super::widgets::{dialog, picker};
 use super::{abilities, built_ins, command_line, lookup, names};
 use crate::api::CallError;
 
-/// Milliseconds that a query waits for the next key while something is being typed, and a detail
-/// for the cursor to rest.
+/// Milliseconds by which a read is debounced while the user types or moves the cursor.
 pub const REST_MS: u64 = 100;
 /// Milliseconds before a read that failed is sent again.
 const RETRY_EVERY_MS: u64 = 2_000;
@@ -34,6 +33,10 @@ const REFRESH_EVERY_MS: u64 = 500;
 /// Milliseconds after which a list is read again even if no change is known. Otherwise the age in
 /// the header would only grow.
 const LISTS_EVERY_MS: u64 = 5_000;
+/// A query without a known change is repeated after no less than this multiple of its latency.
+const POLL_LATENCY_FACTOR: u64 = 10;
+/// After a change, a query is repeated after no less than this multiple of its latency.
+const REFRESH_LATENCY_FACTOR: u64 = 2;
 /// Milliseconds between reads of the nodes' status while a screen shows it.
 const STATUS_SHOWN_EVERY_MS: u64 = 1_000;
 /// Milliseconds between reads of the nodes' status on the other screens.
@@ -121,8 +124,8 @@ impl Query {
         Self::read(key, Read::List(query, model.at()), Fresh::OnChange)
     }
 
-    /// Creates a query for a whole list of the present org, up to `most` rows.
-    pub fn all(model: &Model, key: QueryKey, list: List, most: usize) -> Self {
+    /// Creates a query for a whole list of the present org, up to `rows_max` rows.
+    pub fn all(model: &Model, key: QueryKey, list: List, rows_max: usize) -> Self {
         let query = ListQuery {
             org: model.org.clone(),
             list,
@@ -130,7 +133,7 @@ impl Query {
             anchor: Anchor::Start,
             limit: PAGE_ROWS_MAX,
         };
-        Self::read(key, Read::ListAll(query, model.at(), most), Fresh::OnChange)
+        Self::read(key, Read::ListAll(query, model.at(), rows_max), Fresh::OnChange)
     }
 
     /// Changes which list is asked for, or the number of rows in a page.
@@ -153,8 +156,9 @@ pub enum Load {
     Refused(String),
 }
 
+/// The last read that was sent for a query.
 #[derive(Clone, Debug)]
-struct Asked {
+struct SentRead {
     generation: u64,
     read: Read,
     /// The newest revision that was known when the read was sent.
@@ -164,13 +168,13 @@ struct Asked {
     /// How long the answer took, in milliseconds.
     took_ms: u64,
     /// Whether the answer is still to come.
-    waiting: bool,
+    is_waiting: bool,
 }
 
 /// The last read of each query, and what came of it.
 #[derive(Clone, Debug, Default)]
 pub struct Requests {
-    asked: BTreeMap<QueryKey, Asked>,
+    sent: BTreeMap<QueryKey, SentRead>,
     answered: BTreeMap<QueryKey, u64>,
     /// The errors of queries whose last read failed.
     errors: BTreeMap<QueryKey, CallError>,
@@ -182,7 +186,7 @@ pub struct Requests {
 impl Requests {
     /// When the read in progress was sent, if there is one.
     pub fn since(&self, key: QueryKey) -> Option<u64> {
-        self.asked.get(&key).filter(|asked| asked.waiting).map(|asked| asked.at_ms)
+        self.sent.get(&key).filter(|sent| sent.is_waiting).map(|sent| sent.at_ms)
     }
 
     /// The time at which the state in the last answer was current, by the monotonic clock.
@@ -202,13 +206,13 @@ impl Requests {
 
     /// Forgets the read of a query, so that the query is sent again.
     pub fn forget(&mut self, key: QueryKey) {
-        self.asked.remove(&key);
+        self.sent.remove(&key);
         self.errors.remove(&key);
     }
 
     /// Forgets all reads that aren't in progress, so that their queries are sent again.
     pub fn restart(&mut self) {
-        self.asked.retain(|_, asked| asked.waiting);
+        self.sent.retain(|_, sent| sent.is_waiting);
     }
 
     /// Forgets all reads and answers. Answers that are still to come are dropped, and all queries
@@ -217,54 +221,59 @@ impl Requests {
         *self = Self { generation: self.generation, ..Self::default() };
     }
 
-    /// Lets queries that Esc gave up be sent again.
+    /// Lets queries that Esc cancelled be sent again.
     pub fn resume(&mut self) {
-        self.asked.retain(|key, asked| asked.waiting || self.errors.get(key) != Some(&cancelled()));
+        self.sent.retain(|key, sent| sent.is_waiting || self.errors.get(key) != Some(&cancelled()));
     }
 
-    /// Notes an answer and returns its read, or none if a newer read has replaced it.
-    pub fn take(
+    /// Records a reply and returns its read, or none if a newer read has replaced it.
+    pub fn record_reply(
         &mut self,
         ticket: Ticket,
         result: &Result<Response, CallError>,
         now_ms: u64,
     ) -> Option<Read> {
-        let asked = self
-            .asked
+        let sent = self
+            .sent
             .get_mut(&ticket.key)
-            .filter(|asked| asked.generation == ticket.generation && asked.waiting)?;
-        asked.took_ms = now_ms.saturating_sub(asked.at_ms);
-        asked.waiting = false;
+            .filter(|sent| sent.generation == ticket.generation && sent.is_waiting)?;
+        sent.took_ms = now_ms.saturating_sub(sent.at_ms);
+        sent.is_waiting = false;
 
         match result {
             Ok(response) => {
                 self.errors.remove(&ticket.key);
-                self.answered.insert(ticket.key, now_ms.saturating_sub(response.state().1));
+                let (_, staleness_ms) = response.state();
+                self.answered.insert(ticket.key, now_ms.saturating_sub(staleness_ms));
             }
-            Err(error) => _ = self.errors.insert(ticket.key, error.clone()),
+            Err(error) => {
+                self.errors.insert(ticket.key, error.clone());
+            }
         }
-        Some(asked.read.clone())
+        Some(sent.read.clone())
     }
 
     /// Stops waiting for an answer, until R or another view sends the query again. Returns its
     /// read.
-    pub fn give_up(&mut self, key: QueryKey) -> Option<(Ticket, Read)> {
-        let asked = self.asked.get_mut(&key).filter(|asked| asked.waiting)?;
-        asked.waiting = false;
+    pub fn cancel(&mut self, key: QueryKey) -> Option<(Ticket, Read)> {
+        let sent = self.sent.get_mut(&key).filter(|sent| sent.is_waiting)?;
+        sent.is_waiting = false;
         self.errors.insert(key, cancelled());
-        Some((Ticket { key, generation: asked.generation }, asked.read.clone()))
+        Some((Ticket { key, generation: sent.generation }, sent.read.clone()))
     }
 
     fn issue(&mut self, key: QueryKey, read: Read, revision: Revision, at_ms: u64) -> Ticket {
         // An error says nothing about another read.
-        if self.asked.get(&key).is_none_or(|last| last.read != read) {
+        if self.sent.get(&key).is_none_or(|last| last.read != read) {
             self.errors.remove(&key);
         }
 
         self.generation += 1;
         let generation = self.generation;
-        self.asked
-            .insert(key, Asked { generation, read, revision, at_ms, took_ms: 0, waiting: true });
+        self.sent.insert(
+            key,
+            SentRead { generation, read, revision, at_ms, took_ms: 0, is_waiting: true },
+        );
         Ticket { key, generation }
     }
 }
@@ -272,35 +281,53 @@ impl Requests {
 /// Whether a query must be sent: because it is new, it has changed, its last read failed, or its
 /// answer has aged.
 fn is_due(model: &Model, query: &Query) -> bool {
-    let Some(asked) = model.requests.asked.get(&query.key) else { return true };
-    if asked.read != query.read {
+    let Some(sent) = model.requests.sent.get(&query.key) else { return true };
+    if sent.read != query.read {
         return true;
     }
-    if asked.waiting {
+    if sent.is_waiting {
         return false;
     }
 
-    let elapsed_ms = model.now_ms.saturating_sub(asked.at_ms);
-    match (model.requests.error(query.key), query.fresh) {
-        (Some(error), _) if *error == cancelled() => false,
-        (Some(error), _) if error.is_temporary() => elapsed_ms >= RETRY_EVERY_MS,
-        // The error is not temporary, so an early retry would fail too.
-        (Some(_), Fresh::Every(ms)) => elapsed_ms >= ms.max(RETRY_EVERY_MS),
-        (Some(_), _) => elapsed_ms >= LISTS_EVERY_MS,
-        (None, _) if model.frozen => false,
-        (None, Fresh::Once) => false,
-        (None, Fresh::Every(ms)) => elapsed_ms >= ms,
-        // A slow read is repeated less often, so that it leaves bandwidth for the others.
-        (None, Fresh::OnChange) => {
-            elapsed_ms >= LISTS_EVERY_MS.max(10 * asked.took_ms)
-                || elapsed_ms >= REFRESH_EVERY_MS.max(2 * asked.took_ms)
-                    && model.revision > asked.revision
+    let elapsed_ms = model.now_ms.saturating_sub(sent.at_ms);
+    if let Some(error) = model.requests.error(query.key) {
+        return retry_interval_ms(error, query.fresh).is_some_and(|ms| elapsed_ms >= ms);
+    }
+    if model.frozen {
+        return false;
+    }
+
+    match query.fresh {
+        Fresh::Once => false,
+        Fresh::Every(ms) => elapsed_ms >= ms,
+        Fresh::OnChange => {
+            // A slow read is repeated less often, so that it leaves bandwidth for the others.
+            let poll_ms = LISTS_EVERY_MS.max(POLL_LATENCY_FACTOR * sent.took_ms);
+            let refresh_ms = REFRESH_EVERY_MS.max(REFRESH_LATENCY_FACTOR * sent.took_ms);
+            let has_changed = model.revision > sent.revision;
+            elapsed_ms >= poll_ms || (has_changed && elapsed_ms >= refresh_ms)
         }
     }
 }
 
+/// How long after a failed read its query is sent again. A cancelled read is not retried.
+fn retry_interval_ms(error: &CallError, fresh: Fresh) -> Option<u64> {
+    if *error == cancelled() {
+        return None;
+    }
+    if error.is_temporary() {
+        return Some(RETRY_EVERY_MS);
+    }
+
+    // The error is not temporary, so an early retry would fail too.
+    match fresh {
+        Fresh::Every(ms) => Some(ms.max(RETRY_EVERY_MS)),
+        Fresh::Once | Fresh::OnChange => Some(LISTS_EVERY_MS),
+    }
+}
+
 /// Sends the queries whose answers are shown but missing or out of date.
-pub fn sync(model: &mut Model, fx: &mut Effects) {
+pub fn sync(model: &mut Model, effects: &mut Effects) {
     if model.sign_in.is_required {
         return;
     }
@@ -318,7 +345,7 @@ pub fn sync(model: &mut Model, fx: &mut Effects) {
     model.shown = shown_keys(model, &queries);
 
     for query in queries.into_iter().chain(common_queries(model)) {
-        send_if_due(model, query, fx);
+        send_if_due(model, query, effects);
     }
 
     scroll_to_cursors(model);
@@ -327,7 +354,7 @@ pub fn sync(model: &mut Model, fx: &mut Effects) {
 /// The keys of `queries`, and of the other reads whose answers the current screen shows.
 fn shown_keys(model: &Model, queries: &[Query]) -> Vec<QueryKey> {
     // The data of another view, such as the dry run of an import, is awaited only on that view.
-    let asked = model
+    let command_keys = model
         .asked
         .keys()
         .copied()
@@ -337,7 +364,7 @@ fn shown_keys(model: &Model, queries: &[Query]) -> Vec<QueryKey> {
         .map(|query| query.key)
         .chain(model.view.age_query())
         .chain([QueryKey::WhoAmI])
-        .chain(asked)
+        .chain(command_keys)
         .collect()
 }
 
@@ -413,32 +440,49 @@ fn watch_query(model: &Model) -> Query {
 }
 
 /// Sends a query if it is due, or if its list needs another page.
-fn send_if_due(model: &mut Model, query: Query, fx: &mut Effects) {
-    let due = is_due(model, &query);
+fn send_if_due(model: &mut Model, query: Query, effects: &mut Effects) {
+    let is_due = is_due(model, &query);
     let Query { key, read, .. } = query;
 
-    let sent = match &read {
+    let next_read = match &read {
         Read::List(wanted, at) if is_paged(key) => {
-            let list = model.lists.entry(key).or_insert_with(|| Listing::new(wanted.clone()));
-            // While a new filter loads, the old rows stay on the screen. The list of a pane depends
-            // on the cursor of the main one.
-            list.aim(wanted, !matches!(key, QueryKey::Rows(_, 1..)));
-            list.next_query(due, model.requests.error(key).is_some())
-                .map(|query| Read::List(query, at.clone()))
+            next_page(model, key, wanted, is_due).map(|page| Read::List(page, at.clone()))
         }
-        read => due.then(|| read.clone()),
+        read => is_due.then(|| read.clone()),
     };
-    let Some(sent) = sent else { return };
+    let Some(next_read) = next_read else { return };
 
     let delay_ms = debounce_ms(model, key);
     // The delay doesn't count as waiting: the time starts when the read is sent.
     let ticket =
         model.requests.issue(key, read, model.revision, model.now_ms.saturating_add(delay_ms));
-    fx.push(Effect::Read { ticket, read: built_ins::restrict(model, key, sent), delay_ms });
+    effects.push(Effect::Read {
+        ticket,
+        read: built_ins::restrict(model, key, next_read),
+        delay_ms,
+    });
+}
+
+/// Points the listing under `key` at the `wanted` list, and returns the page that it needs, if any.
+fn next_page(
+    model: &mut Model,
+    key: QueryKey,
+    wanted: &ListQuery,
+    is_due: bool,
+) -> Option<ListQuery> {
+    let list = model.lists.entry(key).or_insert_with(|| Listing::new(wanted.clone()));
+
+    // While a new filter loads, the old rows stay on the screen. The old rows of a pane are
+    // dropped, because they belong to another record.
+    let is_pane = matches!(key, QueryKey::Rows(_, 1..));
+    list.set_query(wanted, !is_pane);
+
+    let has_failed = model.requests.error(key).is_some();
+    list.next_query(is_due, has_failed)
 }
 
 /// Whether the rows of this query are kept in a [`Listing`], which reads them page by page.
-fn is_paged(key: QueryKey) -> bool {
+pub fn is_paged(key: QueryKey) -> bool {
     matches!(
         key,
         QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_)
@@ -453,9 +497,21 @@ fn debounce_ms(model: &Model, key: QueryKey) -> u64 {
     if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 }
 }
 
-/// The error of a read that Esc gave up.
+/// The error of a read that Esc cancelled.
 pub fn cancelled() -> CallError {
     CallError::new("cancelled", "the request was cancelled; press R to retry")
+}
+
+/// Stores a response for [`Requests::reply`]. After an error, the previous response stays.
+pub fn keep_reply(
+    model: &mut Model,
+    key: QueryKey,
+    read: &Read,
+    result: Result<Response, CallError>,
+) {
+    if let Ok(response) = result {
+        model.requests.replies.insert(key, (read.clone(), response));
+    }
 }
 
 /// Handles the answer to the query of a list: a page of rows, or an error.
@@ -500,18 +556,18 @@ fn select_new_record(model: &mut Model, key: QueryKey, revision: Revision) {
 
 /// Sorts all rows of a list by one of its columns, with numbers in natural order.
 pub fn sort(model: &Model, key: QueryKey, (column, backwards): (usize, bool), rows: &mut [Item]) {
-    let cell = |item: &Item| match key {
-        QueryKey::Rows(view, pane) => records::cells(
-            model,
-            records::listed_in(view, pane).0.get(column..=column).unwrap_or_default(),
-            item,
-        )
-        .pop()
-        .unwrap_or_default(),
-        _ => Cell::default(),
-    };
-    rows.sort_by_cached_key(|item| (cell(item).order(), natural(&item.key())));
+    rows.sort_by_cached_key(|item| {
+        (cell_at(model, key, column, item).order(), natural(&item.key()))
+    });
     if backwards {
         rows.reverse();
     }
+}
+
+/// The cell of a row in one column. Only the lists of a view have columns; in any other list the
+/// cell is empty.
+fn cell_at(model: &Model, key: QueryKey, column: usize, item: &Item) -> Cell {
+    let QueryKey::Rows(view, pane) = key else { return Cell::default() };
+    let field = records::listed_in(view, pane).0.get(column..=column).unwrap_or_default();
+    records::cells(model, field, item).pop().unwrap_or_default()
 }

@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use super::effect::{Read, Response};
 use super::keys::Binding;
 use super::model::Model;
-use super::query::{Query, QueryKey};
+use super::query::{Query, QueryKey, keep_reply};
 use super::screens::*;
 use super::widgets::canvas::{Canvas, TextLine};
 use crate::api::CallError;
@@ -20,7 +20,7 @@ pub struct Section {
     pub name: &'static str,
     /// The views that have a tab.
     pub views: &'static [View],
-    /// The views that open from the palette or from a row. They have a tab only while they are open.
+    /// The views that open from the palette or from a row. Each has a tab only while it is open.
     pub unlisted: &'static [View],
 }
 
@@ -151,10 +151,11 @@ impl View {
         self.screen().title
     }
 
-    /// The query whose age the header gives.
+    /// The query whose age the header shows: the one that the screen names, or else its main list.
     pub fn age_query(self) -> Option<QueryKey> {
         let screen = self.screen();
-        screen.age_query.or_else(|| (!screen.fields.is_empty()).then_some(QueryKey::Rows(self, 0)))
+        let lists_records = !screen.fields.is_empty();
+        screen.age_query.or_else(|| lists_records.then_some(QueryKey::Rows(self, 0)))
     }
 }
 
@@ -185,8 +186,8 @@ pub struct Screen {
     pub keys: &'static [Binding],
     /// The columns that a filter can name, as in `zone:north`; none if the screen has no filter.
     pub filter: Option<&'static str>,
-    /// The query whose age the header gives. A screen of records names none: there it is that of
-    /// its list.
+    /// The query whose age the header shows. A screen of records names none, and the header shows
+    /// the age of its list.
     pub age_query: Option<QueryKey>,
     /// The query whose answer brings the row that the next key is for; none if that row is there,
     /// or in a list that the cluster sends. Keys typed ahead wait for the answer.
@@ -213,7 +214,7 @@ pub struct Screen {
     pub close: fn(&mut Model) -> bool,
     /// The path to this screen, as the header shows it.
     pub trail: fn(&Model) -> Vec<String>,
-    /// The text in which the screen replaces `type:id` with names, before it does so.
+    /// The text in which the screen replaces `type:id` with names, before the replacement.
     pub prose: fn(&Model) -> Vec<TextLine>,
     pub draw: fn(&Model, &mut Canvas<'_>, Rect),
     /// The arguments of `bailiwick` that print the same on the command line; none if no command
@@ -243,35 +244,16 @@ pub const BLANK: Screen = Screen {
     keys: &[],
     filter: None,
     age_query: None,
-    awaits: |model| match (model.view.screen().focus)(model) {
-        // The rows of a screen that loads no list come with its first answer.
-        Focus::Rows(0) | Focus::RowsOverText(0) => {
-            model.view.age_query().filter(|key| model.requests.answered(*key).is_none())
-        }
-        _ => None,
-    },
+    awaits: first_unanswered_query,
     queries: |_| Ok(Vec::new()),
-    respond: |model, key, read, result| {
-        if let Ok(response) = result {
-            model.requests.replies.insert(key, (read.clone(), response));
-        }
-    },
+    respond: keep_reply,
     refresh_derived: |_| {},
     focus: |_| Focus::Text,
-    item: |model| match (model.view.screen().focus)(model) {
-        Focus::List(key) => model.row(key),
-        Focus::Rows(_) | Focus::Text | Focus::RowsOverText(_) => None,
-    },
+    item: selected_list_row,
     copied: |model| model.item().map(Item::key),
     open: go,
-    pane: |model| {
-        let last = u8::try_from(model.view.screen().tabs.len()).unwrap_or(0);
-        (records::pane_mut(model), last)
-    },
-    sideways: |model, right| {
-        let (pane, last) = (model.view.screen().pane)(model);
-        *pane = if right { (*pane + 1).min(last) } else { pane.saturating_sub(1) };
-    },
+    pane: record_pane,
+    sideways: move_to_adjacent_pane,
     close: |_| false,
     trail: |model| vec![model.view.title().to_owned()],
     prose: |_| Vec::new(),
@@ -286,11 +268,41 @@ pub const BLANK: Screen = Screen {
     tabs: &[],
 };
 
-/// Goes to a view.
+/// The screen's main query, while the screen has no rows and the query has no answer. A screen that
+/// loads no list gets its rows from that answer.
+fn first_unanswered_query(model: &Model) -> Option<QueryKey> {
+    match (model.view.screen().focus)(model) {
+        Focus::Rows(0) | Focus::RowsOverText(0) => {
+            model.view.age_query().filter(|key| model.requests.answered(*key).is_none())
+        }
+        _ => None,
+    }
+}
+
+fn selected_list_row(model: &Model) -> Option<&Item> {
+    match (model.view.screen().focus)(model) {
+        Focus::List(key) => model.row(key),
+        Focus::Rows(_) | Focus::Text | Focus::RowsOverText(_) => None,
+    }
+}
+
+/// The focused pane and the last pane of a screen of records. Pane 0 is the list; the tabs follow.
+fn record_pane(model: &mut Model) -> (&mut u8, u8) {
+    let last = u8::try_from(model.view.screen().tabs.len()).unwrap_or(0);
+    (records::pane_mut(model), last)
+}
+
+fn move_to_adjacent_pane(model: &mut Model, to_right: bool) {
+    let (pane, last) = (model.view.screen().pane)(model);
+    *pane = if to_right { (*pane + 1).min(last) } else { pane.saturating_sub(1) };
+}
+
+/// Goes to a view, which replaces the forward history.
 pub fn go(model: &mut Model, view: View) {
     if view == model.view {
         return;
     }
+
     model.history.truncate(model.history_at + 1);
     model.history.push(view);
     travel(model, model.history.len() - 1);
@@ -301,6 +313,7 @@ pub fn travel(model: &mut Model, to: usize) {
     let Some(view) = model.history.get(to).copied() else { return };
     model.history_at = to;
     model.is_filtering = false;
+
     if view != model.view {
         model.last_view = Some(model.view);
         model.requests.resume();
