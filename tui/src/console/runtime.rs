@@ -6,13 +6,13 @@
 //! most every 16 ms.
 
 use std::collections::HashMap;
-use std::iter::successors;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_rpc::api::{RowsRequest, UsageReply, UsageRequest};
+use bailiwick_rpc::api::{RowsRequest, SubmitRequest, UsageReply, UsageRequest};
 use bailiwick_rpc::call::{
     AuditEntryRequest, ExplainRequest, FailedNodesRequest, GetRequest, LastBackupRequest,
     LintRequest, ListRequest, OutcomeRequest, StatusRequest, VersionsRequest, WhoAmIRequest,
@@ -43,17 +43,17 @@ use crate::cli::exit::{CliError, Exit};
 use crate::cli::{attachments, denies, list_all, rows};
 
 /// Least time between frames.
-const FRAME: Duration = Duration::from_millis(16);
+const FRAME_INTERVAL: Duration = Duration::from_millis(16);
 /// Time between clock messages while the console is idle.
-const CLOCK: Duration = Duration::from_secs(1);
+const IDLE_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// Time between clock messages in the first second of waiting for an answer, so that the screen
 /// soon says that it waits.
-const CLOCK_WAITING: Duration = Duration::from_millis(100);
+const WAITING_CLOCK_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum number of events handled before a frame is drawn, so that a paste without brackets can't
 /// keep the screen from updating.
 const EVENTS_PER_TURN: usize = 256;
 /// How long a console that ends waits for writes in progress.
-const GRACE: Duration = Duration::from_secs(1);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 
 /// What the event loop needs besides a terminal to draw on.
 pub trait Host {
@@ -112,12 +112,13 @@ pub async fn run<B: Backend, H: Host>(
     runtime.draw()?;
     let mut drawn_at = Instant::now();
     let mut is_drawn = false;
-    runtime.clock()?;
+    runtime.update_clock()?;
     runtime.model.health = health.borrow_and_update().clone();
 
     while !runtime.model.quit {
+        // A frame that was skipped is drawn as soon as the frame interval allows.
         let clock = clock_interval(runtime.model);
-        let wake_at = if is_drawn { Instant::now() + clock } else { drawn_at + FRAME };
+        let wake_at = if is_drawn { Instant::now() + clock } else { drawn_at + FRAME_INTERVAL };
         let first = tokio::select! {
             biased;
             Some(signal) = signals.next() => {
@@ -138,49 +139,49 @@ pub async fn run<B: Backend, H: Host>(
         };
 
         // Handle everything that has arrived before drawing.
-        runtime.clock()?;
+        runtime.update_clock()?;
         if let Some(msg) = first {
-            runtime.take(msg)?;
+            runtime.handle(msg)?;
         }
         for _ in 0..EVENTS_PER_TURN {
             // Poll with this task's waker. crossterm's stream keeps the first waker it gets until
             // the next event; one that wakes nobody would leave that event unseen until something
             // else happens.
             let Poll::Ready(Some(event)) = futures::poll!(events.next()) else { break };
-            runtime.take(Msg::Input(event))?;
+            runtime.handle(Msg::Input(event))?;
         }
         while let Ok(msg) = inbox.try_recv() {
-            runtime.take(msg)?;
+            runtime.handle(msg)?;
         }
-        while runtime.writes.try_join_next().is_some() {}
+        runtime.reap_finished_writes();
 
-        is_drawn = Instant::now() >= drawn_at + FRAME;
+        is_drawn = Instant::now() >= drawn_at + FRAME_INTERVAL;
         if is_drawn {
             runtime.draw()?;
             drawn_at = Instant::now();
         }
     }
 
-    runtime.end(&mut inbox).await;
+    runtime.shut_down(&mut inbox).await;
     Ok(())
 }
 
 fn clock_interval(model: &Model) -> Duration {
     let has_begun_waiting = model.waiting_ms().is_some_and(|waiting| waiting < WAIT_CANCEL_MS);
-    if has_begun_waiting { CLOCK_WAITING } else { CLOCK }
+    if has_begun_waiting { WAITING_CLOCK_INTERVAL } else { IDLE_CLOCK_INTERVAL }
 }
 
 impl<B: Backend, H: Host> Runtime<'_, B, H> {
-    fn clock(&mut self) -> Result<(), B::Error> {
+    fn update_clock(&mut self) -> Result<(), B::Error> {
         let wall_ms = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |since| since.as_millis() as u64);
         // Never 0, which the model uses for "never".
         let mono_ms = self.started.elapsed().as_millis() as u64 + 1;
-        self.take(Msg::Clock { mono_ms, wall_ms })
+        self.handle(Msg::Clock { mono_ms, wall_ms })
     }
 
-    fn take(&mut self, msg: Msg) -> Result<(), B::Error> {
+    fn handle(&mut self, msg: Msg) -> Result<(), B::Error> {
         // Frames have the terminal's size at once, but a key can overtake the event that reports
         // it. The key must act on the screen that was shown.
         if matches!(msg, Msg::Input(_)) {
@@ -189,6 +190,10 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
 
         let effects = update(self.model, msg);
         self.perform(effects)
+    }
+
+    fn reap_finished_writes(&mut self) {
+        while self.writes.try_join_next().is_some() {}
     }
 
     fn read_size(&mut self) -> Result<(), B::Error> {
@@ -201,24 +206,9 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
         for effect in effects {
             match effect {
                 Effect::Read { ticket, read, delay_ms } => self.start_read(ticket, read, delay_ms),
-                Effect::Cancel(ticket) => {
-                    if let Some(task) = self.reads.remove(&ticket.key) {
-                        task.abort();
-                    }
-                }
-                Effect::Write(request) => {
-                    let api = self.api.clone();
-                    self.writes.spawn(send_result(self.answers.clone(), async move {
-                        Msg::Written { id: request.request_id, written: api.submit(request).await }
-                    }));
-                }
-                Effect::AskOutcome { id, delay_ms } => {
-                    let api = self.api.clone();
-                    tokio::spawn(send_result(self.answers.clone(), async move {
-                        sleep(Duration::from_millis(delay_ms)).await;
-                        Msg::Outcome { id, result: api.call(OutcomeRequest::new(id)).await }
-                    }));
-                }
+                Effect::Cancel(ticket) => self.cancel_read(ticket),
+                Effect::Write(request) => self.start_write(request),
+                Effect::AskOutcome { id, delay_ms } => self.start_outcome_query(id, delay_ms),
                 Effect::Run(command) => self.start_command(command),
                 Effect::Mail(invitation, code) => {
                     self.writes.spawn(send_result(self.answers.clone(), async move {
@@ -250,6 +240,28 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
         if let Some(older) = self.reads.insert(ticket.key, task) {
             older.abort();
         }
+    }
+
+    fn cancel_read(&mut self, ticket: Ticket) {
+        if let Some(task) = self.reads.remove(&ticket.key) {
+            task.abort();
+        }
+    }
+
+    fn start_write(&mut self, request: SubmitRequest) {
+        let api = self.api.clone();
+        self.writes.spawn(send_result(self.answers.clone(), async move {
+            Msg::Written { id: request.request_id, written: api.submit(request).await }
+        }));
+    }
+
+    /// Asks for the outcome of a write after a delay.
+    fn start_outcome_query(&self, id: RequestId, delay_ms: u64) {
+        let api = self.api.clone();
+        tokio::spawn(send_result(self.answers.clone(), async move {
+            sleep(Duration::from_millis(delay_ms)).await;
+            Msg::Outcome { id, result: api.call(OutcomeRequest::new(id)).await }
+        }));
     }
 
     /// Starts a confirmed import or cluster operation, which reports its progress in messages.
@@ -297,14 +309,16 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
             self.model.notify(Tone::Warn, why);
             return Ok(());
         }
+
         self.host.capture_mouse(!self.model.mouse_released);
+
         // The size may have changed while the console was stopped, without an event.
         let size = self.terminal.size()?;
-        self.take(Msg::Input(Event::Resize(size.width, size.height)))?;
+        self.handle(Msg::Input(Event::Resize(size.width, size.height)))?;
         self.redraw()
     }
 
-    /// Has every cell drawn again.
+    /// Makes the next frame draw every cell.
     fn redraw(&mut self) -> Result<(), B::Error> {
         // `clear` would ask the terminal for its cursor's position, and the answer would arrive
         // among the keys.
@@ -318,8 +332,8 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
     }
 
     /// Ends the loop. Waits a moment for the outcome of writes.
-    async fn end(mut self, inbox: &mut UnboundedReceiver<Msg>) {
-        let until = Instant::now() + GRACE;
+    async fn shut_down(mut self, inbox: &mut UnboundedReceiver<Msg>) {
+        let until = Instant::now() + SHUTDOWN_GRACE;
         while self.model.stage.under_way() > 0 && !self.writes.is_empty() {
             let Ok(Some(msg)) = timeout_at(until, inbox.recv()).await else { break };
             drop(update(self.model, msg));
@@ -328,10 +342,9 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
     }
 }
 
-/// Sends the message that a task ends with. The console may have ended by then: nobody wants the
-/// message any more.
+/// Sends the message that a task ends with. The message is dropped if the console has exited.
 async fn send_result(answers: UnboundedSender<Msg>, task: impl Future<Output = Msg>) {
-    let _unheard = answers.send(task.await);
+    let _ignored = answers.send(task.await);
 }
 
 /// Answers a command line on a blocking thread, because its output can't move between threads.
@@ -342,14 +355,18 @@ async fn answer_on_own_thread(api: Arc<dyn Api>, command: Request) -> Result<Res
 
 /// The screen as text: one line for each row, without trailing blanks.
 pub fn text_of(buffer: &Buffer) -> String {
-    let line = |row: &[Cell]| {
+    buffer.content.chunks(usize::from(buffer.area.width).max(1)).map(row_text).collect()
+}
+
+fn row_text(row: &[Cell]) -> String {
+    let mut text = String::new();
+    let mut column = 0;
+    while let Some(cell) = row.get(column) {
+        text.push_str(cell.symbol());
         // A wide character covers the cells after it.
-        let next = |at: &usize| Some(at + usize::from(width(row.get(*at)?.symbol())).max(1));
-        let text: String =
-            successors(Some(0), next).filter_map(|at| row.get(at)).map(Cell::symbol).collect();
-        format!("{}\n", text.trim_end())
-    };
-    buffer.content.chunks(usize::from(buffer.area.width).max(1)).map(line).collect()
+        column += usize::from(width(cell.symbol())).max(1);
+    }
+    format!("{}\n", text.trim_end())
 }
 
 /// Sends a read to the cluster.
@@ -364,7 +381,7 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::List(query, at) => {
             built_ins.call(api, ListRequest::new(query, at)).await.map(Response::List)
         }
-        Read::ListAll(query, at, most) => list_all(api, &query, Some(most), &at, built_ins)
+        Read::ListAll(query, at, rows_max) => list_all(api, &query, Some(rows_max), &at, built_ins)
             .await
             .map(|listed| Response::ListAll(listed.items, listed.more)),
         Read::Get(id, at) => api.call(GetRequest::new(id, at)).await.map(Response::Get),
@@ -438,6 +455,7 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Attachments(request) => {
             attachments::read_all(api, request).await.map(Response::Attachments)
         }
+        // A request for the rules of one org without a limit reads all pages.
         Read::Rules(RowsRequest { org: Some(org), filter, max: 0, at, .. }) => {
             rows::read_all(api, &org, filter, at).await.map(Response::Rules)
         }
@@ -466,15 +484,19 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
 /// Lists a directory for path completion. One that can't be read has nothing to suggest.
 fn list_directory(path: &str) -> Vec<String> {
     const ENTRIES_MAX: usize = 5_000;
-    let entries = std::fs::read_dir(if path.is_empty() { "." } else { path });
-    let name = |entry: std::fs::DirEntry| {
-        let slash = if entry.path().is_dir() { "/" } else { "" };
-        Some(entry.file_name().into_string().ok()? + slash)
-    };
+    let path = if path.is_empty() { "." } else { path };
+    let Ok(entries) = std::fs::read_dir(path) else { return Vec::new() };
+
     let mut names: Vec<String> =
-        entries.into_iter().flatten().flatten().take(ENTRIES_MAX).filter_map(name).collect();
+        entries.flatten().take(ENTRIES_MAX).filter_map(entry_name).collect();
     names.sort();
     names
+}
+
+/// The name of a directory entry, with a slash if it is a directory; none if it is not UTF-8.
+fn entry_name(entry: std::fs::DirEntry) -> Option<String> {
+    let slash = if entry.path().is_dir() { "/" } else { "" };
+    Some(entry.file_name().into_string().ok()? + slash)
 }
 
 /// Reads pages of usage until there are enough rows. A page can be empty and still have a

@@ -1,5 +1,5 @@
-//! Signing in with an invitation code. A console has one credential, so it ends with the request,
-//! and its caller opens the next console.
+//! Signing in with an invitation code. A console has one credential, so it exits when the form is
+//! submitted, and its caller signs in and opens a new console.
 
 use bailiwick_rpc::token::Token;
 use ratatui::layout::Rect;
@@ -67,11 +67,13 @@ fn form(code: &str, profile: &str) -> Form {
 
 fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     can_sign_in(model)?;
+
     let code = Token::parse(form.text(0)).map_err(|error| format!("Invitation code: {error}"))?;
     let profile = form.text(1).to_owned();
     if profile.is_empty() {
         return Err("New profile is required".to_owned());
     }
+
     model.sign_in.submitted = Some(SignIn { code, profile });
     model.quit = true;
     Ok(())

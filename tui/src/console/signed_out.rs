@@ -23,16 +23,19 @@ pub fn cause(model: &Model) -> Option<&CallError> {
 /// Asks for the identity as soon as a refusal suggests that the credential has become invalid, and
 /// reloads everything once it is valid again.
 pub fn on_reply(model: &mut Model, was_signed_out: bool, key: QueryKey, error: Option<&CallError>) {
-    match (was_signed_out, cause(model).is_some()) {
-        (true, false) => model.requests.restart(),
-        (false, false)
-            if matches!(key, QueryKey::Watch | QueryKey::Status)
-                && error.is_some_and(is_refusal)
-                && model.requests.since(QueryKey::WhoAmI).is_none() =>
-        {
-            model.requests.forget(QueryKey::WhoAmI);
-        }
-        (true, true) | (false, _) => {}
+    if cause(model).is_some() {
+        return;
+    }
+    if was_signed_out {
+        model.requests.restart();
+        return;
+    }
+
+    let is_poll_refused =
+        matches!(key, QueryKey::Watch | QueryKey::Status) && error.is_some_and(is_refusal);
+    let is_identity_requested = model.requests.since(QueryKey::WhoAmI).is_some();
+    if is_poll_refused && !is_identity_requested {
+        model.requests.forget(QueryKey::WhoAmI);
     }
 }
 
@@ -49,8 +52,10 @@ pub fn draw(model: &Model, cause: &CallError, canvas: &mut Canvas<'_>, area: Rec
          terminal: the console then continues, with your pending changes.",
         model.keymap.key(None, super::sign_in::BINDING.name)
     );
+
     let inner = canvas.titled(area, "Signed out", "", true);
     let inner = Rect { x: inner.x + 2, width: inner.width.saturating_sub(4), ..inner };
+
     let paragraphs =
         [(&*cause, model.theme.bad), ("", model.theme.text), (&*remedy, model.theme.text)];
     let lines = paragraphs.into_iter().flat_map(|(text, style)| {

@@ -1,5 +1,5 @@
-//! Takes the terminal, and restores it however the console ends or pauses: normally, by an error, a
-//! panic or Ctrl-Z. Also gives the event loop access to the clipboard, files and signals.
+//! Sets up the terminal, and restores it however the console ends or pauses: normally, by an error,
+//! a panic or Ctrl-Z. Also gives the event loop access to the clipboard, files and signals.
 
 use std::io::{Write, stdout};
 use std::sync::Mutex;
@@ -25,7 +25,7 @@ const CLIPBOARD_BYTES_MAX: usize = 70_000;
 /// The signal that suspends the console. All others that it listens to end it.
 pub const SUSPEND: SignalKind = SignalKind::from_raw(Signal::TSTP.as_raw());
 
-/// Panics of other threads, to be printed when the terminal is given back: printing them at once
+/// Panics of other threads, to be printed when the terminal is restored: printing them at once
 /// would garble the screen.
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
@@ -34,14 +34,14 @@ static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 const MOUSE_ON: Print<&str> = Print("\x1b[?1000h\x1b[?1006h");
 const MOUSE_OFF: Print<&str> = Print("\x1b[?1006l\x1b[?1000l");
 
-/// Takes the terminal: raw mode, alternate screen, bracketed paste, mouse.
-pub fn take() -> std::io::Result<()> {
+/// Sets up the terminal: raw mode, alternate screen, bracketed paste, mouse.
+pub fn set_up() -> std::io::Result<()> {
     enable_raw_mode()?;
     execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, MOUSE_ON, cursor::Hide)
 }
 
 /// Restores the terminal, and prints the panics that were kept until then.
-pub fn give_back() {
+pub fn restore() {
     // If a step fails, the others are tried all the same. There is nowhere to report the error.
     let _left = execute!(
         stdout(),
@@ -52,6 +52,7 @@ pub fn give_back() {
         cursor::Show
     );
     let _cooked = disable_raw_mode();
+
     if let Ok(mut panics) = PANICS.lock() {
         panics.drain(..).for_each(|panic| eprintln!("bailiwick: {panic}"));
     }
@@ -59,12 +60,12 @@ pub fn give_back() {
 
 /// Makes a panic of the console's own thread restore the terminal before the panic is printed.
 pub fn restore_on_panic() {
-    let ours = thread::current().id();
-    let told = std::panic::take_hook();
+    let console_thread = thread::current().id();
+    let previous_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
-        if thread::current().id() == ours {
-            give_back();
-            told(info);
+        if thread::current().id() == console_thread {
+            restore();
+            previous_hook(info);
         } else if let Ok(mut panics) = PANICS.lock() {
             panics.push(format!("a task failed: {info}"));
         }
@@ -105,18 +106,19 @@ impl Host for SystemHost {
         if !is_job() {
             return Err("cannot suspend: the console was not started by a shell with job control");
         }
-        give_back();
+
+        restore();
         // If only this process stopped, a script that started it would go on waiting, and the shell
-        // with it. Not by SIGTSTP, which the console listens to.
+        // with it. The signal is SIGSTOP, because the console handles SIGTSTP itself.
         let _resumed = kill_current_process_group(Signal::STOP);
-        let _again = take();
+        let _set_up = set_up();
         Ok(())
     }
 }
 
-/// Whether a shell runs this process as a job, and so can resume it. A shell gives each job a group
-/// of processes of its own. In the group of the session's leader are the shell itself, and programs
-/// that `ssh` or a terminal runs without one.
+/// Whether a shell runs this process as a job, and so can resume it. A shell gives each job its own
+/// process group. The group of the session leader holds the shell itself, or a program that `ssh`
+/// or a terminal runs without a shell.
 fn is_job() -> bool {
     getsid(None).is_ok_and(|leader| leader != getpgrp())
 }
