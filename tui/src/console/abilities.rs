@@ -18,7 +18,7 @@ use super::screen::View;
 const STAFF_VIEWS: [View; 6] =
     [View::Rights, View::Denies, View::Explain, View::Proposals, View::Pending, View::Answers];
 
-/// The actions that need no right: they lead to a request, or end the user's own.
+/// The actions that need no right: they lead to a request, or withdraw the user's own request.
 const REQUEST_ACTIONS: [&str; 7] =
     ["request", "withdraw", "stage-fix", "commit", "commit-all", "reopen", "reason"];
 
@@ -36,30 +36,30 @@ pub fn queries(model: &Model) -> Vec<Query> {
 
 /// Whether a view has anything to show to the user.
 pub fn may_open(model: &Model, view: View) -> bool {
-    let views = |module| reported(model).is_none_or(|abilities| abilities.views(module));
     if is_staff(model) {
         return STAFF_VIEWS.contains(&view);
     }
 
+    let may_view = |module| reported(model).is_none_or(|abilities| abilities.views(module));
     match view {
         View::Cluster => may_operate(model),
         View::Orgs | View::Lint | View::Directories => model.sees_all(),
         View::Jobs => !changes_nothing(model),
         View::Allocate | View::Tills | View::Hours | View::Followers | View::ZoneMatrix => {
-            views(AdminModule::Stores)
+            may_view(AdminModule::Stores)
         }
-        View::Tree => views(AdminModule::Places) || views(AdminModule::Stores),
-        View::Zones | View::Concepts => views(AdminModule::Places),
-        View::UserGroups | View::Rules | View::LimitMatrix => views(AdminModule::UserGroups),
-        View::Applications => views(AdminModule::Applications),
-        View::Groups | View::GroupMatrix => views(AdminModule::AccessGroups),
-        View::Sets | View::SetMatrix | View::Exclusions => views(AdminModule::PermissionSets),
-        View::Controls | View::ControlMatrix => views(AdminModule::AccessControls),
-        View::Roles | View::RoleMatrix => views(AdminModule::Roles),
-        View::Scopes | View::Entities => views(AdminModule::ScopesAndEntities),
-        View::Resources => views(AdminModule::Catalogue),
-        View::UserMatrix => views(AdminModule::Users),
-        View::Audit => views(AdminModule::Audit),
+        View::Tree => may_view(AdminModule::Places) || may_view(AdminModule::Stores),
+        View::Zones | View::Concepts => may_view(AdminModule::Places),
+        View::UserGroups | View::Rules | View::LimitMatrix => may_view(AdminModule::UserGroups),
+        View::Applications => may_view(AdminModule::Applications),
+        View::Groups | View::GroupMatrix => may_view(AdminModule::AccessGroups),
+        View::Sets | View::SetMatrix | View::Exclusions => may_view(AdminModule::PermissionSets),
+        View::Controls | View::ControlMatrix => may_view(AdminModule::AccessControls),
+        View::Roles | View::RoleMatrix => may_view(AdminModule::Roles),
+        View::Scopes | View::Entities => may_view(AdminModule::ScopesAndEntities),
+        View::Resources => may_view(AdminModule::Catalogue),
+        View::UserMatrix => may_view(AdminModule::Users),
+        View::Audit => may_view(AdminModule::Audit),
         // Users always see themselves, their own credentials, and the work that awaits them.
         _ => true,
     }
@@ -82,30 +82,33 @@ pub fn allows(model: &Model, view: View, action: &str) -> bool {
     if is_staff(model) || changes_nothing(model) {
         return REQUEST_ACTIONS.contains(&action);
     }
+
+    // Outside their own organisation, staff cannot even make requests.
     if model.who.as_ref().and_then(|who| who.administers) == Some(false) {
         return false;
     }
-    if action == "give-role"
-        && assignable(model).is_some_and(|own| own.roles.is_empty())
-        && view == View::Users
-    {
+
+    let has_no_assignable_role = assignable(model).is_some_and(|own| own.roles.is_empty());
+    if view == View::Users && action == "give-role" && has_no_assignable_role {
         return false;
     }
-    let needed = needed(model, view, action);
-    needed.is_empty() || needed.iter().any(|ability| has(model, *ability))
+
+    let required = required_abilities(model, view, action);
+    required.is_empty() || required.iter().any(|ability| has(model, *ability))
 }
 
 /// Whether the user can make no change at all, such as a cashier or an auditor.
 pub fn changes_nothing(model: &Model) -> bool {
-    reported(model).is_some_and(|it| Ability::ALL.iter().all(|ability| !it.has(*ability)))
+    reported(model)
+        .is_some_and(|abilities| Ability::ALL.iter().all(|ability| !abilities.has(*ability)))
 }
 
 pub fn has(model: &Model, ability: Ability) -> bool {
     reported(model).is_none_or(|abilities| abilities.has(ability))
 }
 
-/// Whether the user may assign a bundle, or assign something to a user. Other records are no
-/// matter of delegation, so the answer for them is yes.
+/// Whether the user may assign a bundle, or assign something to a user. Delegation does not
+/// restrict other records.
 pub fn may_assign(model: &Model, item: &Item) -> bool {
     let Some(assignable) = assignable(model) else { return true };
     match item {
@@ -142,8 +145,11 @@ pub fn assignable(model: &Model) -> Option<&Assignable> {
 
 /// The abilities of which an action needs one. An action that needs none is always offered: what
 /// an undo, an import or an approval needs depends on its content.
-fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
+fn required_abilities(model: &Model, view: View, action: &str) -> &'static [Ability] {
     use Ability::*;
+
+    // The first match wins: actions that are the same on every screen, then the rules of single
+    // screens, then the defaults for creating, deleting and editing records.
     match (view, action) {
         (
             _,
@@ -186,10 +192,19 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
         (View::Endpoints, action) if !matches!(action, "new" | "edit" | "remove") => {
             &[EditAccessGroup, CreateAccessGroup]
         }
-        (_, "new" | "new-like") => record_abilities(view).get(0..1).unwrap_or_default(),
-        (_, "remove") => record_abilities(view).get(2..3).unwrap_or_default(),
-        _ => record_abilities(view).get(1..2).unwrap_or_default(),
+        _ => record_action_ability(view, action),
     }
+}
+
+/// The ability to create, delete or otherwise edit a record of a view; none if it has no records.
+fn record_action_ability(view: View, action: &str) -> &'static [Ability] {
+    let [create, edit, delete] = record_abilities(view) else { return &[] };
+    let ability = match action {
+        "new" | "new-like" => create,
+        "remove" => delete,
+        _ => edit,
+    };
+    std::slice::from_ref(ability)
 }
 
 /// The abilities to create, edit and delete the records of a view.

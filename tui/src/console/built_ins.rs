@@ -20,7 +20,7 @@ pub const TOGGLE: Binding = Binding::new(
 )
 .rowless();
 
-/// The hint of an empty screen that hides them.
+/// The hint on an empty screen that hides unused built-in objects.
 pub const HINT: &str = "Press B to show the unused built-in objects.";
 
 /// Whether the current screen hides unused built-in objects.
@@ -42,6 +42,7 @@ pub fn restrict(model: &Model, key: QueryKey, read: Read) -> Read {
         }
         _other => false,
     };
+
     if is_restricted { Read::InUse(Box::new(read)) } else { read }
 }
 
@@ -59,6 +60,7 @@ fn toggle(model: &mut Model, _: &mut Effects) {
         model.notify(Tone::Plain, "showing all built-in objects");
     }
 
+    // Reload everything that was read with the previous setting.
     model.lists.remove(&QueryKey::Rows(view, 0));
     model.requests.forget(QueryKey::Rows(view, 0));
     model.requests.forget(QueryKey::Data(view, 0));

@@ -1,9 +1,7 @@
 //! Runs subcommands from the console: stages their changes and shows their results. Also builds the
 //! command lines that are equivalent to a screen, and splits those that are typed after `!`.
 
-use bailiwick_policy::ids::{
-    ConceptCode, ObjectId, OrgCode, ResourceId, StoreCode, Tick, ZoneCode,
-};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::report::list::{GroupFilter, List};
 use crossterm::event::KeyCode;
 
@@ -27,6 +25,9 @@ use crate::console::screens::rules::staging::is_intent;
 use crate::sentence;
 use crate::show::object_of;
 
+/// Columns that the frame around the output of a command takes.
+const FRAME_COLUMNS: u16 = 2;
+
 /// A subcommand whose answer is awaited.
 #[derive(Clone, Debug)]
 pub struct Asked {
@@ -40,8 +41,8 @@ pub struct Asked {
     form: Option<Box<Form>>,
     /// The staged change whose times are resolved again, and the timing that it then gets.
     retimes: Option<(StagedId, Option<Timing>)>,
-    /// The last key before. One that was pressed since may have been meant for something else than
-    /// a question that opens.
+    /// The last key before the command was sent. If another key follows, the user is doing
+    /// something else, and the answer must not open a dialog.
     last_key: Option<(u64, KeyCode)>,
 }
 
@@ -53,27 +54,34 @@ pub fn ask(
     about: Option<ObjectId>,
     form: Option<Box<Form>>,
 ) {
-    let key = match *command.subcommand {
-        Subcommand::Import(_)
-        | Subcommand::Export(_)
-        | Subcommand::Cluster(ClusterVerb::Backup(_))
-        | Subcommand::Audit(AuditVerb::Export { .. } | AuditVerb::Verify) => answers::TRIAL,
-        _ => QueryKey::Words,
-    };
+    let key = if is_long_running(&command.subcommand) { answers::TRIAL } else { QueryKey::Words };
     if model.asked.contains_key(&key) {
         let text = "the previous command is still running: wait for it to finish";
-        return match form {
+        match form {
             Some(form) => Form { error: Some(text.to_owned()), ..*form }.reopen(model),
             None => model.notify(Tone::Warn, text),
-        };
+        }
+        return;
     }
+
     answers::forget_tried(model, &command);
     ask_as(model, key, command, about, form);
 }
 
+fn is_long_running(subcommand: &Subcommand) -> bool {
+    matches!(
+        subcommand,
+        Subcommand::Import(_)
+            | Subcommand::Export(_)
+            | Subcommand::Cluster(ClusterVerb::Backup(_))
+            | Subcommand::Audit(AuditVerb::Export { .. } | AuditVerb::Verify)
+    )
+}
+
 /// Like [`ask`], for the command line that a form has built.
 pub fn ask_in_words(model: &mut Model, words: Vec<String>, form: &Form) -> Result<(), String> {
-    if let Parsed::Command(command) = Invocation::parse(words).map_err(|it| it.to_string())? {
+    let parsed = Invocation::parse(words).map_err(|error| error.to_string())?;
+    if let Parsed::Command(command) = parsed {
         ask(model, command, None, Some(Box::new(form.clone())));
     }
     Ok(())
@@ -88,7 +96,8 @@ pub fn ask_as(
     form: Option<Box<Form>>,
 ) {
     model.requests.forget(key);
-    // A credential that is listed may be another organisation's.
+
+    // A listed credential may belong to another organisation than the selected one.
     let org = about.as_ref().map_or_else(|| model.org.clone(), |id| id.org().cloned());
     let request = Request { org, ..request(model, command) };
     let last_key = model.last_key;
@@ -107,7 +116,7 @@ pub fn retime(model: &mut Model, id: StagedId, source: Invocation, timing: Optio
 
 /// A request on the state that the console shows, with output as wide as the screen.
 pub fn request(model: &Model, command: impl Into<Invocation>) -> Request {
-    let columns = usize::from(model.size.0.saturating_sub(2));
+    let columns = usize::from(model.size.0.saturating_sub(FRAME_COLUMNS));
     Request { command: command.into(), org: model.org.clone(), at: model.at(), columns }
 }
 
@@ -123,13 +132,14 @@ pub fn queries(model: &Model) -> impl Iterator<Item = Query> {
 pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, CallError>) {
     let Some(asked) = model.asked.remove(&key) else { return };
     let is_busy = model.overlay.is_some() || model.last_key != asked.last_key;
+
     match result {
         Ok(Response::Answer(Answer::Change(change))) => match asked.retimes {
             Some((id, timing)) => restage(model, id, timing, &change),
             None => stage(model, asked, change),
         },
         Ok(Response::Answer(Answer::Tried(lines, exit, tried))) => {
-            // It may have faults, or fail.
+            // The dry run may have found errors, and the real run may fail, so the form is kept.
             if let Some(mut form) = asked.form {
                 form.corrects = Some(Form::TRIED);
                 form.keep(model);
@@ -137,73 +147,85 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
             answers::on_tried(model, asked.request.command, (lines, exit), tried, is_busy);
         }
         Ok(Response::Answer(Answer::Lines(lines, exit))) => {
-            let tone = if exit == Exit::Done { Tone::Good } else { Tone::Bad };
-            let is_saved = matches!(&*asked.request.command.subcommand, Subcommand::WhoCan(args) if args.out.is_some());
-            match lines.as_slice() {
-                [.., line] if is_saved => model.notify(tone, line.as_str()),
-                [line] if key != answers::ANSWER => model.notify(tone, line.as_str()),
-                [] => model.notify(tone, "done"),
-                _ => answers::show(
-                    model,
-                    asked.request.command.into(),
-                    (Tone::Plain, lines),
-                    is_busy,
-                ),
-            }
+            show_output(model, key, asked.request.command, lines, exit, is_busy)
         }
         Ok(_) => {}
-        Err(error) if key == answers::ANSWER => answers::show(
-            model,
-            asked.request.command.into(),
-            (Tone::Bad, vec![error.to_string()]),
-            is_busy,
-        ),
-        Err(error) if error == cancelled() => {
-            model.notify(Tone::Plain, "cancelled: nothing was staged");
-            if let Some(form) = asked.form.filter(|_| model.overlay.is_none()) {
-                form.reopen(model);
-            }
-        }
-        Err(error) => match asked.form {
-            Some(form) if !is_busy => {
-                Form { error: Some(error.to_string()), ..*form }.reopen(model)
-            }
-            form => {
-                if let Some(form) = form {
-                    form.keep(model);
-                }
-                let refused = if error.is_temporary() { "" } else { " rejected" };
-                model.notify(
-                    Tone::Bad,
-                    format!(
-                        "{}{refused}: {error}",
-                        asked.title.unwrap_or_else(|| quoted(&asked.request.command.words))
-                    ),
-                );
-            }
-        },
+        Err(error) => show_error(model, key, asked, &error, is_busy),
     }
 }
 
-fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked, change: Change) {
+/// Shows the output of a command: as a message if one line says it all, or else on its own screen.
+fn show_output(
+    model: &mut Model,
+    key: QueryKey,
+    command: Invocation,
+    lines: Vec<String>,
+    exit: Exit,
+    is_busy: bool,
+) {
+    let tone = if exit == Exit::Done { Tone::Good } else { Tone::Bad };
+    let is_saved_to_file =
+        matches!(&*command.subcommand, Subcommand::WhoCan(args) if args.out.is_some());
+
+    match lines.as_slice() {
+        [.., last_line] if is_saved_to_file => model.notify(tone, last_line.as_str()),
+        [line] if key != answers::ANSWER => model.notify(tone, line.as_str()),
+        [] => model.notify(tone, "done"),
+        _ => answers::show(model, command.into(), (Tone::Plain, lines), is_busy),
+    }
+}
+
+/// Shows the error of a command: in place of its output, in its form, or as a message.
+fn show_error(model: &mut Model, key: QueryKey, asked: Asked, error: &CallError, is_busy: bool) {
+    if key == answers::ANSWER {
+        let lines = vec![error.to_string()];
+        answers::show(model, asked.request.command.into(), (Tone::Bad, lines), is_busy);
+        return;
+    }
+
+    if *error == cancelled() {
+        model.notify(Tone::Plain, "cancelled: nothing was staged");
+        if let Some(form) = asked.form.filter(|_| model.overlay.is_none()) {
+            form.reopen(model);
+        }
+        return;
+    }
+
+    if let Some(form) = asked.form {
+        if !is_busy {
+            Form { error: Some(error.to_string()), ..*form }.reopen(model);
+            return;
+        }
+        // The form must not interrupt the user, so it is only saved.
+        form.keep(model);
+    }
+
+    let title = asked.title.unwrap_or_else(|| quoted(&asked.request.command.words));
+    let verdict = if error.is_temporary() { "" } else { " rejected" };
+    model.notify(Tone::Bad, format!("{title}{verdict}: {error}"));
+}
+
+/// Stages the commands of a change. They replace the staged edit that their form corrects, if any.
+fn stage(model: &mut Model, asked: Asked, change: Change) {
+    let Asked { request, title, about, mut form, .. } = asked;
     let Change { commands, names, warnings, reason, mut secret } = change;
-    let corrects = form.as_ref().and_then(|form| form.corrects);
-    let corrected = corrects.and_then(|id| model.stage.get_mut(id)).cloned();
+
+    let corrected_id = form.as_ref().and_then(|form| form.corrects);
+    let corrected = corrected_id.and_then(|id| model.stage.get_mut(id)).cloned();
     if commands.is_empty() {
         model.notify(Tone::Plain, "nothing to change");
     } else if let Some(form) = &form {
         pipeline::remove_corrected(model, form);
     }
 
-    let now = Tick(model.wall_ms);
-    // The operator saw the record as it was when the form was opened.
-    let mut baseline = Baseline::default();
     let overwrites = !commands.iter().all(|command| is_intent(&command.into()));
-    for form in form.iter().filter(|_| overwrites) {
-        let about = form.about.clone().and_then(object_of);
-        about.into_iter().chain(form.seen.clone()).for_each(|object| baseline.record(object));
-    }
-    let ready = commands.into_iter().enumerate().map(|(position, command)| {
+    let baseline = match &form {
+        Some(form) if overwrites => baseline_of(form),
+        _ => Baseline::default(),
+    };
+
+    let now = Tick(model.wall_ms);
+    let edits = commands.into_iter().enumerate().map(|(position, command)| {
         let title = title.clone().unwrap_or_else(|| sentence::describe(&command, &names, now));
         Staged {
             target: about.clone(),
@@ -213,7 +235,9 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
             ..Staged::new(title, command)
         }
     });
-    for id in pipeline::stage(model, ready) {
+
+    // Only the first edit gets the secret and the form.
+    for id in pipeline::stage(model, edits) {
         if let Some(staged) = model.stage.get_mut(id) {
             staged.reason.clone_from(&reason);
             staged.secret = secret.take();
@@ -222,21 +246,33 @@ fn stage(model: &mut Model, Asked { request, title, about, mut form, .. }: Asked
                 staged.propose = corrected.propose;
             }
         }
-        model.forms.extend(form.take().map(|form| (id, form)));
+        if let Some(form) = form.take() {
+            model.forms.insert(id, form);
+        }
         if !warnings.is_empty() {
             model.notify(Tone::Warn, warnings.join("; "));
         }
     }
 }
 
+/// The records as the user saw them when the form was opened.
+fn baseline_of(form: &Form) -> Baseline {
+    let edited = form.about.clone().and_then(object_of);
+    let mut baseline = Baseline::default();
+    for object in edited.into_iter().chain(form.seen.clone()) {
+        baseline.record(object);
+    }
+    baseline
+}
+
+/// Replaces the command of a staged edit with the one that [`retime`] has requested.
 fn restage(model: &mut Model, id: StagedId, timing: Option<Timing>, change: &Change) {
     let now = Tick(model.wall_ms);
-    let Some(staged) = model.stage.get_mut(id).filter(|it| !it.phase.is_under_way()) else {
+    let Some(staged) = model.stage.get_mut(id).filter(|staged| !staged.phase.is_under_way()) else {
         return;
     };
-    let Some(command) = staged.source.as_ref().and_then(|(_, at)| change.commands.get(*at)) else {
-        return;
-    };
+    let Some((_, position)) = &staged.source else { return };
+    let Some(command) = change.commands.get(*position) else { return };
 
     staged.title = sentence::describe(command, &change.names, now);
     staged.command = command.clone();
@@ -258,57 +294,74 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
         words.push(format!("--where={selector}"));
         return Some(words);
     }
-    let flag = |name: &str, value: Option<&str>| value.map(|value| format!("--{name}={value}"));
-    let status = |active: &Option<bool>, off: &str| {
-        active.map(|active| if active { "--active".to_owned() } else { off.to_owned() })
-    };
-    let (noun, flags) = match list {
-        List::Stores { zone, concept, group, active, .. } => {
-            let (group, how) = match group {
-                Some(GroupFilter::Explicit(group)) => {
-                    (Some(group.as_str()), Some("--explicit".to_owned()))
-                }
-                Some(GroupFilter::Effective(group)) => (Some(group.as_str()), None),
-                Some(GroupFilter::Inheriting) => (None, Some("--inheriting".to_owned())),
-                None => (None, None),
-            };
-            let (zone, concept) =
-                (zone.as_ref().map(ZoneCode::as_str), concept.as_ref().map(ConceptCode::as_str));
-            (
-                "store",
-                vec![
-                    flag("zone", zone),
-                    flag("concept", concept),
-                    flag("group", group),
-                    how,
-                    status(active, "--suspended"),
-                ],
-            )
-        }
-        List::Tills { store } => {
-            ("till", vec![flag("store", store.as_ref().map(StoreCode::as_str))])
-        }
-        List::Endpoints { resource, .. } => {
-            ("endpoint", vec![flag("resource", resource.as_ref().map(ResourceId::as_str))])
-        }
-        List::Groups { active } => ("access-group", vec![status(active, "--inactive")]),
-        List::Only { list, active, kind: None } if matches!(**list, List::Groups { .. }) => {
-            ("access-group", vec![status(active, "--inactive")])
-        }
-        List::Only { .. } | List::Members { .. } => return None,
-        _ => (noun, Vec::new()),
-    };
+
+    let (noun, flags) = noun_and_flags(noun, list)?;
     let mut words = match list {
-        // Those of operators belong to no org.
+        // The credentials of operators belong to no org.
         List::Credentials => ["credential", "list"].map(str::to_owned).to_vec(),
         _ => of_org(model.org.as_ref(), &[noun, "list"]),
     };
-    words.extend(flags.into_iter().flatten());
-    words.extend(built_ins::flag(model).filter(|_| records::pane(model) == 0));
-    // A text that starts with a dash isn't a flag.
-    words.extend(text.starts_with('-').then(|| "--".to_owned()));
-    words.extend((!text.is_empty()).then(|| text.to_owned()));
+    words.extend(flags);
+    if records::pane(model) == 0 {
+        words.extend(built_ins::flag(model));
+    }
+
+    // A text that starts with a dash must not be parsed as a flag.
+    if text.starts_with('-') {
+        words.push("--".to_owned());
+    }
+    if !text.is_empty() {
+        words.push(text.to_owned());
+    }
     Some(words)
+}
+
+/// The subcommand that prints a list, and the flags for its filters; none if no subcommand does.
+fn noun_and_flags<'a>(default_noun: &'a str, list: &List) -> Option<(&'a str, Vec<String>)> {
+    let mut flags = Vec::new();
+    let noun = match list {
+        List::Stores { zone, concept, group, active, .. } => {
+            flags.extend(zone.as_ref().map(|zone| format!("--zone={}", zone.as_str())));
+            flags.extend(concept.as_ref().map(|concept| format!("--concept={}", concept.as_str())));
+            flags.extend(group.iter().flat_map(group_flags));
+            flags.extend(status_flag(*active, "--suspended"));
+            "store"
+        }
+        List::Tills { store } => {
+            flags.extend(store.as_ref().map(|store| format!("--store={}", store.as_str())));
+            "till"
+        }
+        List::Endpoints { resource, .. } => {
+            flags.extend(resource.as_ref().map(|id| format!("--resource={}", id.as_str())));
+            "endpoint"
+        }
+        List::Groups { active } => {
+            flags.extend(status_flag(*active, "--inactive"));
+            "access-group"
+        }
+        List::Only { list, active, kind: None } if matches!(**list, List::Groups { .. }) => {
+            flags.extend(status_flag(*active, "--inactive"));
+            "access-group"
+        }
+        List::Only { .. } | List::Members { .. } => return None,
+        _ => default_noun,
+    };
+    Some((noun, flags))
+}
+
+fn group_flags(filter: &GroupFilter) -> Vec<String> {
+    match filter {
+        GroupFilter::Explicit(id) => {
+            vec![format!("--group={}", id.as_str()), "--explicit".to_owned()]
+        }
+        GroupFilter::Effective(id) => vec![format!("--group={}", id.as_str())],
+        GroupFilter::Inheriting => vec!["--inheriting".to_owned()],
+    }
+}
+
+fn status_flag(active: Option<bool>, inactive_flag: &str) -> Option<String> {
+    let flag = if active? { "--active" } else { inactive_flag };
+    Some(flag.to_owned())
 }
 
 /// Splits a line into arguments as a shell does, without a leading `bailiwick`, and without the
@@ -318,6 +371,7 @@ pub fn parsed(line: &str, flags: &[String]) -> Result<Vec<String>, String> {
         shell_words::split(line).map_err(|_| "the command has an unclosed quote".to_owned())?;
     let words = words.strip_prefix(&["bailiwick".to_owned()]).unwrap_or(&words);
     let words = words.strip_prefix(flags).unwrap_or(words);
+
     if words.is_empty() {
         Err("enter a command, such as `user list`".to_owned())
     } else {

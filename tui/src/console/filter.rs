@@ -24,58 +24,72 @@ pub const USER_COLUMNS: &str = "place:CODE store:CODE zone:CODE set:NAME group:N
     user's places). Quote a value with spaces. Values can be A,B or PREFIX*, and ! negates a term";
 
 /// Splits a filter into the values of its columns and free text. `columns` names the columns that
-/// exist, as in `zone:CODE status:…`. A column without a value is an error: a blank behind the
+/// exist, as in `zone:CODE status:…`. A column without a value is an error: a space after the
 /// colon must not widen the filter.
 pub fn split<'a>(
     text: &'a str,
     columns: &str,
 ) -> Result<(BTreeMap<&'a str, &'a str>, String), String> {
-    let known = |column: &str| {
-        columns
-            .split_whitespace()
-            .filter_map(|word| word.split_once(':'))
-            .any(|(name, _)| name == column)
-    };
-    let (mut found, mut words) = (BTreeMap::new(), Vec::new());
-    let mut is_quoted = false;
-    let ends_word = |character: char| {
-        is_quoted ^= character == '"';
-        character.is_whitespace() && !is_quoted
-    };
-    for word in text.split(ends_word).filter(|word| !word.is_empty()) {
+    let mut values = BTreeMap::new();
+    let mut free_words = Vec::new();
+    for word in split_words(text) {
         match word.split_once(':') {
-            None => words.push(word),
-            Some((column, _)) if !known(column) => {
+            None => free_words.push(word),
+            Some((column, _)) if !is_known_column(column, columns) => {
                 return Err(format!("unknown filter column `{column}:`; use {columns}"));
             }
             Some((column, "")) => {
                 return Err(format!("missing value after `{column}:`; use {columns}"));
             }
-            Some((column, value)) => _ = found.insert(column, value.trim_matches('"')),
+            Some((column, value)) => {
+                values.insert(column, value.trim_matches('"'));
+            }
         }
     }
-    Ok((found, words.join(" ")))
+    Ok((values, free_words.join(" ")))
+}
+
+/// Splits a text at whitespace that is outside double quotes.
+fn split_words(text: &str) -> impl Iterator<Item = &str> {
+    let mut is_quoted = false;
+    let ends_word = move |character: char| {
+        is_quoted ^= character == '"';
+        character.is_whitespace() && !is_quoted
+    };
+    text.split(ends_word).filter(|word| !word.is_empty())
+}
+
+fn is_known_column(column: &str, columns: &str) -> bool {
+    columns
+        .split_whitespace()
+        .filter_map(|word| word.split_once(':'))
+        .any(|(name, _)| name == column)
 }
 
 /// Parses a filter of stores: returns the list to ask for, and the text to search for. An empty one
 /// matches all stores.
 pub fn parse_stores(text: &str) -> Result<(List, String), String> {
     let all = List::Stores { zone: None, concept: None, group: None, active: None, below: true };
-    let Some(selector) = selector(text)? else { return Ok((all, String::new())) };
+    let Some(selector) = parse_selector(text)? else { return Ok((all, String::new())) };
     Ok(selector.as_plain_stores().unwrap_or_else(|| (selector.narrow(all), String::new())))
 }
 
 /// Like [`parse_stores`], for the tills of all stores.
 pub fn parse_tills(text: &str) -> Result<(List, String), String> {
     let list = List::Tills { store: None };
-    let Some(selector) = selector(text)? else { return Ok((list, String::new())) };
-    Ok(match selector.as_plain_stores() {
+    let Some(selector) = parse_selector(text)? else { return Ok((list, String::new())) };
+
+    // A status and free text need no selector. Any other column does.
+    match selector.as_plain_stores() {
         Some((List::Stores { zone: None, concept: None, group: None, active, .. }, text)) => {
-            let only = List::Only { list: Box::new(list.clone()), active, kind: None };
-            (if active.is_some() { only } else { list }, text)
+            if active.is_some() {
+                Ok((List::Only { list: Box::new(list), active, kind: None }, text))
+            } else {
+                Ok((list, text))
+            }
         }
-        _ => (selector.narrow(list), String::new()),
-    })
+        _ => Ok((selector.narrow(list), String::new())),
+    }
 }
 
 /// Parses a filter of users.
@@ -83,7 +97,9 @@ pub fn parse_users(text: &str) -> Result<(List, String), String> {
     if text.trim().is_empty() {
         return Ok((List::Users, String::new()));
     }
-    Ok((text.parse::<UserSelector>().map_err(|error| error.to_string())?.list(), String::new()))
+
+    let selector = text.parse::<UserSelector>().map_err(|error| error.to_string())?;
+    Ok((selector.list(), String::new()))
 }
 
 /// The term that selects a column of store codes, if one is pasted into a filter of stores. As
@@ -99,57 +115,65 @@ pub fn from_pasted_codes(model: &Model, pasted: &str) -> Option<String> {
         return None;
     }
 
-    let has_key = model
+    let continues_term = model
         .filters
         .get(&model.view)
-        .is_some_and(|it| !it.selected && it.value().ends_with([':', ',']));
-    Some(format!("{}{}", if has_key { "" } else { "store:" }, codes.join(",")))
+        .is_some_and(|input| !input.selected && input.value().ends_with([':', ',']));
+    let prefix = if continues_term { "" } else { "store:" };
+    Some(format!("{prefix}{}", codes.join(",")))
 }
 
-fn selector(text: &str) -> Result<Option<Selector>, String> {
+/// Parses a selector of stores. A blank text has none.
+fn parse_selector(text: &str) -> Result<Option<Selector>, String> {
     // The column `from` is not a field of a selector.
     let words = text.split(' ').map(|word| match word {
         "from:inherited" | "!from:explicit" => "group:inherited",
         "from:explicit" | "!from:inherited" => "!group:inherited",
         other => other,
     });
-    let text = Some(words.collect::<Vec<_>>().join(" ")).filter(|text| !text.trim().is_empty());
-    text.map(|text| text.parse::<Selector>()).transpose().map_err(|error| error.to_string())
+    let text = words.collect::<Vec<_>>().join(" ");
+    if text.trim().is_empty() {
+        return Ok(None);
+    }
+
+    text.parse::<Selector>().map(Some).map_err(|error| error.to_string())
 }
 
-/// Whether a filter of stores without a selector matches the store in a row.
-/// Its text is in the form for searches.
+/// Whether a filter of stores without a selector matches the store in a row. The text of the filter
+/// must already be folded for searching.
 pub fn matches((list, text): &(List, String), row: &Item, model: &Model) -> bool {
-    let (
-        List::Stores { zone, concept, group, active, .. },
-        Item::Store { store, group: effective, closed_by, .. },
-    ) = (list, row)
-    else {
+    let List::Stores { zone, concept, group, active, .. } = list else { return false };
+    let Item::Store { store, group: effective, closed_by, .. } = row else { return false };
+
+    let matches_zone = zone.as_ref().is_none_or(|wanted| {
+        let own = store.zone.as_ref();
+        own.is_some_and(|own| is_within(model, QueryKey::Zones, own.as_str(), wanted.as_str()))
+    });
+    let matches_concept = concept.as_ref().is_none_or(|wanted| {
+        let own = store.concept.as_ref();
+        own.is_some_and(|own| is_within(model, QueryKey::Concepts, own.as_str(), wanted.as_str()))
+    });
+    let matches_status = active.is_none_or(|active| closed_by.is_none() == active);
+    if !(matches_zone && matches_concept && matches_status) {
         return false;
-    };
-    let is_group = |named: &GroupId| {
+    }
+
+    // A filter names an access group by its ID or by its name.
+    let is_effective = |wanted: &GroupId| {
         effective
             .as_ref()
-            .is_some_and(|(id, name)| id == named || fold(name) == fold(named.as_str()))
+            .is_some_and(|(id, name)| id == wanted || fold(name) == fold(wanted.as_str()))
     };
-    zone.as_ref().is_none_or(|of| {
-        store
-            .zone
-            .as_ref()
-            .is_some_and(|zone| is_within(model, QueryKey::Zones, zone.as_str(), of.as_str()))
-    }) && concept.as_ref().is_none_or(|of| {
-        store.concept.as_ref().is_some_and(|concept| {
-            is_within(model, QueryKey::Concepts, concept.as_str(), of.as_str())
-        })
-    }) && active.is_none_or(|active| closed_by.is_none() == active)
-        && group.as_ref().is_none_or(|group| match group {
-            GroupFilter::Explicit(id) => {
-                store.group.as_ref().is_some_and(|own| own == id || is_group(id))
-            }
-            GroupFilter::Inheriting => store.group.is_none(),
-            GroupFilter::Effective(id) => is_group(id),
-        })
-        && (has_words(store.code.as_str(), text) || has_words(store.name.as_str(), text))
+    let matches_group = match group {
+        None => true,
+        Some(GroupFilter::Explicit(wanted)) => {
+            store.group.as_ref().is_some_and(|own| own == wanted || is_effective(wanted))
+        }
+        Some(GroupFilter::Inheriting) => store.group.is_none(),
+        Some(GroupFilter::Effective(wanted)) => is_effective(wanted),
+    };
+
+    matches_group && (has_words(store.code.as_str(), text) || has_words(store.name.as_str(), text))
 }
 
 /// Parses `active` or its opposite. Prefixes count, so that the list narrows while the word is

@@ -27,15 +27,16 @@ impl Link {
     }
 }
 
-/// Opens an object. One that has no screen is shown by its history.
+/// Opens an object. If the user can open no screen for it, its history is shown.
 fn show_object(model: &mut Model, object: &str) {
     let (kind, key) = object.split_once(':').unwrap_or((object, ""));
-    match list_of(kind).filter(|view| may_open(model, *view)) {
+    match view_of_kind(kind).filter(|view| may_open(model, *view)) {
         // The matrix is filtered by actions and places, not by the IDs of rules.
         Some(View::LimitMatrix) => show_filtered(model, View::LimitMatrix, ""),
         Some(View::Endpoints) => endpoints::find(model, key),
         Some(view) if view.screen().tabs.is_empty() => show_filtered(model, view, key),
         Some(view) => open_record(model, view, key),
+        // Without a screen, the audit log is filtered by the object, or else searched for its key.
         None if !may_open(model, View::Audit) => {
             model.notify(Tone::Warn, format!("you have no permission to open {object}"));
         }
@@ -53,7 +54,7 @@ fn show_change(model: &mut Model, object: &str, at: Tick) {
     show_filtered(model, View::Audit, &format!("object:\"{object}\" until:{until}"));
 }
 
-fn list_of(kind: &str) -> Option<View> {
+fn view_of_kind(kind: &str) -> Option<View> {
     Some(match kind {
         "org" | "settings" => View::Orgs,
         "zone" => View::Zones,

@@ -1,4 +1,5 @@
-//! Resolves the people and places that are typed where no command's handler reads them.
+//! Resolves typed names of subjects, places and objects to IDs, for input that does not pass
+//! through a subcommand.
 
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::At;
@@ -31,7 +32,7 @@ pub struct Lookup {
 /// Completes a form, given the ID that its name means.
 pub type Completion = fn(&mut Model, &Form, String) -> Result<(), String>;
 
-/// A submitted form that waits for the meaning of a name.
+/// A submitted form that waits for a name to be resolved.
 #[derive(Clone, Debug)]
 pub struct WaitingForm {
     lookup: Lookup,

@@ -27,11 +27,11 @@ pub fn loaded(model: &Model, key: QueryKey) -> Option<&[Item]> {
     if let (_, Response::ListAll(rows, _)) = model.requests.reply(key)? { Some(rows) } else { None }
 }
 
-/// A zone or a concept by its code. Somebody with few rights may see a place but not the one that
-/// it lies in.
+/// A zone or a concept by its code. A user with few rights may see a place but not its parent.
 pub fn place<'a>(model: &'a Model, key: QueryKey, code: &str) -> Option<&'a Item> {
     let rows = loaded(model, key)?;
-    rows.get(rows.binary_search_by(|row| codes(row).0.cmp(code)).ok()?)
+    let index = rows.binary_search_by(|row| code_of(row).cmp(code)).ok()?;
+    rows.get(index)
 }
 
 /// The zones or concepts directly below one, or directly under the org. A place whose parent is
@@ -41,26 +41,31 @@ pub fn children<'a>(
     key: QueryKey,
     parent: Option<&'a str>,
 ) -> impl Iterator<Item = &'a Item> {
-    loaded(model, key).into_iter().flatten().filter(move |child| match (parent, codes(child).1) {
+    loaded(model, key).into_iter().flatten().filter(move |child| match (parent, parent_of(child)) {
         (None, Some(above)) => place(model, key, above).is_none(),
         (parent, above) => above == parent,
     })
 }
 
-/// Whether a zone or a concept is `of` or lies below it.
-pub fn is_within(model: &Model, key: QueryKey, code: &str, of: &str) -> bool {
-    successors(Some(code), |here| codes(place(model, key, here)?).1)
+/// Whether a zone or a concept is `ancestor` or lies below it.
+pub fn is_within(model: &Model, key: QueryKey, code: &str, ancestor: &str) -> bool {
+    successors(Some(code), |current| parent_of(place(model, key, current)?))
         .take(TREE_LEVELS_MAX + 1)
-        .any(|here| here == of)
+        .any(|current| current == ancestor)
 }
 
-/// The code of a zone or a concept, and that of the place above it.
-fn codes(place: &Item) -> (&str, Option<&str>) {
+fn code_of(place: &Item) -> &str {
     match place {
-        Item::Zone { zone, .. } => (zone.code.as_str(), zone.parent.as_ref().map(ZoneCode::as_str)),
-        Item::Concept { concept, .. } => {
-            (concept.code.as_str(), concept.parent.as_ref().map(ConceptCode::as_str))
-        }
-        _ => ("", None),
+        Item::Zone { zone, .. } => zone.code.as_str(),
+        Item::Concept { concept, .. } => concept.code.as_str(),
+        _ => "",
+    }
+}
+
+fn parent_of(place: &Item) -> Option<&str> {
+    match place {
+        Item::Zone { zone, .. } => zone.parent.as_ref().map(ZoneCode::as_str),
+        Item::Concept { concept, .. } => concept.parent.as_ref().map(ConceptCode::as_str),
+        _ => None,
     }
 }
