@@ -9,13 +9,13 @@ use super::screens::cluster::is_outdated;
 use super::screens::home::is_operator;
 use crate::cli::cluster::health::{alarms, lost_quorum, spare_voters};
 
-/// What someone who does not run the cluster is told of a lost quorum.
+/// The summary of a lost quorum for users who are not operators.
 const OUTAGE: &str = "outage: checks and changes fail";
 
 /// The worst consequence, or that all is well. `None` if that is unknown, or if all is well and the
 /// user does not run the cluster.
 pub fn summary(model: &Model) -> Option<(Tone, String)> {
-    // Without a quorum, a node tells its status only to operators.
+    // Without a quorum, a node reports its status only to operators.
     if let Some(error) = model.requests.error(QueryKey::Status) {
         let is_stale = error.to_string().contains("state_unavailable");
         return is_stale.then(|| (Tone::Bad, OUTAGE.to_owned()));
@@ -23,7 +23,9 @@ pub fn summary(model: &Model) -> Option<(Tone, String)> {
 
     let status = model.cluster.status.as_ref()?;
     if may_be_operator(model) {
-        Some(for_operator(status)).filter(|(tone, _)| *tone != Tone::Good || !is_outdated(model))
+        // An outdated status is no evidence that all is well.
+        let (tone, text) = operator_summary(status);
+        if tone == Tone::Good && is_outdated(model) { None } else { Some((tone, text)) }
     } else if lost_quorum(status).is_some() {
         Some((Tone::Bad, OUTAGE.to_owned()))
     } else {
@@ -43,23 +45,26 @@ pub fn is_outage(model: &Model) -> bool {
     summary(model).is_some_and(|(tone, _)| tone == Tone::Bad)
 }
 
-fn for_operator(status: &ClusterStatus) -> (Tone, String) {
+fn operator_summary(status: &ClusterStatus) -> (Tone, String) {
     if let Some(consequence) = lost_quorum(status) {
         return (Tone::Bad, consequence.to_owned());
     }
 
-    let running = status.nodes.iter().filter(|it| it.error.is_none() && it.state != "shutdown");
+    let running =
+        status.nodes.iter().filter(|node| node.error.is_none() && node.state != "shutdown");
     if running.clone().all(|node| node.state != "leader") {
         return (Tone::Bad, "no leader: changes fail".to_owned());
     }
 
-    let up = running.count();
-    let nodes = format!("{up}/{} nodes", status.nodes.len());
+    let running_count = running.count();
+    let is_degraded = running_count < status.nodes.len();
+    let nodes = format!("{running_count}/{} nodes", status.nodes.len());
+    if is_degraded && spare_voters(status) == Some(0) {
+        return (Tone::Warn, format!("{nodes}: one more stops checks"));
+    }
+
     match alarms(status).len() {
-        _ if up < status.nodes.len() && spare_voters(status) == Some(0) => {
-            (Tone::Warn, format!("{nodes}: one more stops checks"))
-        }
-        0 if up < status.nodes.len() => (Tone::Warn, nodes),
+        0 if is_degraded => (Tone::Warn, nodes),
         0 => (Tone::Good, nodes),
         count => (Tone::Warn, format!("{nodes}, {}", counted(count as u64, "alarm"))),
     }

@@ -1,4 +1,4 @@
-//! Puts names into the texts of nodes, which refer to objects as `type:id`.
+//! Replaces references of the form `type:id` in texts from the cluster with display names.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use super::query::{Fresh, Query, QueryKey};
 use super::widgets::canvas::TextLine;
 use crate::sentence::NAMES_MAX;
 
-/// The fields of a diff whose values are bare IDs, each with the type of those.
+/// The fields of a diff whose values are bare IDs, each with the type of its IDs.
 const ID_FIELDS: [(&str, &str); 4] = [
     ("group", "access-group"),
     ("default_group", "access-group"),
@@ -26,9 +26,10 @@ pub fn query(model: &Model) -> Option<Query> {
         if ids.len() >= NAMES_MAX {
             break;
         }
-        let typed = with_types(&line);
-        let words = typed.as_ref().unwrap_or(&line).split(' ');
-        ids.extend(words.filter_map(|word| Some(reference(model, word)?.1)));
+
+        let qualified = qualify_diff_ids(&line);
+        let words = qualified.as_ref().unwrap_or(&line).split(' ');
+        ids.extend(words.filter_map(|word| parse_reference(model, word)).map(|(_, id)| id));
     }
 
     (!ids.is_empty())
@@ -54,21 +55,25 @@ pub fn in_lines(model: &Model, lines: impl IntoIterator<Item = TextLine>) -> Vec
 
 /// Replaces `user:kit` with `Kit Arden (kit)`, or with `user kit` while the name is unknown.
 pub fn in_text(model: &Model, text: &str) -> String {
-    match with_types(text) {
-        Some(typed) => replace(model, &typed, name_or_key),
+    match qualify_diff_ids(text) {
+        Some(diff_line) => replace(model, &diff_line, name_or_key),
         None => replace(model, text, describe),
     }
 }
 
 /// Replaces `store:north-4` with the name alone, since a column has no room for the ID as well.
 pub fn in_cell(model: &Model, text: &str) -> String {
-    replace(model, text, |model, typed, id| with_level(id, name_or_key(model, typed, id)))
+    replace(model, text, |model, reference, id| {
+        prefix_place_kind(id, name_or_key(model, reference, id))
+    })
 }
 
+/// Replaces each reference in a text, and the backticks around it, with the result of `name`.
 fn replace(model: &Model, text: &str, name: fn(&Model, &str, &ObjectId) -> String) -> String {
-    let replace_word = |word: &str| match reference(model, word) {
-        Some((typed, id)) => {
-            word.replace(&format!("`{typed}`"), typed).replacen(typed, &name(model, typed, &id), 1)
+    let replace_word = |word: &str| match parse_reference(model, word) {
+        Some((reference, id)) => {
+            let unquoted = word.replace(&format!("`{reference}`"), reference);
+            unquoted.replacen(reference, &name(model, reference, &id), 1)
         }
         None => word.to_owned(),
     };
@@ -76,7 +81,7 @@ fn replace(model: &Model, text: &str, name: fn(&Model, &str, &ObjectId) -> Strin
 }
 
 /// Turns the line `zone: none → north` of a diff into `zone: none → zone:north`.
-fn with_types(line: &str) -> Option<String> {
+fn qualify_diff_ids(line: &str) -> Option<String> {
     let (label, values) = line.split_once(": ")?;
     let (_, kind) = ID_FIELDS.iter().find(|(field, _)| *field == label.trim_start())?;
     let (old, new) = values.split_once(" → ")?;
@@ -87,9 +92,10 @@ fn with_types(line: &str) -> Option<String> {
 }
 
 /// The part of a word that refers to an object with a name, and that object.
-fn reference<'a>(model: &Model, word: &'a str) -> Option<(&'a str, ObjectId)> {
-    let typed = word.trim_matches(['`', ',', ';', ':', '.', '(', ')']);
-    let id = parse_object(typed, model.org.as_ref()).ok()?;
+fn parse_reference<'a>(model: &Model, word: &'a str) -> Option<(&'a str, ObjectId)> {
+    let reference = word.trim_matches(['`', ',', ';', ':', '.', '(', ')']);
+    let id = parse_object(reference, model.org.as_ref()).ok()?;
+
     let has_name = matches!(
         id,
         ObjectId::Zone(..)
@@ -103,20 +109,21 @@ fn reference<'a>(model: &Model, word: &'a str) -> Option<(&'a str, ObjectId)> {
             | ObjectId::Role(..)
             | ObjectId::Application(..)
     );
-    has_name.then_some((typed, id))
+    has_name.then_some((reference, id))
 }
 
-fn describe(model: &Model, typed: &str, id: &ObjectId) -> String {
-    let (kind, key) = typed.split_once(':').unwrap_or_default();
+/// The name of an object, followed by its key unless the two differ only in case and punctuation.
+fn describe(model: &Model, reference: &str, id: &ObjectId) -> String {
+    let (kind, key) = reference.split_once(':').unwrap_or_default();
     let Some(name) = name_of(model, id) else { return format!("{} {key}", kind.replace('-', " ")) };
 
     let letters = |text: &str| text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
     let name = if letters(name) == letters(key) { name.clone() } else { format!("{name} ({key})") };
-    with_level(id, name)
+    prefix_place_kind(id, name)
 }
 
-fn name_or_key(model: &Model, typed: &str, id: &ObjectId) -> String {
-    let (_, key) = typed.split_once(':').unwrap_or_default();
+fn name_or_key(model: &Model, reference: &str, id: &ObjectId) -> String {
+    let (_, key) = reference.split_once(':').unwrap_or_default();
     name_of(model, id).map_or(key, String::as_str).to_owned()
 }
 
@@ -127,8 +134,8 @@ fn name_of<'a>(model: &'a Model, id: &ObjectId) -> Option<&'a String> {
     }
 }
 
-/// A zone or a concept could otherwise pass for a store.
-fn with_level(id: &ObjectId, name: String) -> String {
+/// Prefixes the name of a zone or a concept, which could otherwise be mistaken for a store.
+fn prefix_place_kind(id: &ObjectId, name: String) -> String {
     match id {
         ObjectId::Zone(..) => format!("zone {name}"),
         ObjectId::Concept(..) => format!("concept {name}"),

@@ -11,6 +11,7 @@ pub fn describe(code: &str) -> Option<&'static str> {
         DecisionReason::ActionUnknown => return Some("unknown action"),
         DecisionReason::Access(reason) => reason,
     };
+
     Some(match reason {
         Reason::PermitGroup => "granted by the access group",
         Reason::PermitDefaultGroup => "granted by the default group",

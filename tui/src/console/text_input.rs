@@ -18,10 +18,12 @@ pub struct TextInput {
 }
 
 impl TextInput {
-    /// A line with this text, selected. A text that ends with `/` is to be continued.
+    /// Creates a line with a selected text. A text that ends with `/` is a prefix to be continued,
+    /// so it is not selected.
     pub fn new(text: impl Into<String>) -> Self {
         let input = Input::new(text.into());
-        Self { selected: !input.value().is_empty() && !input.value().ends_with('/'), input }
+        let selected = !input.value().is_empty() && !input.value().ends_with('/');
+        Self { input, selected }
     }
 
     pub fn value(&self) -> &str {
@@ -36,11 +38,13 @@ impl TextInput {
     /// Inserts a text at the cursor. Returns false if the line has no room for all of it, and then
     /// inserts nothing: a part might name something else.
     pub fn insert(&mut self, text: &str) -> bool {
-        let kept = if self.selected { 0 } else { self.value().chars().count() };
-        if kept + text.chars().count() > LINE_CHARS_MAX {
+        let kept_chars = if self.selected { 0 } else { self.value().chars().count() };
+        if kept_chars + text.chars().count() > LINE_CHARS_MAX {
             return false;
         }
-        if std::mem::take(&mut self.selected) && !text.is_empty() {
+
+        let was_selected = std::mem::take(&mut self.selected);
+        if was_selected && !text.is_empty() {
             self.input.reset();
         }
         for character in text.chars() {
@@ -51,28 +55,36 @@ impl TextInput {
 
     /// Handles a key. Returns true if the text has changed.
     pub fn edit(&mut self, key: &KeyEvent) -> bool {
-        // Shift is in the character.
-        let key = KeyEvent { modifiers: key.modifiers - KeyModifiers::SHIFT, ..*key };
-        let request = match (key.code, key.modifiers) {
-            // By default this would delete what is behind the cursor too.
-            (KeyCode::Char('u'), KeyModifiers::CONTROL) => Some(InputRequest::DeleteFromStart),
-            _ => to_input_request(&Event::Key(key)),
-        };
-        let Some(request) = request else { return false };
+        let Some(request) = request_for(key) else { return false };
         if let InputRequest::InsertChar(character) = request {
             return self.insert(character.encode_utf8(&mut [0; 4]));
         }
-        let removes = matches!(
+
+        // A deletion removes the whole selection. Any other key only ends the selection.
+        let is_deletion = matches!(
             request,
             InputRequest::DeletePrevChar
                 | InputRequest::DeleteNextChar
                 | InputRequest::DeletePrevWord
         );
-        if std::mem::take(&mut self.selected) && removes {
+        let was_selected = std::mem::take(&mut self.selected);
+        if was_selected && is_deletion {
             self.input.reset();
             return true;
         }
+
         self.input.handle(request).is_some_and(|changed| changed.value)
+    }
+}
+
+/// The editing operation that a key stands for.
+fn request_for(key: &KeyEvent) -> Option<InputRequest> {
+    // The character already reflects Shift.
+    let key = KeyEvent { modifiers: key.modifiers - KeyModifiers::SHIFT, ..*key };
+    match (key.code, key.modifiers) {
+        // By default Ctrl-U would also delete the text after the cursor.
+        (KeyCode::Char('u'), KeyModifiers::CONTROL) => Some(InputRequest::DeleteFromStart),
+        _ => to_input_request(&Event::Key(key)),
     }
 }
 
@@ -85,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_typed_takes_the_place_of_what_was_there() {
+    fn typing_replaces_the_selected_text() {
         let mut line = TextInput::new("north-7");
         assert!(typed(&mut line, KeyCode::Char('z')) && typed(&mut line, KeyCode::Char('o')));
         assert_eq!(line.value(), "zo");
@@ -103,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_ends_somewhere() {
+    fn text_beyond_the_length_limit_is_rejected() {
         let mut line = TextInput::default();
         assert!(!line.insert(&"x".repeat(LINE_CHARS_MAX + 1)));
         assert_eq!(line.value(), "", "a part might name something else");

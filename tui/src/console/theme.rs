@@ -9,7 +9,7 @@ use ratatui::style::{Color, Modifier, Style};
 /// Roles of style.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Theme {
-    /// Whether ASCII stands for the console's signs.
+    /// Whether the console's symbols are replaced with ASCII.
     pub is_ascii: bool,
     pub text: Style,
     pub dim: Style,
@@ -58,12 +58,12 @@ pub enum Background {
 impl Theme {
     pub fn new(name: ThemeName, background: Background) -> Self {
         // Okabe and Ito's colours, lightened for a dark background and darkened for a light one.
-        // Each comes with one of the sixteen.
+        // Each has a fallback among the sixteen ANSI colours.
         let colour = |dark: (u32, Color), light: (u32, Color)| {
-            let (rgb, of_sixteen) = if background == Background::Light { light } else { dark };
+            let (rgb, ansi) = if background == Background::Light { light } else { dark };
             match name {
                 ThemeName::Default => Color::from_u32(rgb),
-                ThemeName::Sixteen => of_sixteen,
+                ThemeName::Sixteen => ansi,
                 ThemeName::Monochrome | ThemeName::Ascii => Color::Reset,
             }
         };
@@ -72,15 +72,19 @@ impl Theme {
         let bad = colour((0xeb6e32, Color::LightRed), (0xb53a00, Color::Red));
         let on_bad = colour((0x141414, Color::Black), (0xffffff, Color::White));
         let on_cursor = colour((0xf0f2f5, Color::White), (0x14171c, Color::White));
-        // Each role has a colour, and shapes: beside the colour, or in place of it.
+
+        // Each role has a colour, and modifiers for themes with and without colours.
         let is_plain = matches!(name, ThemeName::Monochrome | ThemeName::Ascii);
-        let role = |colour: Color, beside: Modifier, alone: Modifier| {
-            Style::new().fg(colour).add_modifier(if is_plain { alone } else { beside })
+        let role = |colour: Color, coloured: Modifier, plain: Modifier| {
+            Style::new().fg(colour).add_modifier(if is_plain { plain } else { coloured })
         };
-        let (none, bold, underlined, reversed) =
-            (Modifier::empty(), Modifier::BOLD, Modifier::UNDERLINED, Modifier::REVERSED);
-        // The dark grey of the sixteen is the background in some palettes, such as Solarized Dark.
+        let none = Modifier::empty();
+        let bold = Modifier::BOLD;
+        let underlined = Modifier::UNDERLINED;
+        let reversed = Modifier::REVERSED;
+        // ANSI dark grey is the background in some palettes, such as Solarized Dark.
         let faint = if name == ThemeName::Default { none } else { Modifier::DIM };
+
         Self {
             is_ascii: name == ThemeName::Ascii,
             text: Style::new().fg(Color::Reset),
@@ -123,20 +127,14 @@ impl Theme {
     }
 }
 
-/// The console's own signs, and below each what stands for it in ASCII. A sign stands beside a
-/// word, never instead of one: `✓` good, `▲` warning, `✗` bad, `◌` waiting, `±` staged, `●` marked,
-/// `★` the default, `◑` in part. Names keep their letters: there is no other way to write them.
-const SIGNS: (&str, &str) = (
-    "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓▾◦×▏▎▍▌▋▊▉░┃┼┬┴├┤↳←",
-    ">>>*~~=%+++++!x?--|||..::##u^vvox|||####.|+++++><",
-);
+/// The console's symbols. A symbol accompanies a word and never replaces one: `✓` good, `▲`
+/// warning, `✗` bad, `◌` waiting, `±` staged, `●` marked, `★` the default, `◑` in part.
+const SYMBOLS: &str = "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓▾◦×▏▎▍▌▋▊▉░┃┼┬┴├┤↳←";
+/// The ASCII replacement for each of [`SYMBOLS`], in the same order.
+const ASCII_SYMBOLS: &str = ">>>*~~=%+++++!x?--|||..::##u^vvox|||####.|+++++><";
 
-/// What stands for a sign in ASCII.
-pub fn ascii(sign: &str) -> Option<char> {
-    SIGNS
-        .0
-        .chars()
-        .zip(SIGNS.1.chars())
-        .find(|(own, _)| sign.starts_with(*own))
-        .map(|(_, plain)| plain)
+/// The ASCII replacement for a symbol. Other characters, such as the letters of names, have none.
+pub fn ascii(symbol: &str) -> Option<char> {
+    let mut pairs = SYMBOLS.chars().zip(ASCII_SYMBOLS.chars());
+    pairs.find(|(unicode, _)| symbol.starts_with(*unicode)).map(|(_, replacement)| replacement)
 }

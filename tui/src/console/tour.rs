@@ -70,15 +70,17 @@ const STEPS: &[Step] = &[
 
 /// Advances to the next step if the current one is done.
 pub fn settle(model: &mut Model) {
-    let Some(at) = model.tour else { return };
-    if STEPS.get(at).is_some_and(|step| (step.is_done)(model)) {
-        model.tour = (at + 1 < STEPS.len()).then_some(at + 1);
+    let Some(index) = model.tour else { return };
+    if STEPS.get(index).is_some_and(|step| (step.is_done)(model)) {
+        model.tour = (index + 1 < STEPS.len()).then_some(index + 1);
     }
 }
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let Some((at, step)) = model.tour.and_then(|at| Some((at, STEPS.get(at)?))) else { return };
-    let text = format!("{} of {}  {}", at + 1, STEPS.len(), step.text);
+    let Some(index) = model.tour else { return };
+    let Some(step) = STEPS.get(index) else { return };
+
+    let text = format!("{} of {}  {}", index + 1, STEPS.len(), step.text);
     let lines: Vec<_> = wrap(&text, usize::from(area.width.saturating_sub(2)))
         .into_iter()
         .map(|line| (line, model.theme.accent))
