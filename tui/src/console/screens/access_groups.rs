@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::command::GroupRef;
-use bailiwick_policy::ids::ResourceId;
-use bailiwick_policy::name::{has_words, search_form};
+use bailiwick_policy::ids::{OrgCode, ResourceId};
+use bailiwick_policy::name::{Name, has_words, search_form};
 use bailiwick_policy::object::{Group, GroupKind, Meta};
 use bailiwick_policy::report::list::GroupFilter;
 use bailiwick_policy::stored::Stored;
@@ -19,7 +19,10 @@ use crate::cli::args::GroupVerb;
 use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::filter::with_column;
-use crate::console::stage::Bundle;
+use crate::console::stage::{Bundle, Cells};
+
+/// The terminal width from which the bar of a group's share is drawn at its full width.
+const WIDE_TERMINAL_COLUMNS: u16 = 150;
 
 pub static SCREEN: Screen = Screen {
     title: "Access groups",
@@ -78,10 +81,10 @@ pub static SCREEN: Screen = Screen {
         own(text("created by", 10, 20, 5), origin_cell),
         own(text("default", 13, 13, 3), default_word),
         own(text("grants", 14, 26, 2), grants_cell),
-        own(figure("stores", 6, 1), |_, item| count(store_counts(item).iter().sum()).into()),
+        own(figure("stores", 6, 1), |_, item| count(store_counts(item).total()).into()),
         own(text("share", 10, 20, 6), share_cell),
-        own(figure("explicit", 8, 7), |_, item| count(store_counts(item)[0]).into()),
-        own(figure("inherited", 9, 7), |_, item| count(store_counts(item)[1]).into()),
+        own(figure("explicit", 8, 7), |_, item| count(store_counts(item).explicit).into()),
+        own(figure("inherited", 9, 7), |_, item| count(store_counts(item).inherited).into()),
         own(text("updated", 10, 12, 8), |model, item| {
             as_group(item)
                 .map(|group| Cell::age(model, group.meta.updated_at.0))
@@ -92,11 +95,7 @@ pub static SCREEN: Screen = Screen {
         ABOUT,
         Tab::Rows {
             name: "Stores",
-            // Those that have the group, explicitly or by default.
-            list: |chosen| {
-                let group = Some(GroupFilter::Effective(as_group(chosen.first()?)?.id.clone()));
-                Some(List::Stores { zone: None, concept: None, group, active: None, below: false })
-            },
+            list: stores_with_group,
             fields: &[
                 named("store", "code", 8, 18, 0),
                 field("name", 8, 34, 2),
@@ -121,10 +120,10 @@ const MAKE_DEFAULT: Binding = Binding::change(
     "Set default",
     "Set the group as the organisation's default",
     |model, _| {
-        stage_default(model, group(model).cloned(), false);
+        stage_default(model, selected_group(model).cloned(), false);
     },
 )
-.when(|model| match group(model) {
+.when(|model| match selected_group(model) {
     None => Err("no group selected"),
     Some(group) if !group.active => Err("the group is inactive"),
     Some(group) if model.default_group() == Some(&group.id) => {
@@ -133,17 +132,17 @@ const MAKE_DEFAULT: Binding = Binding::change(
     Some(_) => Ok(()),
 });
 
-/// Lets the default, which the cursor is on, only observe, or enforce again.
+/// Switches the default group between observing and enforcing. The cursor must be on that group.
 const OBSERVE: Binding = Binding::change(
     "observe",
     "o",
     "",
     "Toggle observe mode (log denials, permit) for the default",
     |model, _| {
-        stage_default(model, group(model).cloned(), !model.default_observes());
+        stage_default(model, selected_group(model).cloned(), !model.default_observes());
     },
 )
-.when(|model| match (group(model), model.default_group()) {
+.when(|model| match (selected_group(model), model.default_group()) {
     (Some(group), Some(default)) if group.id == *default => Ok(()),
     (_, None) => Err("no default group is set"),
     (_, Some(_)) => Err("observe mode is for the default group or an allocation"),
@@ -151,6 +150,12 @@ const OBSERVE: Binding = Binding::change(
 
 pub fn as_group(item: &Item) -> Option<&Arc<Group>> {
     if let Item::Group { group, .. } = item { Some(group) } else { None }
+}
+
+/// The list of the stores that have the group, explicitly or by default.
+fn stores_with_group(chosen: &[&Item]) -> Option<List> {
+    let group = Some(GroupFilter::Effective(as_group(chosen.first()?)?.id.clone()));
+    Some(List::Stores { zone: None, concept: None, group, active: None, below: false })
 }
 
 fn open(model: &mut Model, _: &mut Effects) {
@@ -172,6 +177,7 @@ fn cycle_status_filter(model: &mut Model, _: &mut Effects) {
     } else {
         Some("active")
     };
+
     show_filtered(model, model.view, &with_column(&text, "status", next));
 }
 
@@ -193,34 +199,49 @@ fn grants_cell(model: &Model, item: &Item) -> Cell {
     if group.grants.is_empty() {
         return Cell::new("·", model.theme.dim);
     }
-    let with = |level| group.grants.iter().filter(|grant| grant.levels.contains(level)).count();
-    let counts = format!("{:>2} R  {:>2} W", with(Levels::R), with(Levels::W));
+
+    let cells_with =
+        |level| group.grants.iter().filter(|grant| grant.levels.contains(level)).count();
+    let counts = format!("{:>2} R  {:>2} W", cells_with(Levels::R), cells_with(Levels::W));
     match group.grants.iter().filter(|grant| grant.narrow.is_some()).count() {
         0 => counts.into(),
         narrowed => format!("{counts}  ◑ {narrowed}").into(),
     }
 }
 
-/// The stores that have the group explicitly, and those that inherit it.
-fn store_counts(item: &Item) -> [u64; 2] {
-    if let Item::Group { explicit, inherited, .. } = item {
-        [*explicit, *inherited]
-    } else {
-        [0; 2]
+/// The numbers of stores that have a group.
+#[derive(Default)]
+struct StoreCounts {
+    explicit: u64,
+    inherited: u64,
+}
+
+impl StoreCounts {
+    fn total(&self) -> u64 {
+        self.explicit + self.inherited
+    }
+}
+
+fn store_counts(item: &Item) -> StoreCounts {
+    match item {
+        Item::Group { explicit, inherited, .. } => {
+            StoreCounts { explicit: *explicit, inherited: *inherited }
+        }
+        _ => StoreCounts::default(),
     }
 }
 
 /// A bar for the group's share of all stores.
 fn share_cell(model: &Model, item: &Item) -> Cell {
-    let columns = if model.size.0 >= 150 { 20 } else { 10 };
-    match store_counts(item).iter().sum() {
+    let columns = if model.size.0 >= WIDE_TERMINAL_COLUMNS { 20 } else { 10 };
+    match store_counts(item).total() {
         0 => Cell::new("·", model.theme.dim),
         stores => Cell::new(styled::bar(stores, model.org_counts.0, columns), model.theme.accent),
     }
 }
 
 /// The access group that the cursor is on, or that the tabs are about.
-fn group(model: &Model) -> Option<&Arc<Group>> {
+fn selected_group(model: &Model) -> Option<&Arc<Group>> {
     as_group(record(model)?)
 }
 
@@ -229,11 +250,12 @@ fn group(model: &Model) -> Option<&Arc<Group>> {
 pub fn default_word(model: &Model, item: &Item) -> Cell {
     let Item::Group { group, default, .. } = item else { return Cell::default() };
     let theme = &model.theme;
-    let staged = model.stage.commands().find_map(|command| {
+    let staged_default = model.stage.commands().find_map(|command| {
         if let Command::SetDefault { group, .. } = command { Some(group) } else { None }
     });
-    match (default, staged) {
-        (_, Some(Some(to))) if *to.0 == *group.id.as_str() => {
+
+    match (default, staged_default) {
+        (_, Some(Some(new_default))) if *new_default.0 == *group.id.as_str() => {
             Cell::new(if *default { "± mode change" } else { "± new default" }, theme.changed)
         }
         (true, Some(_)) => Cell::new("± old default", theme.disabled),
@@ -248,17 +270,14 @@ pub fn default_word(model: &Model, item: &Item) -> Cell {
 /// Stages another default, or none.
 fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
     let Some(org) = model.org.clone() else { return };
+
     let title = match &group {
-        Some(group) => {
-            format!(
-                "set the default to {}{}",
-                group.name,
-                if observe { " in observe mode" } else { "" }
-            )
-        }
+        Some(group) if observe => format!("set the default to {} in observe mode", group.name),
+        Some(group) => format!("set the default to {}", group.name),
         None => "clear the default (stores without a group lose all access)".to_owned(),
     };
     let text = format!("staged: {title}; press p to preview");
+
     let command = Command::SetDefault {
         org: org.clone(),
         group: group.map(|group| GroupRef::from(group.id.clone())),
@@ -272,21 +291,7 @@ fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
 /// The sheet of access groups: levels on resources, Data and Config.
 pub static SHEET: Sheet = Sheet {
     view: View::Groups,
-    blank: |org, name| {
-        let (id, kind) = (grants::staged_id(&name)?, GroupKind::Custom);
-        let group = Group {
-            org,
-            id,
-            name,
-            description: "".into(),
-            kind,
-            active: true,
-            wildcard: false,
-            grants: Arc::default(),
-            meta: Meta::default(),
-        };
-        Some(Stored::Group(Arc::new(group)))
-    },
+    blank: blank_group,
     rows: List::Resources,
     row: "Resources",
     columns: &["Data", "Config"],
@@ -296,52 +301,89 @@ pub static SHEET: Sheet = Sheet {
             .zip(resource.parse().ok())
             .map_or(0, |(group, resource)| group.levels(&resource, class_of(column)).bits())
     },
-    offered: |item, column| endpoints_of(item, column) > 0,
+    offered: |item, column| endpoint_count(item, column) > 0,
     group: |_| None,
-    command: |cells, org, name, description| {
-        let (group, is_new) = (as_group(&cells.bundle.item)?, cells.bundle.is_new);
-        let (mut grants, mut widen) = (Vec::new(), Vec::new());
-        for ((resource, column), cell) in &cells.cells {
-            let (resource, class): (ResourceId, Class) =
-                (resource.parse().ok()?, class_of(*column));
-            // A new group has the narrowing of the one that it is like.
-            let kept =
-                || narrowed(&cells.bundle.item, resource.as_str(), *column).filter(|_| is_new);
-            let narrow = cell.narrow.clone().unwrap_or_else(kept);
-            if cell.narrow == Some(None) {
-                widen.push((resource.clone(), class));
-            }
-            grants.push(Grant {
-                resource,
-                class,
-                levels: Levels::from_bits_truncate(cell.to),
-                narrow,
-            });
-        }
-        Some(if is_new {
-            let untouched = |grant: &&Grant| {
-                !cells.cells.contains_key(&(grant.resource.to_string(), grant.class as u8))
-            };
-            grants.extend(group.grants.iter().filter(untouched).cloned());
-            grants.retain(|grant| !grant.levels.is_empty());
-            Command::CreateGroup {
-                org,
-                name: name?,
-                description: description.unwrap_or_default(),
-                grants,
-            }
-        } else {
-            Command::EditGroup {
-                org,
-                group: GroupRef::from(group.id.clone()),
-                name,
-                description,
-                cells: grants,
-                widen,
-            }
-        })
-    },
+    command: group_command,
 };
+
+fn blank_group(org: OrgCode, name: Name) -> Option<Stored> {
+    let group = Group {
+        org,
+        id: grants::staged_id(&name)?,
+        name,
+        description: "".into(),
+        kind: GroupKind::Custom,
+        active: true,
+        wildcard: false,
+        grants: Arc::default(),
+        meta: Meta::default(),
+    };
+    Some(Stored::Group(Arc::new(group)))
+}
+
+/// Builds the command that creates or edits the sheet's group.
+fn group_command(
+    cells: &Cells,
+    org: OrgCode,
+    name: Option<Name>,
+    description: Option<Arc<str>>,
+) -> Option<Command> {
+    let group = as_group(&cells.bundle.item)?;
+    let mut grants = edited_grants(cells)?;
+
+    if !cells.bundle.is_new {
+        return Some(Command::EditGroup {
+            org,
+            group: GroupRef::from(group.id.clone()),
+            name,
+            description,
+            cells: grants,
+            widen: widened_cells(cells)?,
+        });
+    }
+
+    // A new group also gets the unedited grants of the group that it is copied from.
+    let is_unedited = |grant: &&Grant| {
+        !cells.cells.contains_key(&(grant.resource.to_string(), grant.class as u8))
+    };
+    grants.extend(group.grants.iter().filter(is_unedited).cloned());
+    grants.retain(|grant| !grant.levels.is_empty());
+
+    Some(Command::CreateGroup {
+        org,
+        name: name?,
+        description: description.unwrap_or_default(),
+        grants,
+    })
+}
+
+/// A grant for each edited cell; `None` if the key of a row is not a resource ID.
+fn edited_grants(cells: &Cells) -> Option<Vec<Grant>> {
+    let bundle = &cells.bundle;
+    let mut grants = Vec::new();
+
+    for ((resource, column), cell) in &cells.cells {
+        let resource: ResourceId = resource.parse().ok()?;
+        let narrow = match &cell.narrow {
+            Some(edited) => edited.clone(),
+            // A new group keeps the narrowing of the group that it is copied from.
+            None if bundle.is_new => narrowed(&bundle.item, resource.as_str(), *column),
+            None => None,
+        };
+
+        let levels = Levels::from_bits_truncate(cell.to);
+        grants.push(Grant { resource, class: class_of(*column), levels, narrow });
+    }
+    Some(grants)
+}
+
+/// The cells whose narrowing is removed; `None` if the key of a row is not a resource ID.
+fn widened_cells(cells: &Cells) -> Option<Vec<(ResourceId, Class)>> {
+    let widened = cells.cells.iter().filter(|(_, cell)| cell.narrow == Some(None));
+    widened
+        .map(|((resource, column), _)| Some((resource.parse().ok()?, class_of(*column))))
+        .collect()
+}
 
 /// What a cell of a group is narrowed to (AG-6).
 pub fn narrowed(item: &Item, resource: &str, column: u8) -> Option<Narrow> {
@@ -352,78 +394,80 @@ fn class_of(column: u8) -> Class {
     if column == 0 { Class::Data } else { Class::Config }
 }
 
-fn endpoints_of(item: &Item, column: u8) -> u64 {
+fn endpoint_count(item: &Item, column: u8) -> u64 {
     let Item::Resource { data, config, .. } = item else { return 0 };
     if column == 0 { *data } else { *config }
 }
 
 /// Notes below the sheet of a group; none for other bundles.
 pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
-    let theme = &model.theme;
     let Some(group) = as_group(&bundle.item) else { return Vec::new() };
+
     let mut notes = Vec::new();
-    let column = model.grants.column;
-    if let Some(item) = model.item()
-        && let (levels, Some(narrow), _) = grants::cell_state(model, bundle, &item.key(), column)
-    {
-        let names: Vec<&str> =
-            narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
-        let word = if matches!(narrow, Narrow::Only(_)) { "only" } else { "all except" };
-        let words = format!(
-            "{word} {} of {} endpoints: {}",
-            names.len(),
-            endpoints_of(item, column),
-            names.join(", ")
-        );
-        notes.push((
-            format!("◑ {} ({}): {}, {words}", item.key(), class_of(column), SHEET.word(levels)),
-            theme.accent,
-        ));
-    }
-    if let Err(why) = grants::can_edit(model) {
-        let more = if group.wildcard {
-            "this group grants all current and future resources"
-        } else {
-            "press 4, then n to create a custom group"
-        };
-        notes.push((format!("{why}; {more}"), theme.dim));
-    }
-    // Of the resources whose names the filter lets through, the list has all that the catalogue
-    // has.
-    if let Some(list) = model.lists.get(&grants::ROWS).filter(|list| list.is_whole()) {
-        let (text, known): (String, BTreeSet<String>) =
-            (search_form(&list.query.text), list.rows.iter().map(Item::key).collect());
-        let absent = |grant: &&Grant| {
-            !known.contains(grant.resource.as_str()) && has_words(grant.resource.as_str(), &text)
-        };
-        let inert: Vec<String> = group
-            .grants
-            .iter()
-            .filter(absent)
-            .map(|grant| format!("{} ({}: {})", grant.resource, grant.class, grant.levels))
-            .collect();
-        if !inert.is_empty() {
-            notes.push((
-                format!("no effect (not in the catalogue): {}", inert.join(", ")),
-                theme.warn,
-            ));
-        }
-    }
+    notes.extend(narrowing_note(model, bundle));
+    notes.extend(read_only_note(model, group));
+    notes.extend(inert_grants_note(model, group));
     notes
+}
+
+/// Lists the endpoints to which the selected cell is narrowed.
+fn narrowing_note(model: &Model, bundle: &Bundle) -> Option<TextLine> {
+    let item = model.item()?;
+    let column = model.grants.column;
+    let (levels, narrow, _) = grants::cell_state(model, bundle, &item.key(), column);
+    let narrow = narrow?;
+
+    let names: Vec<&str> = narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
+    let mode = if matches!(narrow, Narrow::Only(_)) { "only" } else { "all except" };
+    let total = endpoint_count(item, column);
+    let endpoints = format!("{mode} {} of {total} endpoints: {}", names.len(), names.join(", "));
+
+    let text =
+        format!("◑ {} ({}): {}, {endpoints}", item.key(), class_of(column), SHEET.word(levels));
+    Some((text, model.theme.accent))
+}
+
+/// Says why the group cannot be edited.
+fn read_only_note(model: &Model, group: &Group) -> Option<TextLine> {
+    let reason = grants::can_edit(model).err()?;
+    let hint = if group.wildcard {
+        "this group grants all current and future resources"
+    } else {
+        "press 4, then n to create a custom group"
+    };
+    Some((format!("{reason}; {hint}"), model.theme.dim))
+}
+
+/// Lists the group's grants on resources that are not in the catalogue.
+fn inert_grants_note(model: &Model, group: &Group) -> Option<TextLine> {
+    let list = model.lists.get(&grants::ROWS).filter(|list| list.is_whole())?;
+    let filter = search_form(&list.query.text);
+    let listed: BTreeSet<String> = list.rows.iter().map(Item::key).collect();
+
+    // A fully loaded list has every resource of the catalogue whose name matches the filter.
+    let is_inert = |grant: &&Grant| {
+        !listed.contains(grant.resource.as_str()) && has_words(grant.resource.as_str(), &filter)
+    };
+    let inert: Vec<String> = group
+        .grants
+        .iter()
+        .filter(is_inert)
+        .map(|grant| format!("{} ({}: {})", grant.resource, grant.class, grant.levels))
+        .collect();
+    if inert.is_empty() {
+        return None;
+    }
+
+    Some((format!("no effect (not in the catalogue): {}", inert.join(", ")), model.theme.warn))
 }
 
 fn export_stores(model: &mut Model) {
     let note = "`import stores` and `import allocations` can read the file.";
     let file = format!("stores-of-{}.csv", record(model).map(Item::key).unwrap_or_default());
     let words = ["access-group", "stores", IT];
-    fill(
-        model,
-        "Export stores",
-        note,
-        &words,
-        [(fields::NEW_FILE.flag("--out"), &file)],
-        |group, [file]| {
-            Ok(Subcommand::AccessGroup(GroupVerb::Stores { group, out: file.text.map(Into::into) }))
-        },
-    );
+    let lines = [(fields::NEW_FILE.flag("--out"), file.as_str())];
+
+    fill(model, "Export stores", note, &words, lines, |group, [file]| {
+        Ok(Subcommand::AccessGroup(GroupVerb::Stores { group, out: file.text.map(Into::into) }))
+    });
 }

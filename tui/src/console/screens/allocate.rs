@@ -38,7 +38,7 @@ pub const OBSERVE: Binding = Binding::change(
     "o",
     "Observe",
     "Toggle observe mode for the marked or selected stores",
-    |model, _| observe(model),
+    |model, _| toggle_observe_mode(model),
 )
 .when(has_stores);
 
@@ -61,35 +61,55 @@ pub const SUSPEND: Binding = Binding::change(
     "A",
     "Suspend",
     "Suspend or resume the selection and everything below it",
-    |model, _| {
-        let marks = marks::in_effect(model);
-        if !marks.is_empty() && model.view == View::Users {
-            super::users::toggle_marked(model);
-        } else if !marks.is_empty() {
-            let active = marks.values().filter_map(stores::as_store).all(|store| !store.active);
-            let title = if active { "resume {}" } else { "suspend {}" };
-            stage_chosen(model, title, |org, stores| Command::SetStoresActive {
-                org,
-                stores: stores.to_vec(),
-                active,
-            });
-        } else if let Some((target, active)) = model.item().and_then(target) {
-            stage_opposite(model, target, active);
-        }
-    },
+    |model, _| suspend_or_resume(model),
 )
-.when(|model| match model.item() {
-    _ if !marks::in_effect(model).is_empty() => has_stores(model),
-    Some(Item::Group { group, .. }) if group.kind == GroupKind::BuiltIn => {
-        Err("built-in groups cannot be deactivated")
+.when(can_suspend);
+
+fn suspend_or_resume(model: &mut Model) {
+    if marks::in_effect(model).is_empty() {
+        if let Some((target, is_active)) = model.item().and_then(suspension_target) {
+            stage_opposite(model, target, is_active);
+        }
+    } else if model.view == View::Users {
+        super::users::toggle_marked(model);
+    } else {
+        toggle_marked_stores(model);
     }
-    item if item.and_then(target).is_none() => Err("select an item to suspend or resume"),
-    _ if model.view == View::Allocate => has_stores(model),
-    _ => Ok(()),
-});
+}
+
+/// Resumes the marked stores if all of them are suspended, and otherwise suspends them.
+fn toggle_marked_stores(model: &mut Model) {
+    let marks = marks::in_effect(model);
+    let should_resume = marks.values().filter_map(stores::as_store).all(|store| !store.active);
+
+    let title = if should_resume { "resume {}" } else { "suspend {}" };
+    stage_chosen(model, title, |org, stores| Command::SetStoresActive {
+        org,
+        stores: stores.to_vec(),
+        active: should_resume,
+    });
+}
+
+fn can_suspend(model: &Model) -> Result<(), &'static str> {
+    if !marks::in_effect(model).is_empty() {
+        return has_stores(model);
+    }
+
+    match model.item() {
+        Some(Item::Group { group, .. }) if group.kind == GroupKind::BuiltIn => {
+            Err("built-in groups cannot be deactivated")
+        }
+        item if item.and_then(suspension_target).is_none() => {
+            Err("select an item to suspend or resume")
+        }
+        _ if model.view == View::Allocate => has_stores(model),
+        _ => Ok(()),
+    }
+}
 
 fn move_to(model: &mut Model, item: &Item) {
     let Item::Zone { zone, .. } = item else { return };
+
     let row = |store: &StoreCode| StoreRow {
         zone: Field::To(zone.code.clone()),
         ..StoreRow::new(store.clone())
@@ -99,6 +119,7 @@ fn move_to(model: &mut Model, item: &Item) {
         mode: PutMode::Edit,
         rows: stores.iter().map(row).collect(),
     };
+
     stage_chosen(model, &format!("move {{}} to {}", zone.name), command);
 }
 
@@ -107,7 +128,7 @@ fn has_stores(model: &Model) -> Result<(), &'static str> {
     chosen(model).next().map(|_| ()).ok_or("no store selected")
 }
 
-fn codes(model: &Model) -> Vec<StoreCode> {
+fn chosen_store_codes(model: &Model) -> Vec<StoreCode> {
     chosen(model).filter_map(|row| Some(stores::as_store(row)?.code.clone())).collect()
 }
 
@@ -122,12 +143,15 @@ fn allocate_group(model: &mut Model, item: &Item) {
 
 /// Stages a group for the chosen stores. Without a group they inherit the default.
 fn allocate(model: &mut Model, group: Option<GroupLabel>) {
-    let (Some(org), stores) = (model.org.clone(), codes(model)) else { return };
-    let to = group.as_ref().map_or("the default", |(_, name)| &**name);
-    let text =
-        format!("staged: {} → {to}; press p to preview", counted(stores.len() as u64, "store"));
-    let done = model.stage.allocate(&org, group.as_ref(), false, stores);
-    staged(model, done, text);
+    let Some(org) = model.org.clone() else { return };
+    let stores = chosen_store_codes(model);
+
+    let group_name = group.as_ref().map_or("the default", |(_, name)| &**name);
+    let store_count = counted(stores.len() as u64, "store");
+    let text = format!("staged: {store_count} → {group_name}; press p to preview");
+
+    let result = model.stage.allocate(&org, group.as_ref(), false, stores);
+    staged(model, result, text);
 }
 
 /// Stages a command about the chosen stores, or several if one has no room for all of them. In its
@@ -137,69 +161,78 @@ fn stage_chosen(
     title: &str,
     command: impl Fn(OrgCode, &[StoreCode]) -> Command,
 ) {
-    let (Some(org), stores) = (model.org.clone(), codes(model)) else { return };
-    let mut parts = stores.chunks(ALLOCATE_STORES_MAX);
-    let done = parts.try_for_each(|part| {
-        model.stage.put(Staged::new(title, command(org.clone(), part))).map(|_| ())
+    let Some(org) = model.org.clone() else { return };
+    let stores = chosen_store_codes(model);
+
+    let result = stores.chunks(ALLOCATE_STORES_MAX).try_for_each(|chunk| {
+        model.stage.put(Staged::new(title, command(org.clone(), chunk))).map(|_| ())
     });
-    staged(
-        model,
-        done,
-        format!(
-            "staged: {}; press p to preview",
-            title.replacen("{}", &counted(stores.len() as u64, "store"), 1)
-        ),
-    );
+
+    let summary = title.replacen("{}", &counted(stores.len() as u64, "store"), 1);
+    staged(model, result, format!("staged: {summary}; press p to preview"));
 }
 
-/// A store with the group that it has explicitly, as staged or else in force, and whether this only
-/// observes there. A group that is there by break-glass doesn't count: it goes by itself.
-fn explicit(model: &Model, row: &Item) -> Option<(StoreCode, GroupLabel, bool)> {
-    let Item::Store { store, group, over, .. } = row else { return None };
-    if let Some((to, observes)) = model.stage.allocation(&store.code) {
-        let (id, name) = to?;
-        return Some((store.code.clone(), (id.parse().ok()?, name.into()), observes));
+/// A group that is allocated to a store explicitly.
+struct Allocation {
+    store: StoreCode,
+    group: GroupLabel,
+    is_observing: bool,
+}
+
+/// A store's explicit allocation, as staged or else as in force. A break-glass group does not
+/// count, because it expires by itself.
+fn explicit_allocation(model: &Model, row: &Item) -> Option<Allocation> {
+    let Item::Store { store, group, over: break_glass, .. } = row else { return None };
+
+    if let Some((staged_group, is_observing)) = model.stage.allocation(&store.code) {
+        let (id, name) = staged_group?;
+        let group = (id.parse().ok()?, name.into());
+        return Some(Allocation { store: store.code.clone(), group, is_observing });
     }
-    let group =
-        group.clone().filter(|(id, _)| store.group.as_ref() == Some(id) && over.is_none())?;
-    Some((store.code.clone(), group, store.observe))
+
+    let group = group
+        .clone()
+        .filter(|(id, _)| store.group.as_ref() == Some(id) && break_glass.is_none())?;
+    Some(Allocation { store: store.code.clone(), group, is_observing: store.observe })
 }
 
 /// Makes the groups of the chosen stores only observe (AG-33), or enforce again if all of them
 /// observe. Stores that inherit the default are left out: they observe if the default does.
-fn observe(model: &mut Model) {
+fn toggle_observe_mode(model: &mut Model) {
     let Some(org) = model.org.clone() else { return };
-    let stores: Vec<_> = chosen(model).filter_map(|row| explicit(model, row)).collect();
-    let (count, left) = (stores.len(), chosen(model).count() - stores.len());
-    if count == 0 {
+    let allocations: Vec<_> =
+        chosen(model).filter_map(|row| explicit_allocation(model, row)).collect();
+    if allocations.is_empty() {
         return model.notify(
             Tone::Warn,
             "observe mode needs an explicit group; the default observes under Access",
         );
     }
-    let on = stores.iter().any(|(.., observes)| !observes);
-    let mut by_group = BTreeMap::<GroupLabel, Vec<StoreCode>>::new();
-    stores.into_iter().for_each(|(store, group, _)| by_group.entry(group).or_default().push(store));
-    let done = by_group
-        .into_iter()
-        .try_for_each(|(group, stores)| model.stage.allocate(&org, Some(&group), on, stores));
-    let left = if left > 0 {
-        format!("; skipped {left} (inherited or break-glass)")
-    } else {
-        String::new()
+
+    let should_observe = allocations.iter().any(|allocation| !allocation.is_observing);
+    let mode = if should_observe { "observing" } else { "enforcing" };
+    let store_count = counted(allocations.len() as u64, "store");
+    let skipped_note = match chosen(model).count() - allocations.len() {
+        0 => String::new(),
+        skipped => format!("; skipped {skipped} (inherited or break-glass)"),
     };
-    let word = if on { "observing" } else { "enforcing" };
-    staged(
-        model,
-        done,
-        format!("staged: {} {word}{left}; press p to preview", counted(count as u64, "store")),
-    );
+    let text = format!("staged: {store_count} {mode}{skipped_note}; press p to preview");
+
+    let mut stores_by_group = BTreeMap::<GroupLabel, Vec<StoreCode>>::new();
+    for Allocation { store, group, .. } in allocations {
+        stores_by_group.entry(group).or_default().push(store);
+    }
+
+    let result = stores_by_group.into_iter().try_for_each(|(group, stores)| {
+        model.stage.allocate(&org, Some(&group), should_observe, stores)
+    });
+    staged(model, result, text);
 }
 
-/// An object that can be suspended or resumed, and whether it is active by itself: a place above
-/// may close it.
-fn target(item: &Item) -> Option<(ObjectId, bool)> {
-    let active = match item {
+/// The ID of an object that can be suspended or resumed, and whether the object itself is active. A
+/// suspended place above it may still close it.
+fn suspension_target(item: &Item) -> Option<(ObjectId, bool)> {
+    let is_active = match item {
         Item::Zone { zone, .. } => !zone.suspended,
         Item::Concept { concept, .. } => !concept.suspended,
         Item::Store { store, .. } => store.active,
@@ -207,21 +240,44 @@ fn target(item: &Item) -> Option<(ObjectId, bool)> {
         Item::Credential { .. } => return None,
         _ => item.is_active()?,
     };
-    Some((id(item)?, active))
+    Some((id(item)?, is_active))
 }
 
 /// Stages the opposite of an object's present state, or removes this edit if it is staged already.
-pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
-    let is_of_many = |command: &Command| matches!((command, &target), (Command::SetStoresActive { stores, .. }, ObjectId::Store(_, store)) if stores.contains(store));
-    if model.stage.commands().any(is_of_many) {
+pub fn stage_opposite(model: &mut Model, target: ObjectId, is_active: bool) {
+    if is_in_bulk_change(model, &target) {
         return model.notify(
             Tone::Warn,
             "the store is part of a pending bulk change; press p, then d to discard it",
         );
     }
-    // Others may have made the staged change meanwhile.
-    let active = model.stage.active(&target).unwrap_or(!active);
-    let (word, command) = match (&target, active) {
+
+    // A staged edit is repeated, which removes it, even if another user has made it meanwhile.
+    let should_activate = model.stage.active(&target).unwrap_or(!is_active);
+    let (verb, command) = activation_command(&target, should_activate);
+    let title = format!("{verb} {target}");
+    let result =
+        model.stage.toggle(Staged { target: Some(target), ..Staged::new(title.clone(), command) });
+
+    let text = if result == Ok(true) {
+        format!("staged: {title}; press p to preview")
+    } else {
+        format!("unstaged: {title}")
+    };
+    pipeline::staged(model, result.map(|_| ()), text);
+}
+
+/// Whether the target is a store that a staged command suspends or resumes along with others.
+fn is_in_bulk_change(model: &Model, target: &ObjectId) -> bool {
+    let ObjectId::Store(_, store) = target else { return false };
+    model.stage.commands().any(|command| {
+        matches!(command, Command::SetStoresActive { stores, .. } if stores.contains(store))
+    })
+}
+
+/// The verb and the command that make an object active or inactive.
+fn activation_command(target: &ObjectId, should_activate: bool) -> (&'static str, Command) {
+    match (target, should_activate) {
         (ObjectId::Group(org, group), true) => (
             "reactivate",
             Command::ReactivateGroup { org: org.clone(), group: GroupRef::from(group.clone()) },
@@ -232,33 +288,34 @@ pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
         ),
         (_, true) => ("resume", Command::Resume { target: target.clone() }),
         (_, false) => ("suspend", Command::Suspend { target: target.clone() }),
-    };
-    let title = format!("{word} {target}");
-    let staged =
-        model.stage.toggle(Staged { target: Some(target), ..Staged::new(title.clone(), command) });
-    let text = if staged == Ok(true) {
-        format!("staged: {title}; press p to preview")
-    } else {
-        format!("unstaged: {title}")
-    };
-    pipeline::staged(model, staged.map(|_| ()), text);
+    }
 }
 
-/// The group of a store, as staged or else as it is, and where the store has it from.
+/// The cells for a store's group, as staged or else as in force, and for the source of that group.
 pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
     let theme = &model.theme;
-    let Item::Store { store, group, via, over, .. } = item else { return Default::default() };
-    let now = group.as_ref().map_or("no group", |(_, name)| name);
-    if let Some((to, observe)) = model.stage.allocation(&store.code) {
-        let to = to.map_or("default", |(_, name)| name);
-        let group = format!("{now} → {to}{}", if observe { " observing" } else { "" });
-        return (Cell::new(group, theme.changed), Cell::new("staged", theme.dim));
+    let Item::Store { store, group, via, over: break_glass, .. } = item else {
+        return Default::default();
+    };
+    let current_name = group.as_ref().map_or("no group", |(_, name)| name);
+
+    if let Some((staged_group, is_observing)) = model.stage.allocation(&store.code) {
+        let staged_name = staged_group.map_or("default", |(_, name)| name);
+        let mode = if is_observing { " observing" } else { "" };
+        let change = format!("{current_name} → {staged_name}{mode}");
+        return (Cell::new(change, theme.changed), Cell::new("staged", theme.dim));
     }
-    let from = match (via, over) {
-        (_, Some(over)) => Cell::new(
-            format!("break-glass, {}", span_of(over.until.0.saturating_sub(model.wall_ms))),
-            theme.warn,
-        ),
+
+    let name = if group.is_some() {
+        Cell::from(current_name)
+    } else {
+        Cell::new(current_name, theme.warn)
+    };
+    let source = match (via, break_glass) {
+        (_, Some(break_glass)) => {
+            let remaining = span_of(break_glass.until.0.saturating_sub(model.wall_ms));
+            Cell::new(format!("break-glass, {remaining}"), theme.warn)
+        }
         (Some(Via::Explicit), None) if store.observe => Cell::new("observing", theme.accent),
         (Some(Via::Explicit), None) => Cell::new("explicit", theme.dim),
         (Some(Via::Default), None) if model.default_observes() => {
@@ -267,23 +324,24 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
         (Some(Via::Default), None) => Cell::new("inherited", theme.dim),
         (None, None) => Cell::default(),
     };
-    (if group.is_some() { Cell::from(now) } else { Cell::new(now, theme.warn) }, from)
+    (name, source)
 }
 
 /// Whether an object is active, or will be after the staged edits. It is closed if a place above it
 /// is suspended.
 pub fn status(model: &Model, item: &Item) -> Cell {
     let theme = &model.theme;
-    let Some((id, active)) = target(item) else { return Cell::default() };
-    let (is, becomes) = if matches!(item, Item::Group { .. }) {
+    let Some((id, is_active)) = suspension_target(item) else { return Cell::default() };
+    let (inactive_label, staged_label) = if matches!(item, Item::Group { .. }) {
         ("inactive", "inactive")
     } else {
         ("suspended", "suspend")
     };
+
     match model.stage.active(&id) {
         Some(true) => Cell::new("→ active", theme.changed),
-        Some(false) => Cell::new(format!("→ {becomes}"), theme.changed),
-        None if !active => Cell::new(is, theme.warn),
+        Some(false) => Cell::new(format!("→ {staged_label}"), theme.changed),
+        None if !is_active => Cell::new(inactive_label, theme.warn),
         None if item.is_active() == Some(false) => Cell::new("closed", theme.warn),
         None => Cell::new("active", theme.dim),
     }

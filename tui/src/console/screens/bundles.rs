@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::command::Reference;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{Control, Meta, PermissionSet, Role};
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::platform::PrivilegeKind;
@@ -15,6 +17,7 @@ use super::prelude::*;
 use crate::cli::args::{RoleVerb, SetVerb, Transfer, UserGroupVerb};
 use crate::console::built_ins;
 use crate::console::filter::parse_users;
+use crate::console::stage::Cells;
 use crate::parse::id_text;
 
 const BUNDLES: Screen = Screen {
@@ -56,8 +59,10 @@ pub const TRANSFER: Binding = Binding::change_record(
     |model, _| Picker::open_for_row(model, "Move the holders to", model.view, transfer),
 );
 
-fn transfer(model: &mut Model, to: &Item) {
-    let (view, to) = (model.view, to.key());
+fn transfer(model: &mut Model, destination: &Item) {
+    let view = model.view;
+    let to = destination.key();
+
     ask(model, &[view.screen().noun, "transfer", IT, &to], |from| {
         let args = Transfer { from, to: to.clone(), users: Vec::new() };
         match view {
@@ -75,7 +80,7 @@ pub static SETS: Screen = Screen {
     list: |text| only(List::Sets, text),
     fields: &[
         field("name", 16, 36, 0),
-        own(text("kind", 8, 8, 2), made_by),
+        own(text("kind", 8, 8, 2), kind_cell),
         field("users", 5, 8, 1),
         field("description", 12, 60, 3),
     ],
@@ -89,7 +94,7 @@ pub static CONTROLS: Screen = Screen {
     list: |text| only(List::Controls, text),
     fields: &[
         field("name", 16, 36, 0),
-        own(text("kind", 10, 10, 2), made_by),
+        own(text("kind", 10, 10, 2), kind_cell),
         field("groups", 6, 8, 1),
         field("scopes", 12, 60, 3),
     ],
@@ -103,7 +108,7 @@ pub static ROLES: Screen = Screen {
     list: |text| only(List::Roles, text),
     fields: &[
         field("name", 16, 36, 0),
-        own(text("kind", 10, 10, 2), made_by),
+        own(text("kind", 10, 10, 2), kind_cell),
         field("applications", 12, 12, 1),
         field("users", 5, 8, 3),
         field("description", 12, 60, 4),
@@ -121,7 +126,7 @@ pub fn is_predefined(item: &Item) -> bool {
     )
 }
 
-fn made_by(model: &Model, item: &Item) -> Cell {
+fn kind_cell(model: &Model, item: &Item) -> Cell {
     let platform = if matches!(item, Item::Set { .. }) { "standard" } else { "predefined" };
     Cell::new(if is_predefined(item) { platform } else { "custom" }, model.theme.dim)
 }
@@ -129,79 +134,192 @@ fn made_by(model: &Model, item: &Item) -> Cell {
 /// A tick for each action on a sub-module.
 pub static SET_SHEET: Sheet = Sheet {
     view: View::Sets,
-    blank: |org, name| {
-        let set = PermissionSet {
-            org,
-            id: staged_id(&name)?,
-            name,
-            description: "".into(),
-            grants: Arc::default(),
-            meta: Meta::default(),
-        };
-        Some(Stored::Set(Arc::new(set)))
-    },
+    blank: blank_set,
     rows: List::Modules,
     row: "Modules",
     columns: &["View", "Create", "Edit", "Delete", "Approve"],
     values: TICKS,
-    value: |item, module, column| {
-        let Item::Set { set, .. } = item else { return 0 };
-        let grant = set.grants.iter().find(|grant| grant.module.as_str() == module);
-        u8::from(grant.is_some_and(|grant| grant.actions.contains(action(column))))
-    },
-    offered: |row, column| matches!(row, Item::Module { module } if module.offered.contains(action(column))),
+    value: |item, module, column| u8::from(has_action(item, module, column)),
+    offered: offers_action,
     group: module_group,
-    command: |cells, org, name, description| {
-        let Item::Set { set, .. } = &cells.bundle.item else { return None };
-        let is_new = cells.bundle.is_new;
-        let mut held: BTreeMap<&str, Actions> =
-            set.grants.iter().map(|grant| (grant.module.as_str(), grant.actions)).collect();
-        for ((module, column), cell) in &cells.cells {
-            held.entry(module).or_default().set(action(*column), cell.to > 0);
-        }
-        // A grant replaces all actions of its sub-module.
-        held.retain(|module, actions| {
-            if is_new {
-                !actions.is_empty()
-            } else {
-                cells.cells.keys().any(|(touched, _)| touched == module)
-            }
-        });
-        let grants = held
-            .into_iter()
-            .filter_map(|(module, actions)| {
-                Some(ModuleGrant { module: module.parse().ok()?, actions })
-            })
-            .collect();
-        Some(if is_new {
-            Command::CreateSet {
-                org,
-                name: name?,
-                description: description.unwrap_or_default(),
-                grants,
-                clone_of: None,
-            }
-        } else {
-            Command::EditSet {
-                org,
-                set: Reference::from(set.id.as_str()),
-                name,
-                description,
-                grants,
-            }
-        })
-    },
+    command: set_command,
 };
+
+fn blank_set(org: OrgCode, name: Name) -> Option<Stored> {
+    let set = PermissionSet {
+        org,
+        id: staged_id(&name)?,
+        name,
+        description: "".into(),
+        grants: Arc::default(),
+        meta: Meta::default(),
+    };
+    Some(Stored::Set(Arc::new(set)))
+}
+
+fn action_of(column: u8) -> Actions {
+    Action::ALL.get(usize::from(column)).map_or(Actions::empty(), |action| (*action).into())
+}
+
+fn has_action(item: &Item, module: &str, column: u8) -> bool {
+    let Item::Set { set, .. } = item else { return false };
+    let grant = set.grants.iter().find(|grant| grant.module.as_str() == module);
+    grant.is_some_and(|grant| grant.actions.contains(action_of(column)))
+}
+
+fn offers_action(row: &Item, column: u8) -> bool {
+    matches!(row, Item::Module { module } if module.offered.contains(action_of(column)))
+}
 
 fn module_group(row: &Item) -> Option<(&str, &str)> {
     let Item::Module { module } = row else { return None };
     Some(styled::split_module(module.id.as_str()))
 }
 
+/// Builds the command that creates or edits the sheet's permission set.
+fn set_command(
+    cells: &Cells,
+    org: OrgCode,
+    name: Option<Name>,
+    description: Option<Arc<str>>,
+) -> Option<Command> {
+    let Item::Set { set, .. } = &cells.bundle.item else { return None };
+    let grants = grants_to_send(set, cells);
+
+    Some(if cells.bundle.is_new {
+        Command::CreateSet {
+            org,
+            name: name?,
+            description: description.unwrap_or_default(),
+            grants,
+            clone_of: None,
+        }
+    } else {
+        Command::EditSet { org, set: Reference::from(set.id.as_str()), name, description, grants }
+    })
+}
+
+/// Applies the edited cells to a set's grants. Returns all the grants of a new set, and only those
+/// on the edited sub-modules of an existing one.
+fn grants_to_send(set: &PermissionSet, cells: &Cells) -> Vec<ModuleGrant> {
+    // A grant replaces all actions of its sub-module, so it must repeat the unedited ones.
+    let mut actions_by_module: BTreeMap<&str, Actions> =
+        set.grants.iter().map(|grant| (grant.module.as_str(), grant.actions)).collect();
+    for ((module, column), cell) in &cells.cells {
+        actions_by_module.entry(module).or_default().set(action_of(*column), cell.to > 0);
+    }
+
+    if cells.bundle.is_new {
+        actions_by_module.retain(|_, actions| !actions.is_empty());
+    } else {
+        actions_by_module
+            .retain(|module, _| cells.cells.keys().any(|(edited, _)| edited == module));
+    }
+
+    actions_by_module
+        .into_iter()
+        .filter_map(|(module, actions)| Some(ModuleGrant { module: module.parse().ok()?, actions }))
+        .collect()
+}
+
+/// A tick for each scope, with its domain.
+pub static CONTROL_SHEET: Sheet = Sheet {
+    view: View::Controls,
+    blank: blank_control,
+    rows: List::Scopes,
+    row: "Scopes",
+    columns: &["Granted"],
+    values: TICKS,
+    value: |item, scope, _| u8::from(has_scope(item, scope)),
+    offered: |_, _| true,
+    group: scope_group,
+    command: control_command,
+};
+
+fn blank_control(org: OrgCode, name: Name) -> Option<Stored> {
+    let control = Control {
+        org,
+        id: staged_id(&name)?,
+        name,
+        description: "".into(),
+        audience: None,
+        scopes: Arc::default(),
+        meta: Meta::default(),
+    };
+    Some(Stored::Control(Arc::new(control)))
+}
+
+fn has_scope(item: &Item, scope: &str) -> bool {
+    let Item::Control { control, .. } = item else { return false };
+    control.scopes.iter().any(|granted| granted.as_str() == scope)
+}
+
 fn scope_group(row: &Item) -> Option<(&str, &str)> {
     let Item::Scope { scope, domain, .. } = row else { return None };
     let rest = scope.as_str().strip_prefix(&**domain).and_then(|rest| rest.strip_prefix('.'));
     Some((domain, rest.unwrap_or(scope.as_str())))
+}
+
+/// Builds the command that creates or edits the sheet's access control.
+fn control_command(
+    cells: &Cells,
+    org: OrgCode,
+    name: Option<Name>,
+    description: Option<Arc<str>>,
+) -> Option<Command> {
+    let Item::Control { control, .. } = &cells.bundle.item else { return None };
+    let (verb, scopes) = cells.ticks(&control.scopes);
+
+    Some(if cells.bundle.is_new {
+        Command::CreateControl {
+            org,
+            name: name?,
+            description: description.unwrap_or_default(),
+            audience: control.audience,
+            scopes,
+        }
+    } else {
+        Command::EditControl {
+            org,
+            control: Reference::from(control.id.as_str()),
+            name,
+            description,
+            verb,
+            scopes,
+            audience: None,
+        }
+    })
+}
+
+/// A tick for each privilege, with the endpoint that it opens.
+pub static ROLE_SHEET: Sheet = Sheet {
+    view: View::Roles,
+    blank: blank_role,
+    rows: List::Privileges,
+    row: "Privileges",
+    columns: &["Granted"],
+    values: TICKS,
+    value: |item, privilege, _| u8::from(has_privilege(item, privilege)),
+    offered: |_, _| true,
+    group: privilege_group,
+    command: role_command,
+};
+
+fn blank_role(org: OrgCode, name: Name) -> Option<Stored> {
+    let role = Role {
+        org,
+        id: staged_id(&name)?,
+        name,
+        description: "".into(),
+        rights: Arc::default(),
+        meta: Meta::default(),
+    };
+    Some(Stored::Role(Arc::new(role)))
+}
+
+fn has_privilege(item: &Item, privilege: &str) -> bool {
+    let Item::Role { role, .. } = item else { return false };
+    role.rights.iter().any(|granted| granted.as_str() == privilege)
 }
 
 fn privilege_group(row: &Item) -> Option<(&str, &str)> {
@@ -214,107 +332,33 @@ fn privilege_group(row: &Item) -> Option<(&str, &str)> {
     Some((group, privilege.id.as_str()))
 }
 
-fn action(column: u8) -> Actions {
-    Action::ALL.get(usize::from(column)).map_or(Actions::empty(), |action| (*action).into())
+/// Builds the command that creates or edits the sheet's role.
+fn role_command(
+    cells: &Cells,
+    org: OrgCode,
+    name: Option<Name>,
+    description: Option<Arc<str>>,
+) -> Option<Command> {
+    let Item::Role { role, .. } = &cells.bundle.item else { return None };
+    let (verb, rights) = cells.ticks(&role.rights);
+
+    Some(if cells.bundle.is_new {
+        let name = name?;
+        Command::CreateRole {
+            org,
+            id: id_text(&name).parse().ok()?,
+            name,
+            description: description.unwrap_or_default(),
+            rights,
+        }
+    } else {
+        Command::EditRole {
+            org,
+            role: Reference::from(role.id.as_str()),
+            name,
+            description,
+            verb,
+            rights,
+        }
+    })
 }
-
-/// A tick for each scope, with its domain.
-pub static CONTROL_SHEET: Sheet = Sheet {
-    view: View::Controls,
-    blank: |org, name| {
-        let control = Control {
-            org,
-            id: staged_id(&name)?,
-            name,
-            description: "".into(),
-            audience: None,
-            scopes: Arc::default(),
-            meta: Meta::default(),
-        };
-        Some(Stored::Control(Arc::new(control)))
-    },
-    rows: List::Scopes,
-    row: "Scopes",
-    columns: &["Granted"],
-    values: TICKS,
-    value: |item, scope, _| {
-        u8::from(
-            matches!(item, Item::Control { control, .. } if control.scopes.iter().any(|held| held.as_str() == scope)),
-        )
-    },
-    offered: |_, _| true,
-    group: scope_group,
-    command: |cells, org, name, description| {
-        let Item::Control { control, .. } = &cells.bundle.item else { return None };
-        let (verb, scopes) = cells.ticks(&control.scopes);
-        Some(if cells.bundle.is_new {
-            Command::CreateControl {
-                org,
-                name: name?,
-                description: description.unwrap_or_default(),
-                audience: control.audience,
-                scopes,
-            }
-        } else {
-            Command::EditControl {
-                org,
-                control: Reference::from(control.id.as_str()),
-                name,
-                description,
-                verb,
-                scopes,
-                audience: None,
-            }
-        })
-    },
-};
-
-/// A tick for each privilege, with the endpoint that it opens.
-pub static ROLE_SHEET: Sheet = Sheet {
-    view: View::Roles,
-    blank: |org, name| {
-        let role = Role {
-            org,
-            id: staged_id(&name)?,
-            name,
-            description: "".into(),
-            rights: Arc::default(),
-            meta: Meta::default(),
-        };
-        Some(Stored::Role(Arc::new(role)))
-    },
-    rows: List::Privileges,
-    row: "Privileges",
-    columns: &["Granted"],
-    values: TICKS,
-    value: |item, privilege, _| {
-        u8::from(
-            matches!(item, Item::Role { role, .. } if role.rights.iter().any(|held| held.as_str() == privilege)),
-        )
-    },
-    offered: |_, _| true,
-    group: privilege_group,
-    command: |cells, org, name, description| {
-        let Item::Role { role, .. } = &cells.bundle.item else { return None };
-        let (verb, rights) = cells.ticks(&role.rights);
-        Some(if cells.bundle.is_new {
-            let name = name?;
-            Command::CreateRole {
-                org,
-                id: id_text(&name).parse().ok()?,
-                name,
-                description: description.unwrap_or_default(),
-                rights,
-            }
-        } else {
-            Command::EditRole {
-                org,
-                role: Reference::from(role.id.as_str()),
-                name,
-                description,
-                verb,
-                rights,
-            }
-        })
-    },
-};

@@ -58,29 +58,25 @@ pub static ENTITIES: Screen = Screen {
 fn new_resource(model: &mut Model) {
     let note = "A resource is a set of endpoints that access groups grant together. Its name is \
         also its ID.";
-    create(
-        model,
-        note,
-        [(fields::NAME.positional(), ""), (fields::DESCRIPTION, "")],
-        |[name, description]| {
-            let (name, description) = (name.required()?, description.text.unwrap_or_default());
-            Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
-        },
-    );
+    let lines = [(fields::NAME.positional(), ""), (fields::DESCRIPTION, "")];
+
+    create(model, note, lines, |[name, description]| {
+        let name = name.required()?;
+        let description = description.text.unwrap_or_default();
+        Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
+    });
 }
 
 fn new_scope(model: &mut Model) {
     let note = "The name is also the ID, as in orders.approve. A scope has no effect until an \
         access control includes it.";
-    create(
-        model,
-        note,
-        [(fields::NAME.positional(), ""), (fields::DESCRIPTION, "")],
-        |[name, description]| {
-            let (id, description) = (name.required()?, description.text.unwrap_or_default());
-            Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
-        },
-    );
+    let lines = [(fields::NAME.positional(), ""), (fields::DESCRIPTION, "")];
+
+    create(model, note, lines, |[name, description]| {
+        let id = name.required()?;
+        let description = description.text.unwrap_or_default();
+        Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
+    });
 }
 
 fn new_entity(model: &mut Model) {

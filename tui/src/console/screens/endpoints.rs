@@ -14,6 +14,9 @@ use super::prelude::*;
 use crate::cli::args::{EndpointFields, EndpointVerb};
 use crate::console::stage::CellEdit;
 
+/// The maximum number of rows for the notes below the list.
+const NOTE_ROWS_MAX: u16 = 3;
+
 const METHODS: fields::Choices =
     &[("GET", ""), ("POST", ""), ("PUT", ""), ("PATCH", ""), ("DELETE", "")];
 
@@ -39,47 +42,20 @@ pub static SCREEN: Screen = Screen {
         field("method", 7, 8, 0),
         field("path", 20, 70, 0),
         field("class", 6, 6, 3),
-        own(text("requires", 10, 10, 2), |_, item| {
-            match as_endpoint(item).map(|endpoint| endpoint.needed()) {
-                Some(needed) if needed != Levels::all() => needed.to_string().into(),
-                _ => "any".into(),
-            }
-        }),
+        own(text("requires", 10, 10, 2), |_, item| required_levels_cell(item)),
         own(text("this group", 10, 12, 1), |model, item| {
-            as_endpoint(item).map(|endpoint| verdict(model, endpoint)).unwrap_or_default()
+            as_endpoint(item).map(|endpoint| verdict_cell(model, endpoint)).unwrap_or_default()
         }),
         field("name", 10, 40, 4),
     ],
     tabs: &[],
-    queries: |model| {
-        let list = List::Endpoints { resource: model.resource.clone(), class: None };
-        Ok(vec![Query::rows(
-            model,
-            QueryKey::Rows(View::Endpoints, 0),
-            list,
-            model.filter_text(View::Endpoints),
-        )])
-    },
+    queries,
     close: |model| model.marks.remove(&View::Endpoints).is_some_and(|marks| !marks.rows.is_empty()),
     trail: |model| {
         let Some(resource) = &model.resource else { return (BLANK.trail)(model) };
         (View::Grants.screen().trail)(model).into_iter().chain([resource.to_string()]).collect()
     },
-    draw: |model, canvas, area| {
-        let notes = notes(model);
-        let [above, below] = Layout::vertical([
-            Constraint::Min(0),
-            Constraint::Length(u16::try_from(notes.len()).unwrap_or(0).min(3)),
-        ])
-        .areas(area);
-        let title = model
-            .resource
-            .as_ref()
-            .map_or_else(|| "Endpoints".to_owned(), |resource| format!("Endpoints of {resource}"));
-        draw_rows(model, canvas, above, 0, &title);
-        canvas
-            .lines(Rect { x: below.x + 1, width: below.width.saturating_sub(1), ..below }, &notes);
-    },
+    draw,
     ..RECORDS
 };
 
@@ -129,6 +105,26 @@ const KEYS: &[Binding] = &[
     REMOVE,
 ];
 
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let list = List::Endpoints { resource: model.resource.clone(), class: None };
+    let filter = model.filter_text(View::Endpoints);
+    Ok(vec![Query::rows(model, QueryKey::Rows(View::Endpoints, 0), list, filter)])
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let notes = notes(model);
+    let note_rows = u16::try_from(notes.len()).unwrap_or(0).min(NOTE_ROWS_MAX);
+    let [above, below] =
+        Layout::vertical([Constraint::Min(0), Constraint::Length(note_rows)]).areas(area);
+
+    let title = match &model.resource {
+        Some(resource) => format!("Endpoints of {resource}"),
+        None => "Endpoints".to_owned(),
+    };
+    draw_rows(model, canvas, above, 0, &title);
+    canvas.lines(Rect { x: below.x + 1, width: below.width.saturating_sub(1), ..below }, &notes);
+}
+
 fn as_endpoint(item: &Item) -> Option<&Arc<Endpoint>> {
     if let Item::Endpoint { endpoint } = item { Some(endpoint) } else { None }
 }
@@ -138,13 +134,15 @@ fn as_endpoint(item: &Item) -> Option<&Arc<Endpoint>> {
 pub fn open(model: &mut Model) {
     let Some(Item::Resource { resource, .. }) = model.item().cloned() else { return };
     if model.view != View::Grants {
-        // The sheet that was open last has nothing to do with them.
+        // The sheet that was open last is unrelated to these endpoints.
         model.grants = Default::default();
         model.filters.remove(&View::Grants);
     }
-    let text = model.filter_text(View::Grants).to_owned();
-    let by_name = has_words(resource.id.as_str(), &search_form(&text));
-    model.set_filter(View::Endpoints, if by_name { "" } else { &text });
+
+    let filter = model.filter_text(View::Grants).to_owned();
+    let matches_resource = has_words(resource.id.as_str(), &search_form(&filter));
+    model.set_filter(View::Endpoints, if matches_resource { "" } else { &filter });
+
     model.resource = Some(resource.id.clone());
     model.marks.remove(&View::Endpoints);
     go(model, View::Endpoints);
@@ -159,79 +157,104 @@ pub fn find(model: &mut Model, endpoint: &str) {
 }
 
 /// Narrows the cells by the marked endpoints, or by the one under the cursor if none is marked.
-fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
-    let (Some(bundle), Some(resource)) = (model.grants.bundle.clone(), model.resource.clone())
-    else {
-        return;
-    };
-    let mut wanted = Vec::new();
+fn narrow(model: &mut Model, to_narrowing: fn(Vec<EndpointId>) -> Option<Narrow>) {
+    let Some(bundle) = model.grants.bundle.clone() else { return };
+    let Some(resource) = model.resource.clone() else { return };
+
+    let mut edits = Vec::new();
     for class in Class::ALL {
-        let endpoints: Vec<EndpointId> = chosen(model)
-            .filter_map(as_endpoint)
-            .filter(|endpoint| endpoint.class == class)
-            .map(|endpoint| endpoint.id.clone())
-            .collect();
+        let endpoints = chosen_endpoints(model, class);
         if endpoints.is_empty() {
             continue;
         }
-        let (to, before, _) = cell_state(model, &bundle, resource.as_str(), class as u8);
-        if to == 0 {
+
+        let (levels, existing, _) = cell_state(model, &bundle, resource.as_str(), class as u8);
+        if levels == 0 {
             return model.notify(
                 Tone::Warn,
                 format!("{resource} ({class}) grants nothing: set a level in its cell first"),
             );
         }
-        let narrow = match (how(endpoints), before) {
-            // What was left out before stays out.
-            (Some(Narrow::Except(more)), Some(Narrow::Except(out))) => {
-                Some(Narrow::Except([out, more].concat()))
-            }
-            (Some(Narrow::Except(more)), Some(Narrow::Only(mut left))) => {
-                left.retain(|endpoint| !more.contains(endpoint));
-                Some(Narrow::Only(left))
-            }
-            (how, _) => how,
+
+        let edit = match combine_narrowings(existing, to_narrowing(endpoints)) {
+            // A cell that is narrowed to no endpoints grants nothing.
+            Some(Narrow::Only(included)) if included.is_empty() => CellEdit { to: 0, narrow: None },
+            narrow => CellEdit { to: levels, narrow: Some(narrow.map(Narrow::in_order)) },
         };
-        let is_empty = matches!(&narrow, Some(Narrow::Only(left)) if left.is_empty());
-        let edit = if is_empty {
-            CellEdit { to: 0, narrow: None }
-        } else {
-            CellEdit { to, narrow: Some(narrow.map(Narrow::in_order)) }
-        };
-        wanted.push(((resource.to_string(), class as u8), edit));
+        edits.push(((resource.to_string(), class as u8), edit));
     }
-    let text = format!("{} staged; press p to preview", counted(wanted.len() as u64, "cell"));
-    let done = model.stage.edit(&bundle, |cells| cells.cells.extend(wanted));
-    staged(model, done, text);
+
+    let text = format!("{} staged; press p to preview", counted(edits.len() as u64, "cell"));
+    let result = model.stage.edit(&bundle, |cells| cells.cells.extend(edits));
+    staged(model, result, text);
+}
+
+fn chosen_endpoints(model: &Model, class: Class) -> Vec<EndpointId> {
+    chosen(model)
+        .filter_map(as_endpoint)
+        .filter(|endpoint| endpoint.class == class)
+        .map(|endpoint| endpoint.id.clone())
+        .collect()
+}
+
+/// Applies a requested narrowing to a cell's existing one. An exclusion adds to what is already
+/// excluded. Any other request replaces the existing narrowing.
+fn combine_narrowings(existing: Option<Narrow>, requested: Option<Narrow>) -> Option<Narrow> {
+    match (existing, requested) {
+        (Some(Narrow::Except(excluded)), Some(Narrow::Except(newly_excluded))) => {
+            Some(Narrow::Except([excluded, newly_excluded].concat()))
+        }
+        (Some(Narrow::Only(mut included)), Some(Narrow::Except(newly_excluded))) => {
+            included.retain(|endpoint| !newly_excluded.contains(endpoint));
+            Some(Narrow::Only(included))
+        }
+        (_, requested) => requested,
+    }
+}
+
+fn required_levels_cell(item: &Item) -> Cell {
+    match as_endpoint(item).map(|endpoint| endpoint.needed()) {
+        Some(needed) if needed != Levels::all() => needed.to_string().into(),
+        _ => "any".into(),
+    }
 }
 
 /// Whether the group permits an endpoint, or will after the staged edits.
-fn verdict(model: &Model, endpoint: &Endpoint) -> Cell {
-    let (theme, needed) = (&model.theme, endpoint.needed());
-    let (Some(bundle), Some(resource)) = (&model.grants.bundle, &endpoint.resource) else {
-        return Cell::default();
-    };
+fn verdict_cell(model: &Model, endpoint: &Endpoint) -> Cell {
+    let theme = &model.theme;
+    let Some(bundle) = &model.grants.bundle else { return Cell::default() };
+    let Some(resource) = &endpoint.resource else { return Cell::default() };
     let Some(group) = access_groups::as_group(&bundle.item) else { return Cell::default() };
-    let (value, narrow, staged) =
+    if !endpoint.matchable {
+        return Cell::new("never", theme.warn);
+    }
+
+    let (value, narrow, is_staged) =
         cell_state(model, bundle, resource.as_str(), endpoint.class as u8);
-    let cell = Grant {
+    let grant = Grant {
         resource: resource.clone(),
         class: endpoint.class,
         levels: Levels::from_bits_truncate(value),
         narrow,
     };
-    let (word, style) = match (cell.levels.intersects(needed), cell.admits(&endpoint.id)) {
-        _ if !endpoint.matchable => return Cell::new("never", theme.warn),
-        (true, true) => ("permit", theme.good),
-        (true, false) => ("excluded", theme.warn),
-        (false, _) => ("deny", theme.warn),
-    };
-    let did = group.levels(resource, endpoint.class).intersects(needed)
+
+    let needed = endpoint.needed();
+    let has_level = grant.levels.intersects(needed);
+    let is_permitted = has_level && grant.admits(&endpoint.id);
+    let was_permitted = group.levels(resource, endpoint.class).intersects(needed)
         && group.admits(resource, endpoint.class, &endpoint.id);
-    if staged && did != (word == "permit") {
-        Cell::new(format!("±{word}"), theme.changed)
+
+    let (verdict, style) = if is_permitted {
+        ("permit", theme.good)
+    } else if has_level {
+        ("excluded", theme.warn)
     } else {
-        Cell::new(word, style)
+        ("deny", theme.warn)
+    };
+    if is_staged && is_permitted != was_permitted {
+        Cell::new(format!("±{verdict}"), theme.changed)
+    } else {
+        Cell::new(verdict, style)
     }
 }
 
@@ -240,25 +263,26 @@ fn verdict(model: &Model, endpoint: &Endpoint) -> Cell {
 fn notes(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut notes = Vec::new();
+
     let marks = model.marks(View::Endpoints).len() as u64;
     if marks > 0 {
         notes.push((format!("● {} marked", count(marks)), theme.marked));
     }
-    if let (Some(bundle), Some(resource)) = (&model.grants.bundle, &model.resource) {
-        for class in Class::ALL {
-            if let (value, Some(narrow), staged) =
-                cell_state(model, bundle, resource.as_str(), class as u8)
-            {
-                let (mark, style) =
-                    if staged { ("±", theme.changed) } else { ("◑", theme.accent) };
-                notes.push((
-                    format!("{mark} {class}: {}, {narrow}", bundle.sheet().word(value)),
-                    style,
-                ));
-            }
-        }
-    }
+
+    notes.extend(Class::ALL.into_iter().filter_map(|class| narrowing_note(model, class)));
     notes
+}
+
+/// Describes how the open group's cell for a class of the resource is narrowed, if it is.
+fn narrowing_note(model: &Model, class: Class) -> Option<TextLine> {
+    let theme = &model.theme;
+    let bundle = model.grants.bundle.as_ref()?;
+    let resource = model.resource.as_ref()?;
+    let (value, narrow, is_staged) = cell_state(model, bundle, resource.as_str(), class as u8);
+    let narrow = narrow?;
+
+    let (mark, style) = if is_staged { ("±", theme.changed) } else { ("◑", theme.accent) };
+    Some((format!("{mark} {class}: {}, {narrow}", bundle.sheet().word(value)), style))
 }
 
 fn new_endpoint(model: &mut Model) {
@@ -273,8 +297,10 @@ fn new_endpoint(model: &mut Model) {
         (fields::NAME, ""),
         (fields::SCOPES.flag("--scopes"), ""),
     ];
+
     let build = |[method, path, fields @ ..]: [FormEntry; 6]| {
-        let (method, path) = (method.required()?, path.required()?);
+        let method = method.required()?;
+        let path = path.required()?;
         let fields = endpoint_fields(fields)?;
         Ok(Subcommand::Endpoint(EndpointVerb::Create { method, path, fields }))
     };
@@ -283,7 +309,9 @@ fn new_endpoint(model: &mut Model) {
 
 fn edit_endpoint(model: &mut Model) {
     let Some(endpoint) = record(model).and_then(as_endpoint).cloned() else { return };
-    let (method, path) = (endpoint.method.to_string(), endpoint.template.to_string());
+    let method = endpoint.method.to_string();
+    let path = endpoint.template.to_string();
+
     let note = "Class: data or config. Scopes (comma-separated) also grant access to the endpoint.";
     let words = ["endpoint", "edit", &endpoint.method, &endpoint.template];
     let lines = [
@@ -292,9 +320,14 @@ fn edit_endpoint(model: &mut Model) {
         (fields::NAME, "name"),
         (fields::SCOPES.flag("--scopes"), "scopes"),
     ];
+
     edit(model, note, &words, lines, move |_, fields| {
-        let (method, path, fields) = (method.clone(), path.clone(), endpoint_fields(fields)?);
-        Ok(Subcommand::Endpoint(EndpointVerb::Edit { method, path, fields }))
+        let fields = endpoint_fields(fields)?;
+        Ok(Subcommand::Endpoint(EndpointVerb::Edit {
+            method: method.clone(),
+            path: path.clone(),
+            fields,
+        }))
     });
 }
 

@@ -49,32 +49,40 @@ pub static SCREEN: Screen = Screen {
     ],
     filter: Some("any text in a row"),
     age_query: Some(ROWS),
-    queries: |model| {
-        let request = |org| attachments::request(org, ObjectId::Org(org.clone()), model.at());
-        let read = model.org.as_ref().map(request).map(Read::Attachments);
-        Ok(Vec::from_iter(read.map(|read| Query::read(ROWS, read, Fresh::OnChange))))
+    queries,
+    prose: |model| {
+        all_exclusions(model).iter().map(|row| (row.describe(), model.theme.text)).collect()
     },
-    prose: |model| all(model).iter().map(|it| (it.describe(), model.theme.text)).collect(),
     focus: |model| Focus::Rows(rows(model).len()),
     draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["exclusion", "list"])),
     ..BLANK
 };
 
-fn all(model: &Model) -> Vec<ExclusionRecord> {
-    let Some((_, Response::Attachments(all))) = model.requests.reply(ROWS) else {
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let Some(org) = &model.org else { return Ok(Vec::new()) };
+    let request = attachments::request(org, ObjectId::Org(org.clone()), model.at());
+    Ok(vec![Query::read(ROWS, Read::Attachments(request), Fresh::OnChange)])
+}
+
+fn all_exclusions(model: &Model) -> Vec<ExclusionRecord> {
+    let Some((_, Response::Attachments(attachments))) = model.requests.reply(ROWS) else {
         return Vec::new();
     };
-    ExclusionList::new(all).exclusions
+    ExclusionList::new(attachments).exclusions
 }
 
 fn rows(model: &Model) -> Vec<ExclusionRecord> {
     let filter = model.filter_text(View::Exclusions).to_lowercase();
-    let passes = |row: &ExclusionRecord| {
-        let text = format!("{} {}", row.id, names::in_text(model, &row.describe())).to_lowercase();
-        filter.split_whitespace().all(|word| text.contains(word))
-    };
-    all(model).into_iter().filter(passes).collect()
+    let mut rows = all_exclusions(model);
+    rows.retain(|row| matches_filter(model, row, &filter));
+    rows
+}
+
+/// Whether the row, as displayed, contains every word of a lowercase filter.
+fn matches_filter(model: &Model, row: &ExclusionRecord, filter: &str) -> bool {
+    let text = format!("{} {}", row.id, names::in_text(model, &row.describe())).to_lowercase();
+    filter.split_whitespace().all(|word| text.contains(word))
 }
 
 fn current(model: &Model) -> Option<ExclusionRecord> {
@@ -93,6 +101,7 @@ fn show_violations(model: &mut Model) {
 
 fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
     let title = if edited.is_some() { "Edit exclusion" } else { "New exclusion" };
+
     let old = edited.unwrap_or_default();
     let [sets, groups, roles] =
         [&old.permission_sets, &old.user_groups, &old.roles].map(|ids| ids.join(","));
@@ -105,13 +114,14 @@ fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
     ];
     let note =
         "Nobody can be given two of these. Those who have two keep them, and Lint lists them.";
-    let build = |[id, sets, groups, roles, by_place]: [FormEntry; 5]| {
+
+    let build = |[id, sets, groups, roles, overlapping_only]: [FormEntry; 5]| {
         Ok(Subcommand::Exclusion(ExclusionVerb::Set {
             id: id.required()?,
             sets: sets.list(),
             groups: groups.list(),
             roles: roles.list(),
-            overlapping_places_only: by_place.parse(parse_switch)?.unwrap_or(false),
+            overlapping_places_only: overlapping_only.parse(parse_switch)?.unwrap_or(false),
         }))
     };
     Form::command(title, note, &["exclusion", "set"], lines, build).open(model);
@@ -119,24 +129,23 @@ fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
 
 fn remove(model: &mut Model) {
     let Some(ExclusionRecord { id, .. }) = current(model) else { return };
-    let command = Subcommand::Exclusion(ExclusionVerb::Remove { id: id.clone() });
-    command_line::ask(
-        model,
-        Invocation::shown_as(command, &["exclusion", "remove", &id]),
-        None,
-        None,
-    );
+    let subcommand = Subcommand::Exclusion(ExclusionVerb::Remove { id: id.clone() });
+    let command = Invocation::shown_as(subcommand, &["exclusion", "remove", &id]);
+    command_line::ask(model, command, None, None);
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     const COLUMNS: &[Column] = &[text("id", 12, 32, 0), text("at most one of", 30, 160, 0)];
+
     let rows = rows(model);
     if rows.is_empty() {
         let inner = canvas.titled(area, SCREEN.title, "", true);
         let empty =
             ("No exclusions", "An exclusion keeps one person from holding conflicting rights.");
-        return absent(canvas, inner, &model.load(ROWS), !all(model).is_empty(), model.none(empty));
+        let is_filtered = !all_exclusions(model).is_empty();
+        return absent(canvas, inner, &model.load(ROWS), is_filtered, model.none(empty));
     }
+
     let cursor = Some(model.cursor(View::Exclusions));
     Table::new(SCREEN.title, COLUMNS, true).rows(canvas, area, &rows, cursor, |_, row| {
         vec![row.id.as_str().into(), names::in_text(model, &row.describe()).into()].into()
