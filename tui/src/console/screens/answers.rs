@@ -22,12 +22,14 @@ use crate::console::widgets::dialog::{Act, Confirm};
 
 /// The query for what Answers shows.
 pub const ANSWER: QueryKey = QueryKey::Data(View::Answers, 0);
-const BEGUN: QueryKey = QueryKey::Data(View::Jobs, 0);
-/// The query that tries an import, or exports.
+const STARTED_IMPORTS: QueryKey = QueryKey::Data(View::Jobs, 0);
+/// The query for the dry run of an import, or for an export.
 pub const TRIAL: QueryKey = QueryKey::Data(View::Jobs, 1);
+/// Milliseconds between reads of the imports that were started on this machine.
+const STARTED_IMPORTS_EVERY_MS: u64 = 5_000;
 /// The note of a form that takes subjects.
-const SUBJECTS: &str = "A subject is user:ID, application:ID, store:CODE or till:STORE/TILL.";
-const TRYING: &str = "dry run in progress";
+const SUBJECTS_NOTE: &str = "A subject is user:ID, application:ID, store:CODE or till:STORE/TILL.";
+const DRY_RUN_IN_PROGRESS: &str = "dry run in progress";
 
 const IMPORT_ID: FormField =
     FormField::text("Import ID", "The ID that `bailiwick import jobs` lists.").flag("--resume");
@@ -49,14 +51,14 @@ const SECOND_SUBJECT: FormField =
 const COMMAND_LINE: FormField =
     FormField::text("bailiwick", "For example: user list. --help lists the commands.");
 
-/// A command line, and its output as far as it has come.
+/// A command line, and the output that it has produced so far.
 #[derive(Clone, Debug, Default)]
 pub struct Output {
     pub words: Vec<String>,
     /// `None` for a help text.
     command: Option<Invocation>,
     pub lines: Vec<(Tone, String)>,
-    /// What a trial of it has shown, if it can go on.
+    /// The result of the command's dry run, if the command can be confirmed.
     tried: Option<Tried>,
     pub is_running: bool,
 }
@@ -68,48 +70,55 @@ impl From<Invocation> for Output {
 }
 
 impl Output {
-    /// Whether it is an import, and no change of members.
+    /// Whether the command is an import, as opposed to a cluster operation.
     pub fn is_import(&self) -> bool {
         self.command.as_ref().is_some_and(Invocation::is_import)
     }
 
-    /// Whether it raises the cluster version.
+    /// Whether the command raises the cluster version.
     pub fn is_upgrade(&self) -> bool {
         let subcommand = self.command.as_ref().map(|command| &*command.subcommand);
         matches!(subcommand, Some(Subcommand::Cluster(args::ClusterVerb::Upgrade { .. })))
     }
 
-    /// Draws the lines that the filter lets through. `empty` is the message if there are none yet,
-    /// and a hint.
+    fn title(&self, view: View) -> String {
+        match self.command.as_ref().map(|command| &*command.subcommand) {
+            Some(Subcommand::Compare(Compare { first, second, .. })) => {
+                format!("{first} compared with {second}")
+            }
+            Some(Subcommand::WhatCan(
+                WhatCan { who: Some(subject), .. } | WhatCan { subject: Some(subject), .. },
+            )) => format!("What {subject} can do"),
+            _ if self.words.is_empty() => view.title().to_owned(),
+            _ => quoted(&self.words),
+        }
+    }
+
+    /// Draws the lines that match the filter, or a message and a hint if there is no output yet.
     fn draw(
         &self,
         model: &Model,
         canvas: &mut Canvas<'_>,
         area: Rect,
         note: &str,
-        empty: (&str, &str),
+        (empty_message, empty_hint): (&str, &str),
     ) {
-        let title = match self.command.as_ref().map(|command| &*command.subcommand) {
-            Some(Subcommand::Compare(it)) => format!("{} compared with {}", it.first, it.second),
-            Some(Subcommand::WhatCan(
-                WhatCan { who: Some(subject), .. } | WhatCan { subject: Some(subject), .. },
-            )) => {
-                format!("What {subject} can do")
-            }
-            _ if self.words.is_empty() => model.view.title().to_owned(),
-            _ => quoted(&self.words),
-        };
-        let inner = canvas.titled(area, &title, note, true);
+        let theme = &model.theme;
+        let inner = canvas.titled(area, &self.title(model.view), note, true);
         if self.lines.is_empty() {
-            return canvas.centered(inner, empty.0, model.theme.dim, empty.1);
+            return canvas.centered(inner, empty_message, theme.dim, empty_hint);
         }
-        let (theme, inner) = (&model.theme, padded(inner, 1));
-        let text = model.filter_text(model.view).to_lowercase();
+
+        let inner = padded(inner, 1);
+        let filter = model.filter_text(model.view).to_lowercase();
+        let matching = self.lines.iter().filter(|(_, line)| line.to_lowercase().contains(&filter));
+
         let mut sheet = Sheet::new(inner.width);
-        for (how, line) in self.lines.iter().filter(|(_, line)| line.to_lowercase().contains(&text))
-        {
-            let style =
-                if *how == Tone::Plain { output_style(theme, line) } else { tone(theme, *how).1 };
+        for (line_tone, line) in matching {
+            let style = match line_tone {
+                Tone::Plain => output_style(theme, line),
+                _ => tone(theme, *line_tone).1,
+            };
             sheet.line(line, style);
         }
         sheet.draw(canvas, inner, model.cursor(model.view).scroll);
@@ -133,7 +142,7 @@ pub static JOBS: Screen = Screen {
     // Membership changes are shown here too.
     needs_org: false,
     keys: KEYS,
-    age_query: Some(BEGUN),
+    age_query: Some(STARTED_IMPORTS),
     queries: job_queries,
     draw: draw_jobs,
     command_line: job_command_line,
@@ -151,17 +160,19 @@ fn rerun(model: &mut Model, _: &mut Effects) {
 }
 
 fn draw_results(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let empty = match (model.answers.words.is_empty(), model.asked.contains_key(&ANSWER)) {
-        (true, _) => ("No results yet", "Press Q (what can), c (compare) or ! (run a command)."),
-        (false, true) => ("Loading…", ""),
-        (false, false) => ("No output", "Press R to retry."),
+    let empty = if model.answers.words.is_empty() {
+        ("No results yet", "Press Q (what can), c (compare) or ! (run a command).")
+    } else if model.asked.contains_key(&ANSWER) {
+        ("Loading…", "")
+    } else {
+        ("No output", "Press R to retry.")
     };
     model.answers.draw(model, canvas, area, "", empty);
 }
 
 fn job_queries(model: &Model) -> Result<Vec<Query>, String> {
     let jobs = Read::Answer(request(model, Subcommand::Jobs { this_cluster: true }));
-    Ok(vec![Query::read(BEGUN, jobs, Fresh::Every(5_000))])
+    Ok(vec![Query::read(STARTED_IMPORTS, jobs, Fresh::Every(STARTED_IMPORTS_EVERY_MS))])
 }
 
 fn job_command_line(model: &Model) -> Option<Vec<String>> {
@@ -174,31 +185,44 @@ fn draw_jobs(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if model.no_org && model.jobs.words.is_empty() {
         return super::getting_started::draw(model, canvas, area);
     }
-    let earlier = match model.requests.reply(BEGUN) {
+
+    let earlier = match model.requests.reply(STARTED_IMPORTS) {
         Some((_, Response::Answer(Answer::Lines(lines, _)))) => lines.as_slice(),
         _ => &[],
     };
+
     // The list of earlier imports takes only the rows that it needs.
     let height = u16::try_from(earlier.len() + 1).unwrap_or(u16::MAX).min(area.height / 3);
     let [current, list] =
         Layout::vertical([Constraint::Min(1), Constraint::Length(height)]).areas(area);
+
+    draw_current_job(model, canvas, current);
+    draw_earlier_imports(model, canvas, list, earlier);
+}
+
+fn draw_current_job(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let note = match (model.jobs.is_running, &model.jobs.tried) {
         (true, _) => "running",
         (false, Some(_)) => "dry run: press enter to import",
         (false, None) => "",
     };
-    let empty = if is_trying(model) {
-        (TRYING, "")
+    let empty = if is_dry_run_in_progress(model) {
+        (DRY_RUN_IN_PROGRESS, "")
     } else {
         (
             "Import stores, tills, users, endpoints and more from a CSV file",
             "Press i to validate a file and preview its changes.",
         )
     };
-    model.jobs.draw(model, canvas, current, note, empty);
-    let list = canvas.titled(list, "Imports started on this machine", "", false);
-    let styled = |line: &String| (line.clone(), output_style(&model.theme, line));
-    canvas.lines(padded(list, 1), &earlier.iter().map(styled).collect::<Vec<_>>());
+
+    model.jobs.draw(model, canvas, area, note, empty);
+}
+
+fn draw_earlier_imports(model: &Model, canvas: &mut Canvas<'_>, area: Rect, lines: &[String]) {
+    let inner = canvas.titled(area, "Imports started on this machine", "", false);
+    let lines: Vec<TextLine> =
+        lines.iter().map(|line| (line.clone(), output_style(&model.theme, line))).collect();
+    canvas.lines(padded(inner, 1), &lines);
 }
 
 const KEYS: &[Binding] = &[
@@ -217,15 +241,9 @@ const KEYS: &[Binding] = &[
         "Apply the previewed import in batches",
         |model, _| confirm_import(model),
     )
-    .when(|model| {
-        model.jobs.tried.as_ref().map(|_| ()).ok_or(if is_trying(model) {
-            TRYING
-        } else {
-            "press i to start a dry run first"
-        })
-    }),
+    .when(has_dry_run),
     Binding::change("resume", "ctrl-r", "Resume", "Resume an interrupted import", |model, _| {
-        resume_form(model)
+        open_resume_form(model)
     })
     .when(none_runs),
     Binding::new(
@@ -233,11 +251,21 @@ const KEYS: &[Binding] = &[
         "X",
         "Export",
         "Export a list or the whole policy to a file",
-        |model, _| export_form(model),
+        |model, _| open_export_form(model),
     ),
 ];
 
-fn resume_form(model: &mut Model) {
+fn has_dry_run(model: &Model) -> Result<(), &'static str> {
+    if model.jobs.tried.is_some() {
+        Ok(())
+    } else if is_dry_run_in_progress(model) {
+        Err(DRY_RUN_IN_PROGRESS)
+    } else {
+        Err("press i to start a dry run first")
+    }
+}
+
+fn open_resume_form(model: &mut Model) {
     let note = "Enter the type and ID of an import started on this machine.";
     let lines = [(fields::IMPORT_CONTENT, "stores"), (IMPORT_ID, "")];
     let build = |[kind, job]: [FormEntry; 2]| {
@@ -253,9 +281,9 @@ fn import_args(kind: &FormEntry) -> Result<Import, String> {
 }
 
 fn confirm_import(model: &mut Model) {
-    let Some((command, tried)) = model.jobs.command.clone().zip(model.jobs.tried.clone()) else {
-        return;
-    };
+    let Some(command) = model.jobs.command.clone() else { return };
+    let Some(tried) = model.jobs.tried.clone() else { return };
+
     let text = vec![
         quoted(&command.words),
         "The import is applied in batches. Each batch is atomic.".to_owned(),
@@ -264,38 +292,37 @@ fn confirm_import(model: &mut Model) {
     Confirm::open(model, text, risk, Act::Run(command, tried));
 }
 
-fn export_form(model: &mut Model) {
+fn open_export_form(model: &mut Model) {
     let note = "Type: org, stores, tills, zones, concepts, users or endpoints.";
     // The revision keeps the name apart from that of an import's file, which probably exists.
     let file = format!("stores-r{}.csv", model.revision);
-    let build = |[what, file, sets]: [FormEntry; 3]| {
-        let file = file.required()?;
-        let with_sets = sets.parse(crate::parse::parse_switch)?.unwrap_or(false);
-        if with_sets && what.text.as_deref() != Some("users") {
-            return Err("only an export of users can include permission sets".to_owned());
-        }
-        let to = || Destination { file: Some(PathBuf::from(&file)), delimiter: None };
-        let exports = [
-            ("org", Export::Org { file: to().file, without_people: false }),
-            ("stores", Export::Stores { group: None, selector: None, to: to() }),
-            ("tills", Export::Tills { selector: None, to: to() }),
-            ("zones", Export::Zones { to: to() }),
-            ("concepts", Export::Concepts { to: to() }),
-            ("users", Export::Users { with_sets, to: to() }),
-            ("endpoints", Export::Endpoints { to: to() }),
-        ];
-        what.parse_required(one_of(exports)).map(Subcommand::Export)
-    };
-    Form::command(
-        "Export",
-        note,
-        &["export"],
-        [(EXPORT_CONTENT, "stores"), (fields::NEW_FILE, &file), (fields::EXPORT_WITH_SETS, "")],
-        build,
-    )
-    .open(model);
+    let lines =
+        [(EXPORT_CONTENT, "stores"), (fields::NEW_FILE, &file), (fields::EXPORT_WITH_SETS, "")];
+
+    Form::command("Export", note, &["export"], lines, export_command).open(model);
 }
 
+fn export_command([content, file, sets]: [FormEntry; 3]) -> Result<Subcommand, String> {
+    let file = file.required()?;
+    let with_sets = sets.parse(crate::parse::parse_switch)?.unwrap_or(false);
+    if with_sets && content.text.as_deref() != Some("users") {
+        return Err("only an export of users can include permission sets".to_owned());
+    }
+
+    let destination = || Destination { file: Some(PathBuf::from(&file)), delimiter: None };
+    let exports = [
+        ("org", Export::Org { file: destination().file, without_people: false }),
+        ("stores", Export::Stores { group: None, selector: None, to: destination() }),
+        ("tills", Export::Tills { selector: None, to: destination() }),
+        ("zones", Export::Zones { to: destination() }),
+        ("concepts", Export::Concepts { to: destination() }),
+        ("users", Export::Users { with_sets, to: destination() }),
+        ("endpoints", Export::Endpoints { to: destination() }),
+    ];
+    content.parse_required(one_of(exports)).map(Subcommand::Export)
+}
+
+/// Fails while an import or a cluster operation is running.
 pub fn none_runs(model: &Model) -> Result<(), &'static str> {
     if model.jobs.is_running {
         Err("an import or a cluster operation is in progress")
@@ -304,31 +331,31 @@ pub fn none_runs(model: &Model) -> Result<(), &'static str> {
     }
 }
 
-/// Whether the import that Jobs shows is being tried.
-fn is_trying(model: &Model) -> bool {
+/// Whether the dry run of the import that Jobs shows is still unanswered.
+fn is_dry_run_in_progress(model: &Model) -> bool {
     model.asked.get(&TRIAL).is_some_and(|asked| asked.request.command.words == model.jobs.words)
 }
 
-/// Forgets the import that was tried before if this is another one: only what the screen shows can
-/// be confirmed.
+/// Discards the previous dry run when another import is requested, because only the import on the
+/// screen can be confirmed.
 pub fn forget_tried(model: &mut Model, command: &Invocation) {
     if command.is_import() && !model.jobs.is_running {
         model.jobs = command.clone().into();
     }
 }
 
-/// Goes to a screen where an answer has come. If the operator does something else by now, it only
-/// says where the answer is.
-fn lead(model: &mut Model, view: View, told: &str, is_busy: bool) {
+/// Opens the view in which an answer has arrived. If the user is busy with something else by now,
+/// shows `notice` instead, which says where the answer is.
+fn open_or_notify(model: &mut Model, view: View, notice: &str, is_busy: bool) {
     if !is_busy {
         go(model, view);
     } else if model.view != view {
-        model.notify(Tone::Good, told);
+        model.notify(Tone::Good, notice);
     }
 }
 
-/// Shows what a command line would do. One that a typed text confirms is asked about at once,
-/// unless the operator is busy.
+/// Shows the result of a dry run. A command that is confirmed by typing a text opens its dialog at
+/// once, unless the user is busy.
 pub fn on_tried(
     model: &mut Model,
     command: Invocation,
@@ -339,6 +366,7 @@ pub fn on_tried(
     if let Err(why) = none_runs(model) {
         return model.notify(Tone::Warn, why);
     }
+
     match &tried.typed {
         Some(_) if is_busy => model
             .notify(Tone::Warn, "the preview arrived while you were typing: run the command again"),
@@ -348,26 +376,38 @@ pub fn on_tried(
             Confirm::open(model, text, risk, Act::Run(command, tried));
         }
         None => {
-            let (tone, tried) =
-                if exit == Exit::Done { (Tone::Plain, Some(tried)) } else { (Tone::Bad, None) };
+            // A failed dry run cannot be confirmed.
+            let is_success = exit == Exit::Done;
+            let tried = is_success.then_some(tried);
+            let tone = if is_success { Tone::Plain } else { Tone::Bad };
+
             let lines = lines.into_iter().map(|line| (tone, line)).collect();
             model.jobs = Output { tried, lines, ..command.into() };
-            lead(model, View::Jobs, "dry run finished: open Jobs (`:jobs`) to review it", is_busy);
+            open_or_notify(
+                model,
+                View::Jobs,
+                "dry run finished: open Jobs (`:jobs`) to review it",
+                is_busy,
+            );
         }
     }
 }
 
 /// Runs a confirmed command. An import is refused if its file or its impact has changed since the
 /// dry run.
-pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Effects) {
+pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, effects: &mut Effects) {
     model.jobs = Output { is_running: true, ..command.clone().into() };
+
     if let Subcommand::Import(args) = &mut *command.subcommand {
         if args.corrections.is_some() {
             super::import::on_started(model);
         }
-        (args.dry_run, args.sha256, args.expect) = (false, Some(tried.sha256), tried.digest);
+        args.dry_run = false;
+        args.sha256 = Some(tried.sha256);
+        args.expect = tried.digest;
     }
-    fx.push(Effect::Run(request(model, command)));
+    effects.push(Effect::Run(request(model, command)));
+
     // An import is many changes, and `z` must not undo the one before it.
     if model.jobs.is_import() {
         model.last_commit = None;
@@ -377,7 +417,8 @@ pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Ef
 pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.jobs.is_running = false;
     super::import::on_ended(model, &result);
-    let (what, look) = if model.jobs.is_import() {
+
+    let (job, hint) = if model.jobs.is_import() {
         ("the import", "open Jobs (`:jobs`) for details")
     } else if model.jobs.is_upgrade() {
         super::cluster::refresh_versions(model);
@@ -385,16 +426,17 @@ pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     } else {
         ("the membership change", "open Cluster (8) to check the members")
     };
+
     let (tone, text) = match result {
         Ok(Exit::Done) => {
             model.forms.remove(&Form::TRIED);
-            (Tone::Good, format!("{what} finished"))
+            (Tone::Good, format!("{job} finished"))
         }
-        Ok(Exit::Unknown) => (Tone::Warn, format!("the outcome of {what} is unknown: {look}")),
-        Ok(_) => (Tone::Bad, format!("{what} stopped: {look}")),
+        Ok(Exit::Unknown) => (Tone::Warn, format!("the outcome of {job} is unknown: {hint}")),
+        Ok(_) => (Tone::Bad, format!("{job} stopped: {hint}")),
         Err(why) => {
             model.jobs.lines.push((Tone::Bad, why.clone()));
-            (Tone::Bad, format!("{what} stopped: {why}"))
+            (Tone::Bad, format!("{job} stopped: {why}"))
         }
     };
     model.notify(tone, text);
@@ -411,7 +453,7 @@ pub fn show(model: &mut Model, output: Output, (tone, lines): (Tone, Vec<String>
     model.cursors.remove(&View::Answers);
     model.answers =
         Output { lines: lines.into_iter().map(|line| (tone, line)).collect(), ..output };
-    lead(
+    open_or_notify(
         model,
         View::Answers,
         "the command finished: open Results (`:results`) to see its output",
@@ -431,22 +473,25 @@ pub fn what_can(model: &mut Model) {
         let words = ["what-can", "--subject", &subject];
         return ask(model, Invocation::shown_as(Subcommand::WhatCan(args), &words));
     }
+
     let lines = [(fields::SUBJECT, ""), (fields::PLACE, "")];
     let build = |[subject, place]: [FormEntry; 2]| {
         let args = WhatCan { subject: subject.text, place: place.text, ..WhatCan::default() };
         Ok(Subcommand::WhatCan(args))
     };
-    Form::command("What can this subject do?", SUBJECTS, &["what-can"], lines, build).open(model);
+    Form::command("What can this subject do?", SUBJECTS_NOTE, &["what-can"], lines, build)
+        .open(model);
 }
 
 pub fn compare(model: &mut Model) {
     let first = subject_here(model).unwrap_or_default();
     let lines = [(FIRST_SUBJECT, first.as_str()), (SECOND_SUBJECT, ""), (fields::PLACE, "")];
     let build = |[first, second, place]: [FormEntry; 3]| {
-        let (first, second) = (first.required()?, second.required()?);
+        let first = first.required()?;
+        let second = second.required()?;
         Ok(Subcommand::Compare(Compare { first, second, place: place.text }))
     };
-    Form::command("Compare two subjects", SUBJECTS, &["compare"], lines, build).open(model);
+    Form::command("Compare two subjects", SUBJECTS_NOTE, &["compare"], lines, build).open(model);
 }
 
 /// Opens the form for a typed command line. This is the only place where the console parses one.
@@ -457,11 +502,13 @@ pub fn any(model: &mut Model) {
 
 fn submit_command_line(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     let words = command_line::parsed(form.text(0), &model.flags)?;
+
     match Invocation::parse(words.clone()).map_err(|error| error.to_string())? {
         Parsed::Command(command) => {
             command_line::ask(model, command, None, Some(Box::new(form.clone())))
         }
         Parsed::Help(lines) => match lines.as_slice() {
+            // A single line is the output of `--version`.
             [version] => model.notify(Tone::Good, version),
             _ => show(model, Output { words, ..Output::default() }, (Tone::Plain, lines), false),
         },

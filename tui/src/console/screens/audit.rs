@@ -30,17 +30,19 @@ const OLDER: QueryKey = QueryKey::Data(View::Audit, 2);
 const SUMMARIES: QueryKey = QueryKey::Data(View::Audit, 3);
 /// Entries asked for at once.
 const PAGE: usize = 100;
-/// Maximum number of entries held. Older ones can be seen with a filter.
-const HELD_MAX: usize = 5_000;
+/// Maximum number of entries kept in memory. Older ones can be seen with a filter.
+const LOADED_MAX: usize = 5_000;
 /// Rows from the end at which older entries are asked for.
 const MARGIN_ROWS: usize = 40;
-/// Pages without an entry after which only Enter goes on. For each of them, a node looks through
-/// some thousand entries.
+/// The number of consecutive empty pages after which the search pauses until Enter is pressed. For
+/// each page, a node scans a few thousand entries.
 const EMPTY_PAGES_MAX: usize = 10;
-/// Lines about the changes of an entry. An import changes thousands of objects.
+/// Maximum number of lines about the changes of an entry. An import changes thousands of objects.
 const LINES_MAX: usize = 300;
+/// The rows that the table's title and column headings take.
+const TABLE_HEADER_ROWS: u16 = 2;
 const MINUTE_MS: u64 = 60_000;
-/// The meaning of the filter's object.
+/// The lookup that resolves the name in the filter's `object:` column.
 const OBJECT: QueryKey = QueryKey::Data(View::Audit, 9);
 /// The columns of the filter, with their possible values.
 const COLUMNS: &str = "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|2026-11-22 until:2h|2026-11-22 \
@@ -50,7 +52,7 @@ const COLUMNS: &str = "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|202
 #[derive(Clone, Debug, Default)]
 pub struct Audit {
     /// The org and the filter whose entries are loaded.
-    of: (Option<OrgCode>, String),
+    loaded_for: (Option<OrgCode>, String),
     /// The entries, the newest first, and the revision at which older ones continue.
     loaded: AuditReply,
     /// What the loaded entries did to the relations of the filter's object.
@@ -59,8 +61,15 @@ pub struct Audit {
     summaries: BTreeMap<Revision, Option<ChangeSummary>>,
     /// The number of older pages without an entry since the last one with some, or since Enter.
     empty_pages: usize,
-    /// The last entry that was read with all its changes, and the lines about them.
-    whole: (Revision, Vec<String>),
+    /// The last entry that was read with all its changes.
+    full_entry: FullEntry,
+}
+
+/// The lines about all the changes of an entry. A page has only the first few changes of each.
+#[derive(Clone, Debug, Default)]
+struct FullEntry {
+    revision: Revision,
+    lines: Vec<String>,
 }
 
 pub static SCREEN: Screen = Screen {
@@ -98,51 +107,63 @@ const KEYS: &[Binding] = &[
 ];
 
 fn awaits(model: &Model) -> Option<QueryKey> {
-    (model.requests.answered(ENTRIES).is_none() || !is_held(model)).then_some(ENTRIES)
+    (model.requests.answered(ENTRIES).is_none() || !is_loaded_for_filter(model)).then_some(ENTRIES)
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if model.who.is_none() {
         return Ok(Vec::new());
     }
+
+    // The entries cannot be requested until the cluster has resolved the filter's object.
     let mut queries = Vec::new();
-    if let Some(name) = typed_object(model) {
-        let is_known = lookup::meaning(model, OBJECT, &name).is_some();
+    if let Some(name) = object_to_look_up(model) {
+        let is_resolved = lookup::meaning(model, OBJECT, &name).is_some();
         queries.push(Query::read(OBJECT, Read::Lookup(Lookup::new(model, name)), Fresh::Once));
-        if !is_known {
-            return model
-                .requests
-                .error(OBJECT)
-                .map_or(Ok(queries), |error| Err(error.to_string()));
+        if !is_resolved {
+            return match model.requests.error(OBJECT) {
+                Some(error) => Err(error.to_string()),
+                None => Ok(queries),
+            };
         }
     }
 
-    let query = filter(model)?;
-    let AuditReply { entries, next, .. } = &model.audit.loaded;
+    let query = parse_filter(model)?;
     let (columns, _) = split(model.filter_text(View::Audit), COLUMNS)?;
-    let read_of = |query: AuditQuery| match columns.get("right") {
-        Some(right) => Read::RightHistory((*right).to_owned(), query),
-        None if query.object.is_some() => Read::History(query),
-        None => Read::Audit(query),
-    };
-    // A search by right goes through the whole period.
-    let fresh = if columns.contains_key("right") { Fresh::Once } else { Fresh::OnChange };
-    queries.push(Query::read(ENTRIES, read_of(query.clone()), fresh));
+    let right = columns.get("right").copied();
+    // A search by right scans the whole period, so it is not repeated after each change.
+    let fresh = if right.is_some() { Fresh::Once } else { Fresh::OnChange };
+    queries.push(Query::read(ENTRIES, page_read(query.clone(), right), fresh));
     queries.extend(summaries_query(model));
-    let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
-    if next.is_some()
-        && is_near_end
-        && entries.len() < HELD_MAX
-        && !is_paused(&model.audit)
-        && is_held(model)
-    {
-        let older = read_of(AuditQuery { cursor: *next, ..query });
-        queries.push(Query::read(OLDER, older, Fresh::Once));
+
+    if needs_older_page(model) {
+        let older = AuditQuery { cursor: model.audit.loaded.next, ..query };
+        queries.push(Query::read(OLDER, page_read(older, right), Fresh::Once));
     }
-    if let Some(entry) = current(model).filter(is_part) {
+    if let Some(entry) = current(model).filter(|entry| is_truncated(entry)) {
         queries.push(Query::read(ENTRY, Read::AuditEntry(entry.revision), Fresh::Once));
     }
     Ok(queries)
+}
+
+/// The read for a page of entries: the history of a right or of an object, or the plain log.
+fn page_read(query: AuditQuery, right: Option<&str>) -> Read {
+    match right {
+        Some(right) => Read::RightHistory(right.to_owned(), query),
+        None if query.object.is_some() => Read::History(query),
+        None => Read::Audit(query),
+    }
+}
+
+fn needs_older_page(model: &Model) -> bool {
+    let AuditReply { entries, next, .. } = &model.audit.loaded;
+    let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
+
+    next.is_some()
+        && is_near_end
+        && entries.len() < LOADED_MAX
+        && !is_paused(&model.audit)
+        && is_loaded_for_filter(model)
 }
 
 /// The query for the missing sentences of the page with the cursor, and of those beside it.
@@ -150,7 +171,8 @@ fn summaries_query(model: &Model) -> Option<Query> {
     let first = (model.cursor(View::Audit).at / PAGE).saturating_sub(1) * PAGE;
     let near = rows(model).iter().skip(first).take(3 * PAGE).map(|entry| entry.revision);
     let missing: Vec<_> =
-        near.filter(|it| !model.audit.summaries.contains_key(it)).take(PAGE).collect();
+        near.filter(|revision| !model.audit.summaries.contains_key(revision)).take(PAGE).collect();
+
     let request = SummariesRequest::new(Some(model.org.clone()?), missing);
     (!request.revisions.is_empty())
         .then(|| Query::read(SUMMARIES, Read::Summaries(request), Fresh::Once))
@@ -167,6 +189,7 @@ fn actor<'a>(model: &'a Model, entry: &'a AuditEntry) -> &'a str {
 
 fn command_line(model: &Model) -> Option<Vec<String>> {
     let (columns, text) = split(model.filter_text(View::Audit), COLUMNS).ok()?;
+
     let mut words = of_org(model.org.as_ref(), &["audit", "list"]);
     words.extend(columns.into_iter().map(|(column, value)| format!("--{column}={value}")));
     if !text.is_empty() {
@@ -199,9 +222,19 @@ fn undo_entry(model: &mut Model, _: &mut Effects) {
     undo(model, current(model).map(|entry| (entry.revision, entry.command.clone())));
 }
 
-/// The query that the filter makes.
-fn filter(model: &Model) -> Result<AuditQuery, String> {
+/// Parses the filter into the query for the newest page.
+fn parse_filter(model: &Model) -> Result<AuditQuery, String> {
     let (columns, text) = split(model.filter_text(View::Audit), COLUMNS)?;
+    let is_other = |column: &&str| !matches!(*column, "right" | "since" | "until");
+    if columns.contains_key("right") && (!text.is_empty() || columns.keys().any(is_other)) {
+        return Err("`right:` can be combined only with `since:` and `until:`".to_owned());
+    }
+
+    // Durations count from a whole minute, so that the query changes only once a minute. `since`
+    // counts from the last minute and `until` from the next, so that no entry is left out.
+    let last_minute = Tick(model.wall_ms / MINUTE_MS * MINUTE_MS);
+    let next_minute = Tick(model.wall_ms.next_multiple_of(MINUTE_MS));
+
     let mut query = AuditQuery {
         org: model.org.clone(),
         text,
@@ -209,22 +242,12 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
         at: model.at(),
         ..AuditQuery::default()
     };
-    // Lengths of time count from a whole minute, so that the query doesn't change more often.
-    // `since` counts from the last one and `until` from the next one: no entry is left out.
-    let (last_minute, next_minute) = (
-        Tick(model.wall_ms / MINUTE_MS * MINUTE_MS),
-        Tick(model.wall_ms.next_multiple_of(MINUTE_MS)),
-    );
-    let is_other = |column: &&str| !matches!(*column, "right" | "since" | "until");
-    if columns.contains_key("right") && (!query.text.is_empty() || columns.keys().any(is_other)) {
-        return Err("`right:` can be combined only with `since:` and `until:`".to_owned());
-    }
     for (column, value) in columns {
         match column {
             "right" => {}
             "by" => query.actor = Some(format!("user:{}", value.trim_start_matches("user:"))),
             "actor" => query.actor = Some(value.to_owned()),
-            "object" => query.object = Some(object(model, value)?),
+            "object" => query.object = Some(resolve_object(model, value)?),
             "since" => query.since = Some(parse_past(value)?.in_utc(last_minute)?),
             _until => query.until = Some(parse_past_until(value)?.in_utc(next_minute)?),
         }
@@ -233,20 +256,21 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
 }
 
 /// The filter's object, if only the cluster can tell what it means.
-fn typed_object(model: &Model) -> Option<Name> {
+fn object_to_look_up(model: &Model) -> Option<Name> {
     let (columns, _) = split(model.filter_text(View::Audit), COLUMNS).ok()?;
-    let text = columns.get("object").filter(|it| it.starts_with("user:") || !it.contains(':'))?;
+    let text =
+        columns.get("object").filter(|text| text.starts_with("user:") || !text.contains(':'))?;
     Some(Name::Object((*text).to_owned()))
 }
 
-fn object(model: &Model, text: &str) -> Result<ObjectId, String> {
+fn resolve_object(model: &Model, text: &str) -> Result<ObjectId, String> {
     let id = lookup::meaning(model, OBJECT, &Name::Object(text.to_owned())).unwrap_or(text);
     parse_object(id, model.org.as_ref()).map_err(|error| error.to_string())
 }
 
 /// Whether the loaded entries answer the filter.
-fn is_held(model: &Model) -> bool {
-    let (org, text) = &model.audit.of;
+fn is_loaded_for_filter(model: &Model) -> bool {
+    let (org, text) = &model.audit.loaded_for;
     *org == model.org && text == model.filter_text(View::Audit)
 }
 
@@ -255,84 +279,115 @@ fn is_paused(audit: &Audit) -> bool {
     audit.loaded.next.is_some() && audit.empty_pages >= EMPTY_PAGES_MAX
 }
 
-/// The entries to show: none until the cluster has answered the filter. While that is being typed,
-/// the earlier ones stay: no key acts on them then.
+/// The entries to show: none until the cluster has answered the filter. While the filter is being
+/// typed, the earlier entries stay, because no key can act on them then.
 pub fn rows(model: &Model) -> &[AuditEntry] {
-    if is_held(model) || model.is_filtering { &model.audit.loaded.entries } else { &[] }
+    if is_loaded_for_filter(model) || model.is_filtering {
+        &model.audit.loaded.entries
+    } else {
+        &[]
+    }
 }
 
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    let (query, mut reply, events) = match (read, result) {
-        (Read::Audit(query), Ok(Response::Audit(reply))) => (query, reply, Vec::new()),
-        (Read::Summaries(request), Ok(Response::Summaries(found))) => {
-            model
-                .audit
-                .summaries
-                .extend(request.revisions.iter().map(|revision| (*revision, None)));
-            return model
-                .audit
-                .summaries
-                .extend(found.into_iter().map(|it| (it.revision, Some(it))));
-        }
+    match (read, result) {
+        (Read::Audit(query), Ok(Response::Audit(page))) => on_page(model, key, query, page, &[]),
         (Read::History(query) | Read::RightHistory(_, query), Ok(Response::History(reply))) => {
             let reply = *reply;
-            (query, reply.page, reply.events)
+            on_page(model, key, query, reply.page, &reply.events);
+        }
+        (Read::Summaries(request), Ok(Response::Summaries(found))) => {
+            // Entries without a summary are recorded too, so that they are not requested again.
+            let summaries = &mut model.audit.summaries;
+            summaries.extend(request.revisions.iter().map(|revision| (*revision, None)));
+            summaries.extend(found.into_iter().map(|summary| (summary.revision, Some(summary))));
         }
         (_, Ok(Response::AuditEntry(entry))) => {
-            return model.audit.whole =
-                (entry.revision, changes_lines(&entry.changes, entry.changes_total, LINES_MAX));
+            let lines = changes_lines(&entry.changes, entry.changes_total, LINES_MAX);
+            model.audit.full_entry = FullEntry { revision: entry.revision, lines };
         }
-        (Read::Lookup(_), result) => return (BLANK.respond)(model, key, read, result),
-        _ => return,
-    };
-    if filter(model).is_err() {
-        // Which filter this answers isn't known any more. It is asked for again once the filter can
-        // be read.
+        (Read::Lookup(_), result) => (BLANK.respond)(model, key, read, result),
+        _ => {}
+    }
+}
+
+/// Stores a page of entries and their events.
+fn on_page(
+    model: &mut Model,
+    key: QueryKey,
+    query: &AuditQuery,
+    page: AuditReply,
+    events: &[HistoryEvent],
+) {
+    if parse_filter(model).is_err() {
+        // The filter that this page answers is no longer known. The page is requested again once
+        // the filter is valid.
         return model.requests.forget(key);
     }
-    let of = (model.org.clone(), model.filter_text(View::Audit).to_owned());
-    let held = is_held(model);
-    if !held {
+
+    if !is_loaded_for_filter(model) {
         model.audit.events.clear();
         model.audit.summaries.clear();
         model.requests.forget(SUMMARIES);
     }
-    for of_entry in events.chunk_by(|a, b| a.revision == b.revision) {
-        model.audit.events.extend(of_entry.first().map(|it| (it.revision, of_entry.to_vec())));
+    for entry_events in events.chunk_by(|a, b| a.revision == b.revision) {
+        if let Some(first) = entry_events.first() {
+            model.audit.events.insert(first.revision, entry_events.to_vec());
+        }
     }
-    let here = current(model).map(|entry| entry.revision).filter(|_| held);
-    let (at, Audit { loaded, empty_pages, .. }) = (model.cursor(View::Audit).at, &mut model.audit);
+
     if query.cursor.is_some() {
-        *empty_pages = if reply.entries.is_empty() { *empty_pages + 1 } else { 0 };
-        loaded.entries.extend(reply.entries);
-        loaded.next = reply.next;
-        return;
-    }
-    let joins = held
-        && loaded.entries.len() < HELD_MAX
-        && reply.next.is_none_or(|next| next <= loaded.revision);
-    if held && !joins && at > 0 {
-        // The entry that is being read would leave the list. New ones come when the cursor is at
-        // the top again.
-        return;
-    }
-    if joins {
-        // The new entries replace loaded ones, since they say what was undone meanwhile.
-        reply.entries.extend(
-            loaded
-                .entries
-                .drain(..)
-                .filter(|entry| reply.next.is_some_and(|next| entry.revision < next)),
-        );
-        reply.next = reply.next.min(loaded.next);
+        append_older_page(&mut model.audit, page);
+    } else if is_loaded_for_filter(model) {
+        refresh_newest_page(model, page);
     } else {
-        // A page that is in progress would continue the entries before.
+        start_new_list(model, page);
+    }
+}
+
+fn append_older_page(audit: &mut Audit, page: AuditReply) {
+    audit.empty_pages = if page.entries.is_empty() { audit.empty_pages + 1 } else { 0 };
+    audit.loaded.entries.extend(page.entries);
+    audit.loaded.next = page.next;
+}
+
+/// Replaces the entries of an earlier filter with the first page of the current one.
+fn start_new_list(model: &mut Model, page: AuditReply) {
+    // An older page that is in flight would continue the replaced entries.
+    model.requests.forget(OLDER);
+
+    model.audit.loaded_for = (model.org.clone(), model.filter_text(View::Audit).to_owned());
+    model.audit.loaded = page;
+    model.audit.empty_pages = 0;
+    model.cursors.entry(View::Audit).or_default().at = 0;
+}
+
+/// Puts the newest page in front of the loaded entries, or in their place if a gap separates the
+/// two or the list is full. The cursor stays on its entry.
+fn refresh_newest_page(model: &mut Model, mut page: AuditReply) {
+    let cursor = model.cursor(View::Audit).at;
+    let selected = current(model).map(|entry| entry.revision);
+    let loaded = &mut model.audit.loaded;
+
+    let can_merge =
+        loaded.entries.len() < LOADED_MAX && page.next.is_none_or(|next| next <= loaded.revision);
+    if can_merge {
+        // The page's entries replace their loaded copies, since they say what was undone meanwhile.
+        let is_older = |entry: &AuditEntry| page.next.is_some_and(|next| entry.revision < next);
+        page.entries.extend(loaded.entries.drain(..).filter(is_older));
+        page.next = page.next.min(loaded.next);
+    } else if cursor > 0 {
+        // The selected entry would leave the list, so new entries are dropped until the cursor is
+        // at the top again.
+        return;
+    } else {
+        // An older page that is in flight would continue the replaced entries.
         model.requests.forget(OLDER);
     }
-    let place = here.and_then(|here| reply.entries.iter().position(|entry| entry.revision == here));
-    let empty_pages = if held { *empty_pages } else { 0 };
-    (model.audit.of, model.audit.loaded, model.audit.empty_pages) = (of, reply, empty_pages);
-    model.cursors.entry(View::Audit).or_default().at = place.unwrap_or(if held { at } else { 0 });
+
+    let position = page.entries.iter().position(|entry| Some(entry.revision) == selected);
+    model.audit.loaded = page;
+    model.cursors.entry(View::Audit).or_default().at = position.unwrap_or(cursor);
 }
 
 /// The entry under the cursor.
@@ -340,39 +395,44 @@ fn current(model: &Model) -> Option<&AuditEntry> {
     rows(model).get(model.cursor(View::Audit).at)
 }
 
-/// Asks for what undoes a change, given by its revision and its title, and stages that. It may be a
-/// change of another organisation.
-pub fn undo(model: &mut Model, of: Option<(Revision, String)>) {
-    let Some((revision, what)) = of else { return };
-    let is_free = !model.asked.contains_key(&QueryKey::Words);
+/// Requests the commands that undo a change, given by its revision and its title, and stages them.
+/// The change may belong to another organisation.
+pub fn undo(model: &mut Model, change: Option<(Revision, String)>) {
+    let Some((revision, title)) = change else { return };
+
+    // If another command is in flight, the pending request is that command's and must not change.
+    let was_idle = !model.asked.contains_key(&QueryKey::Words);
     let undo = Subcommand::Undo { revision: revision.0 };
     let command = Invocation::shown_as(undo, &["undo", &revision.to_string()]);
     command_line::ask(model, command, None, None);
-    if let Some(asked) = model.asked.get_mut(&QueryKey::Words).filter(|_| is_free) {
+
+    if was_idle && let Some(asked) = model.asked.get_mut(&QueryKey::Words) {
         asked.request.org = None;
-        asked.title = Some(format!("undo r{revision}: {what}"));
-        model.notify(Tone::Plain, format!("preparing to undo r{revision}: {what}"));
+        asked.title = Some(format!("undo r{revision}: {title}"));
+        model.notify(Tone::Plain, format!("preparing to undo r{revision}: {title}"));
     }
 }
 
 /// Draws the list, and beside it the selected entry if there is one.
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if current(model).is_some() {
-        panes(model, canvas, area, [3, 2], [list, draw_detail]);
+        panes(model, canvas, area, [3, 2], [draw_list, draw_detail]);
     } else {
-        list(model, canvas, area);
+        draw_list(model, canvas, area);
     }
 }
 
-fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     const COLUMNS: &[Column] = &[
         figure("rev", 7, 0),
         text("time", 10, 10, 2),
         text("by", 10, 18, 1),
         text("change", 24, 120, 0),
     ];
-    let (audit, rows) = (&model.audit, rows(model));
-    let note = match (model.frozen, model.cursor(View::Audit).at) {
+
+    let rows = rows(model);
+    let cursor = model.cursor(View::Audit);
+    let note = match (model.frozen, cursor.at) {
         (true, _) => "frozen".to_owned(),
         (false, 0) => "live".to_owned(),
         (false, newer) => format!("{newer} newer"),
@@ -380,41 +440,43 @@ fn list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let table = Table { note, ..Table::new("Audit log", COLUMNS, pane(model) == 0) };
     if rows.is_empty() {
         let inner = canvas.titled(area, table.title, &table.note, table.focused);
-        let load = match (model.load(ENTRIES), model.requests.error(OLDER)) {
-            (Load::Ready, _) if !is_held(model) => Load::Loading,
-            (Load::Ready, Some(error)) => Load::Failed(error.clone()),
-            // A node looks through some thousand entries at a time.
-            (Load::Ready, None) if audit.loaded.next.is_some() && !is_paused(audit) => {
-                Load::Loading
-            }
-            (load, _) => load,
-        };
-        // Where entries are gone, or weren't looked at, some may match.
-        let is_certain = audit.loaded.next.is_none() && audit.loaded.floor <= Revision(1);
-        let (filtered, (text, _)) =
-            (is_certain && !model.filter_text(View::Audit).is_empty(), beyond(model));
-        return absent(
-            canvas,
-            inner,
-            &load,
-            filtered,
-            if is_certain { model.none(("No entries", "")) } else { (text.as_str(), "") },
-        );
+        return draw_empty_list(model, canvas, inner);
     }
+
     // The last line says what comes after the last entry: older entries, or none.
-    let above = Rect { height: area.height.saturating_sub(1), ..area };
-    let left = table
-        .rows(canvas, above, rows, Some(model.cursor(View::Audit)), |_, entry| row(model, entry));
-    let seen =
-        model.cursor(View::Audit).top + usize::from(above.height.saturating_sub(2)) >= rows.len();
-    if seen {
-        let (text, style) = beyond(model);
-        canvas.text((area.x + 2, left.y), area.width.saturating_sub(2), &text, style);
+    let table_area = Rect { height: area.height.saturating_sub(1), ..area };
+    let unused = table.rows(canvas, table_area, rows, Some(cursor), |_, entry| row(model, entry));
+
+    let visible_rows = usize::from(table_area.height.saturating_sub(TABLE_HEADER_ROWS));
+    if cursor.top + visible_rows >= rows.len() {
+        let (text, style) = end_of_list_line(model);
+        canvas.text((area.x + 2, unused.y), area.width.saturating_sub(2), &text, style);
+    }
+}
+
+fn draw_empty_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let audit = &model.audit;
+    let load = match (model.load(ENTRIES), model.requests.error(OLDER)) {
+        (Load::Ready, _) if !is_loaded_for_filter(model) => Load::Loading,
+        (Load::Ready, Some(error)) => Load::Failed(error.clone()),
+        // A node scans a few thousand entries at a time, so a later page may still have matches.
+        (Load::Ready, None) if audit.loaded.next.is_some() && !is_paused(audit) => Load::Loading,
+        (load, _) => load,
+    };
+
+    // Entries that were compacted, or have not been scanned, might match the filter.
+    let has_scanned_all = audit.loaded.next.is_none() && audit.loaded.floor <= Revision(1);
+    if has_scanned_all {
+        let is_filtered = !model.filter_text(View::Audit).is_empty();
+        absent(canvas, area, &load, is_filtered, model.none(("No entries", "")));
+    } else {
+        let (text, _) = end_of_list_line(model);
+        absent(canvas, area, &load, false, (&text, ""));
     }
 }
 
 /// Whether an entry came without some of its changes.
-fn is_part(entry: &&AuditEntry) -> bool {
+fn is_truncated(entry: &AuditEntry) -> bool {
     entry.changes_total > entry.changes.len() as u64
 }
 
@@ -427,18 +489,27 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
         }
         Some([]) | None => {}
     }
+
     if let Some(summary) = summary(model, entry) {
         return summary.action.clone();
     }
-    if let Some(operation) = cluster_operation(&entry.command).filter(|_| entry.changes_total == 0)
+    if entry.changes_total == 0
+        && let Some(operation) = cluster_operation(&entry.command)
     {
         return operation;
     }
+    describe_command(entry)
+}
+
+/// Names an entry's command and the objects that it changed.
+fn describe_command(entry: &AuditEntry) -> String {
     let objects: Vec<String> = subjects(entry.changes.iter().filter_map(|change| change.id()))
         .iter()
         .map(ToString::to_string)
         .collect();
-    let (command, listed) = (&entry.command, objects.join(", "));
+    let listed = objects.join(", ");
+
+    let command = &entry.command;
     match entry.changes_total.saturating_sub(entry.changes.len() as u64) {
         _ if objects.is_empty() => format!("ran `{command}`"),
         0 => format!("ran `{command}` on {listed}"),
@@ -461,9 +532,11 @@ fn cluster_operation(command: &str) -> Option<String> {
 
 fn row(model: &Model, entry: &AuditEntry) -> Row {
     let theme = &model.theme;
-    let undone = entry.undone_by.map(|by| format!("undone by r{by}: ")).unwrap_or_default();
+    let undone =
+        entry.undone_by.map(|revision| format!("undone by r{revision}: ")).unwrap_or_default();
     let reason = entry.reason.as_ref().map(|reason| format!(" · {reason}")).unwrap_or_default();
     let style = if entry.undone_by.is_some() { theme.disabled } else { theme.text };
+
     vec![
         Cell::from(format!("r{}", entry.revision)),
         Cell::age(model, entry.at.0),
@@ -474,11 +547,13 @@ fn row(model: &Model, entry: &AuditEntry) -> Row {
 }
 
 /// The line after the last entry: whether older entries are loading, are gone, or don't exist.
-fn beyond(model: &Model) -> TextLine {
-    let (theme, AuditReply { entries, next, floor, .. }) = (&model.theme, &model.audit.loaded);
+fn end_of_list_line(model: &Model) -> TextLine {
+    let theme = &model.theme;
+    let AuditReply { entries, next, floor, .. } = &model.audit.loaded;
+
     match (model.requests.error(ENTRIES).or(model.requests.error(OLDER)), next) {
         (Some(error), _) => (format!("▲ refresh failed: {error}"), theme.warn),
-        (None, Some(_)) if entries.len() >= HELD_MAX => (
+        (None, Some(_)) if entries.len() >= LOADED_MAX => (
             format!(
                 "Showing {} entries. Use a filter to see older ones.",
                 count(entries.len() as u64)
@@ -492,26 +567,30 @@ fn beyond(model: &Model) -> TextLine {
         (None, None) if *floor > Revision(1) => {
             (format!("Entries before r{floor} have been compacted."), theme.warn)
         }
-        (None, None) => (
-            if model.sees_all() {
-                "Start of the audit log"
-            } else {
-                "No earlier entries are visible to you"
-            }
-            .to_owned(),
-            theme.dim,
-        ),
+        (None, None) if model.sees_all() => ("Start of the audit log".to_owned(), theme.dim),
+        (None, None) => ("No earlier entries are visible to you".to_owned(), theme.dim),
     }
 }
 
 /// Draws the selected entry: who made it and why, its changes, and last its identifiers. Until all
 /// its changes have arrived, it shows those that came with its page.
 fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let (theme, Some(entry)) = (&model.theme, current(model)) else { return };
+    let Some(entry) = current(model) else { return };
     let title = format!("r{}: {}", entry.revision, entry.command);
     let inner = padded(canvas.titled(area, &title, "", pane(model) > 0), 1);
+
     let mut sheet = Sheet::new(inner.width);
+    add_summary(model, &mut sheet, entry);
+    add_events(model, &mut sheet, entry);
+    add_changes(model, &mut sheet, entry);
+    add_identifiers(model, &mut sheet, entry);
+    sheet.draw(canvas, inner, model.cursor(View::Audit).scroll);
+}
+
+fn add_summary(model: &Model, sheet: &mut Sheet, entry: &AuditEntry) {
+    let theme = &model.theme;
     sheet.line(capitalised(&describe(model, entry)), theme.title);
+
     let when = ago(model.wall_ms, entry.at.0);
     sheet.field("by", &format!("{}, {when}", actor(model, entry)), theme.text);
     if let Some(reason) = &entry.reason {
@@ -520,26 +599,36 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if let Some(proposal) = &entry.proposed {
         sheet.field("proposed", &proposed(proposal), theme.text);
     }
-    if let Some(by) = entry.undone_by {
-        sheet.field("undone", &format!("by r{by}"), theme.warn);
+    if let Some(revision) = entry.undone_by {
+        sheet.field("undone", &format!("by r{revision}"), theme.warn);
     }
+}
 
-    if let Some(events) = model.audit.events.get(&entry.revision) {
-        sheet.heading(theme, &counted(events.len() as u64, "event"));
-        for event in events.iter().take(LINES_MAX) {
-            sheet.line(event.text.clone(), theme.text);
-        }
+fn add_events(model: &Model, sheet: &mut Sheet, entry: &AuditEntry) {
+    let theme = &model.theme;
+    let Some(events) = model.audit.events.get(&entry.revision) else { return };
+
+    sheet.heading(theme, &counted(events.len() as u64, "event"));
+    for event in events.iter().take(LINES_MAX) {
+        sheet.line(event.text.clone(), theme.text);
     }
+}
+
+fn add_changes(model: &Model, sheet: &mut Sheet, entry: &AuditEntry) {
+    let theme = &model.theme;
     sheet.heading(theme, &counted(entry.changes_total, "change"));
     for (line, style) in names::in_lines(model, diff(model, entry)) {
         sheet.line(line, style);
     }
-    let is_whole = model.audit.whole.0 == entry.revision;
-    if let Some(error) = model.requests.error(ENTRY).filter(|_| !is_whole && is_part(&entry)) {
+
+    let lacks_changes = is_truncated(entry) && model.audit.full_entry.revision != entry.revision;
+    if lacks_changes && let Some(error) = model.requests.error(ENTRY) {
         sheet.line(format!("▲ cannot load the remaining changes: {error}"), theme.warn);
     }
+}
 
-    sheet.line("", theme.text);
+fn add_identifiers(model: &Model, sheet: &mut Sheet, entry: &AuditEntry) {
+    let theme = &model.theme;
     let identifiers = [
         ("time", Some(moment(entry.at))),
         ("org", entry.org.as_ref().map(ToString::to_string)),
@@ -547,18 +636,19 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         ("request", Some(entry.request_id.to_string())),
         ("job", entry.job.map(|job| job.to_string())),
     ];
+
+    sheet.line("", theme.text);
     for (label, value) in identifiers {
         if let Some(value) = value {
             sheet.field(label, &value, theme.dim);
         }
     }
-    sheet.draw(canvas, inner, model.cursor(View::Audit).scroll);
 }
 
 /// The lines about an entry's changes, before names replace the IDs.
 fn diff(model: &Model, entry: &AuditEntry) -> Vec<TextLine> {
-    let lines = if model.audit.whole.0 == entry.revision {
-        model.audit.whole.1.clone()
+    let lines = if model.audit.full_entry.revision == entry.revision {
+        model.audit.full_entry.lines.clone()
     } else {
         changes_lines(&entry.changes, entry.changes_total, LINES_MAX)
     };

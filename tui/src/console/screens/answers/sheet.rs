@@ -52,6 +52,8 @@ impl Sheet {
     /// Draws the lines from `scroll` on. The last row says so if more follow.
     pub fn draw(&self, canvas: &mut Canvas<'_>, area: Rect, scroll: usize) {
         canvas.paged(area, &self.lines, scroll);
+
+        // The labels go into the indentation that `field` has left for them.
         let top = scroll.min(canvas.scroll_end);
         let rows = area.height.saturating_sub(u16::from(top < canvas.scroll_end));
         for (line, y) in (top..).zip(area.y..area.y + rows) {
@@ -67,16 +69,18 @@ pub fn output_style(theme: &Theme, line: &str) -> Style {
     let text = line.trim_start();
     // A change to a list reads `field: + value`.
     let value = text.split_once(": ").map_or("", |(_, value)| value);
-    let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
+    let starts_with_any =
+        |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
     let is_header =
         text.contains("  ") && text.chars().all(|c| c.is_ascii_uppercase() || c == ' ' || c == '_');
-    if starts(&["+ ", "permit:", "permitted "]) || value.starts_with("+ ") {
+
+    if starts_with_any(&["+ ", "permit:", "permitted "]) || value.starts_with("+ ") {
         theme.good
-    } else if starts(&["- ", "deny:", "denied "]) || value.starts_with("- ") {
+    } else if starts_with_any(&["- ", "deny:", "denied "]) || value.starts_with("- ") {
         theme.bad
-    } else if starts(&["warning:", "incomplete:", "indeterminate:"]) {
+    } else if starts_with_any(&["warning:", "incomplete:", "indeterminate:"]) {
         theme.warn
-    } else if starts(&["~ "]) {
+    } else if starts_with_any(&["~ "]) {
         theme.title
     } else if is_header {
         theme.heading
