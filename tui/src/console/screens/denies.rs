@@ -57,7 +57,8 @@ const COLUMNS: &[Column] = &[
     figure("first seen", 20, 4),
 ];
 
-/// The parts of the filter. Other words are text, because subjects contain colons too.
+/// The parts of the filter. Words with an unknown prefix are search text, because subjects contain
+/// colons too.
 #[derive(Default)]
 struct Filter<'a> {
     words: Vec<&'a str>,
@@ -67,7 +68,7 @@ struct Filter<'a> {
 
 /// The rows that the cluster has found; none while the filter is invalid.
 pub fn rows(model: &Model) -> &[Denial] {
-    match answer(model) {
+    match last_reply(model) {
         Some((_, reply)) if request(model).is_ok() => &reply.rows,
         _ => &[],
     }
@@ -86,7 +87,7 @@ fn explain_selected(model: &mut Model, _: &mut Effects) {
 }
 
 fn awaits(model: &Model) -> Option<QueryKey> {
-    let answered = answer(model).map(|(request, _)| request);
+    let answered = last_reply(model).map(|(request, _)| request);
     (request(model).ok().as_ref() != answered).then_some(ROWS)
 }
 
@@ -94,10 +95,12 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     Ok(vec![Query::read(ROWS, Read::Denials(request(model)?), Fresh::Every(EVERY_MS))])
 }
 
-/// Stores a reply. The cursor stays on its denial, wherever the row has moved.
+/// Stores a reply. The cursor stays on its denial, wherever the row has moved, unless the cursor is
+/// on the first row.
 fn respond(model: &mut Model, query: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let selected = current(model).map(key).filter(|_| model.cursor(View::Denies).at > 0);
     (BLANK.respond)(model, query, read, result);
+
     if let Some(selected) = selected
         && let Some(at) = rows(model).iter().position(|row| key(row) == selected)
     {
@@ -110,7 +113,8 @@ fn copied(model: &Model) -> Option<String> {
 }
 
 fn command_line(model: &Model) -> Option<Vec<String>> {
-    let filter = filter(model).ok()?;
+    let filter = parse_filter(model).ok()?;
+
     let mut words = of_org(model.org.as_ref(), &["denies"]);
     if let Some(observed) = filter.observed {
         words.push(if observed { "--observed" } else { "--denied" }.to_owned());
@@ -123,19 +127,26 @@ fn command_line(model: &Model) -> Option<Vec<String>> {
 }
 
 fn request(model: &Model) -> Result<DenialsRequest, String> {
-    let Filter { words, observed, since } = filter(model)?;
+    let Filter { words, observed, since } = parse_filter(model)?;
+
     // A duration counts from a whole minute, so that the request does not change more often.
     let now = Tick(model.wall_ms / MINUTE_MS * MINUTE_MS);
     let since = since.map(|text| parse_past(text)?.in_utc(now)).transpose()?;
-    let (org, text) = (model.org.clone(), words.join(" "));
-    Ok(DenialsRequest { org, text, max: ROWS_MAX, observed, since })
+
+    Ok(DenialsRequest {
+        org: model.org.clone(),
+        text: words.join(" "),
+        max: ROWS_MAX,
+        observed,
+        since,
+    })
 }
 
-fn filter(model: &Model) -> Result<Filter<'_>, String> {
+fn parse_filter(model: &Model) -> Result<Filter<'_>, String> {
     let mut filter = Filter::default();
     for word in model.filter_text(View::Denies).split_whitespace() {
         match word.split_once(':') {
-            Some(("status", status)) => filter.observed = Some(is_observed(status)?),
+            Some(("status", status)) => filter.observed = Some(parse_is_observed(status)?),
             Some(("since", since)) => filter.since = Some(since),
             _ => filter.words.push(word),
         }
@@ -143,7 +154,8 @@ fn filter(model: &Model) -> Result<Filter<'_>, String> {
     Ok(filter)
 }
 
-fn is_observed(status: &str) -> Result<bool, String> {
+/// Parses the value of `status:`, which may be abbreviated.
+fn parse_is_observed(status: &str) -> Result<bool, String> {
     match status {
         "" => Err("missing value after `status:`: expected `denied` or `observed`".to_owned()),
         _ if "observed".starts_with(status) => Ok(true),
@@ -153,7 +165,7 @@ fn is_observed(status: &str) -> Result<bool, String> {
 }
 
 /// The last reply, with its request.
-fn answer(model: &Model) -> Option<(&DenialsRequest, &DenialsReply)> {
+fn last_reply(model: &Model) -> Option<(&DenialsRequest, &DenialsReply)> {
     match model.requests.reply(ROWS)? {
         (Read::Denials(request), Response::Denials(reply)) => Some((request, reply)),
         _ => None,
@@ -161,22 +173,13 @@ fn answer(model: &Model) -> Option<(&DenialsRequest, &DenialsReply)> {
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let reply = answer(model).map(|(_, reply)| reply);
-    let title = match reply {
-        Some(reply) if reply.visible_only => "Denials in your scope",
-        _ => "Denials",
-    };
-    let state = if model.frozen { "frozen" } else { "live" };
-    let note = match reply.map(|reply| reply.since.0) {
-        Some(since @ 1..) => format!("since {}, {state}", ago(model.wall_ms, since)),
-        _ => state.to_owned(),
-    };
     let footer = folded(footer(model), usize::from(area.width.saturating_sub(4)));
     let height = u16::try_from(footer.len()).unwrap_or(u16::MAX).min(area.height / 3);
     let [list, below] =
         Layout::vertical([Constraint::Min(1), Constraint::Length(height)]).areas(area);
     canvas.lines(padded(below, 2), &footer);
 
+    let (title, note) = title_and_note(model);
     let rows = rows(model);
     if rows.is_empty() {
         let inner = canvas.titled(list, title, &note, true);
@@ -184,35 +187,56 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let is_filtered = !model.filter_text(View::Denies).is_empty();
         return absent(canvas, inner, &model.load(ROWS), is_filtered, empty);
     }
+
     let table = Table { note, ..Table::new(title, COLUMNS, true) };
     table.rows(canvas, list, rows, Some(model.cursor(View::Denies)), |_, row| cells(model, row));
 }
 
+fn title_and_note(model: &Model) -> (&'static str, String) {
+    let reply = last_reply(model).map(|(_, reply)| reply);
+    let title = match reply {
+        Some(reply) if reply.visible_only => "Denials in your scope",
+        _ => "Denials",
+    };
+
+    let state = if model.frozen { "frozen" } else { "live" };
+    let note = match reply.map(|reply| reply.since.0) {
+        Some(since @ 1..) => format!("since {}, {state}", ago(model.wall_ms, since)),
+        _ => state.to_owned(),
+    };
+    (title, note)
+}
+
 fn cells(model: &Model, row: &Denial) -> Row {
-    let theme = &model.theme;
-    let reason = match failed_test(&row.path) {
-        Some(test) => format!("failed \"{}\"", Limit::of_conditions(test)),
-        None => reasons::describe(&row.reason).unwrap_or(&row.reason).to_owned(),
-    };
-    let reason = if row.observed {
-        Cell::new(format!("◑ observed: {reason}"), theme.warn)
-    } else {
-        Cell::new(format!("✗ {reason}"), theme.bad)
-    };
     let mut age = Cell::age(model, row.last.0);
     age.text = span_of(model.wall_ms.saturating_sub(row.last.0));
-    let or_dot = |text: Option<String>| text.map_or(Cell::new("·", theme.dim), Cell::from);
+
+    let or_dot = |text: Option<String>| text.map_or(Cell::new("·", model.theme.dim), Cell::from);
+
     vec![
         age,
         or_dot(row.revision.map(|revision| format!("r{revision}"))),
         names::in_text(model, &row.subject).into(),
         explain::describe_access(&row.method, &row.path).into(),
-        reason,
+        reason_cell(model, row),
         count(row.count).into(),
         or_dot(place_of(row).map(|place| names::in_cell(model, &place))),
         Cell::age(model, row.first.0),
     ]
     .into()
+}
+
+fn reason_cell(model: &Model, row: &Denial) -> Cell {
+    let reason = match failed_test(&row.path) {
+        Some(test) => format!("failed \"{}\"", Limit::of_conditions(test)),
+        None => reasons::describe(&row.reason).unwrap_or(&row.reason).to_owned(),
+    };
+
+    if row.observed {
+        Cell::new(format!("◑ observed: {reason}"), model.theme.warn)
+    } else {
+        Cell::new(format!("✗ {reason}"), model.theme.bad)
+    }
 }
 
 /// The subjects and places whose names are read.
@@ -222,7 +246,7 @@ fn prose(model: &Model) -> Vec<TextLine> {
     })
 }
 
-/// A till or a store acts at its own store.
+/// The place of a request. A till or a store that names no place acts at its own store.
 fn place_of(row: &Denial) -> Option<String> {
     if row.place.is_some() {
         return row.place.clone();
@@ -234,23 +258,22 @@ fn place_of(row: &Denial) -> Option<String> {
 /// The lines below the table: what the counts lack, and the details of the selected row.
 fn footer(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut warnings =
-        answer(model).map(|(_, reply)| missing(&reply.silent, reply.dropped)).unwrap_or_default();
+    let mut warnings = last_reply(model)
+        .map(|(_, reply)| missing(&reply.silent, reply.dropped))
+        .unwrap_or_default();
     if let Some(error) = model.requests.error(ROWS).filter(|_| !rows(model).is_empty()) {
         warnings.insert(0, format!("refresh failed: {error}"));
     }
+
     let mut lines: Vec<TextLine> =
         warnings.into_iter().map(|warning| (format!("▲ {warning}"), theme.warn)).collect();
-    if let Some(row) = current(model) {
-        let place = row.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
-        let place = names::in_text(model, &place);
-        let details = format!(
-            "{}{place} · {}× · {}",
-            reasons::with_code(&row.reason),
-            count(row.count),
-            moment(row.last)
-        );
-        lines.push((details, theme.dim));
-    }
+    lines.extend(current(model).map(|row| (details(model, row), theme.dim)));
     lines
+}
+
+fn details(model: &Model, row: &Denial) -> String {
+    let reason = reasons::with_code(&row.reason);
+    let place = row.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
+    let place = names::in_text(model, &place);
+    format!("{reason}{place} · {}× · {}", count(row.count), moment(row.last))
 }

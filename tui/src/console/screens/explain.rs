@@ -63,9 +63,9 @@ pub struct Explain {
     /// The recorded denial that the request comes from.
     denial: Option<Denial>,
     /// Whether the answer assumes that all staged edits are applied.
-    as_if: bool,
+    assumes_pending: bool,
     /// Whether the request waits for its user's store.
-    seeks_store: bool,
+    needs_store: bool,
 }
 
 impl Explain {
@@ -75,7 +75,7 @@ impl Explain {
     }
 
     /// Whether the request is complete, so that it is sent.
-    fn is_asked(&self) -> bool {
+    fn is_complete(&self) -> bool {
         let CheckRequest { subject, action, resource, .. } = &self.question;
         [subject, action, resource].iter().all(|text| !text.is_empty())
     }
@@ -83,7 +83,7 @@ impl Explain {
     /// The past revision to explain. Pending changes apply only to the present.
     fn past_revision(&self) -> Option<Revision> {
         match self.question.at {
-            At::AtExactly(revision) if !self.as_if => Some(revision),
+            At::AtExactly(revision) if !self.assumes_pending => Some(revision),
             _ => None,
         }
     }
@@ -132,7 +132,7 @@ const KEYS: &[Binding] = &[
         "P",
         "What if",
         "Toggle evaluation with pending changes applied",
-        toggle_as_if,
+        toggle_pending_changes,
     )
     .when(has_pending_changes),
     Binding::new(
@@ -172,7 +172,7 @@ pub fn question_here(model: &Model) -> Option<CheckRequest> {
             ..CheckRequest::default()
         }),
         View::WhoCan => who_can::selected_request(model),
-        View::Explain if model.explain.is_asked() => Some(model.explain.question.clone()),
+        View::Explain if model.explain.is_complete() => Some(model.explain.question.clone()),
         _ => None,
     }
 }
@@ -194,9 +194,11 @@ pub fn describe_access(action: &str, resource: &str) -> String {
     if let Ok(Some(ActionResource { entity, action, properties, .. })) =
         ActionResource::parse(resource)
     {
-        let given = properties.iter().map(|(it, value)| format!(", {} {value}", it.name));
+        let given =
+            properties.iter().map(|(property, value)| format!(", {} {value}", property.name));
         return format!("{action} {entity}{}", String::from_iter(given));
     }
+
     match resource.split_once(':') {
         Some(("module", module)) if action == "approval" => format!("approve {module}"),
         Some(("module" | "endpoint", id)) => format!("{action} {id}"),
@@ -214,6 +216,8 @@ pub fn open(model: &mut Model, _: View) {
         View::WhoCan => None,
         _ => model.explain.denial.clone(),
     };
+
+    // A selected subject or access replaces that part of the request, and resets the context.
     let subject = model.item().and_then(subject);
     let access = model.item().and_then(access_of);
     let is_new = subject.is_some() || access.is_some();
@@ -223,18 +227,20 @@ pub fn open(model: &mut Model, _: View) {
         question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
         denial = None;
     }
-    ask(model, question);
+
+    set_request(model, question);
     model.explain.denial = denial;
-    model.explain.seeks_store = is_new;
+    model.explain.needs_store = is_new;
     go(model, View::Explain);
+
     // A user who sees no organisation is shown whom to ask instead.
-    if !model.no_org && (!model.explain.is_asked() || came_from == View::Endpoints) {
+    if !model.no_org && (!model.explain.is_complete() || came_from == View::Endpoints) {
         open_form(model);
     }
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    if !model.explain.is_asked() {
+    if !model.explain.is_complete() {
         return Ok(Vec::new());
     }
     if let Some(user) = user_without_store(model) {
@@ -254,6 +260,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
         Query::read(ANSWER, Read::Explain(request), Fresh::Once),
         Query::read(OTHERS, Read::WhoCan(others), Fresh::Once),
     ];
+
     if let Some(revision) = model.explain.past_revision() {
         let history = Read::DecisionHistory(history_request(model, revision));
         queries.push(Query::read(PAST, Read::Explain(past_request(model, revision)), Fresh::Once));
@@ -265,14 +272,14 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 
 /// The user whose store must be read before the request is sent.
 fn user_without_store(model: &Model) -> Option<ObjectId> {
-    let Explain { question, seeks_store, .. } = &model.explain;
+    let Explain { question, needs_store, .. } = &model.explain;
     let user = question.subject.strip_prefix("user:")?.parse().ok()?;
 
-    (*seeks_store && question.context.place.is_none())
+    (*needs_store && question.context.place.is_none())
         .then_some(ObjectId::User(model.org.clone()?, user))
 }
 
-/// Asks about someone who works at one store at that store.
+/// Stores a reply. If the request's user works at exactly one store, that store becomes the place.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     if key != USER {
         return (BLANK.respond)(model, key, read, result);
@@ -280,17 +287,20 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
 
     let is_awaited =
         matches!(read, Read::Get(id, _) if user_without_store(model).as_ref() == Some(id));
-    if is_awaited
-        && let Ok(Response::Get(GetReply { item: Item::User { user }, .. })) = result
+    if !is_awaited {
+        return;
+    }
+
+    model.explain.needs_store = false;
+    if let Ok(Response::Get(GetReply { item: Item::User { user }, .. })) = result
         && let [store @ Place::Store(_)] = user.more().places.as_slice()
     {
         model.explain.question.context.place = Some(store.to_string());
     }
-    model.explain.seeks_store &= !is_awaited;
 }
 
 fn awaits(model: &Model) -> Option<QueryKey> {
-    if !model.explain.is_asked() {
+    if !model.explain.is_complete() {
         return None;
     }
     if user_without_store(model).is_some() {
@@ -299,7 +309,10 @@ fn awaits(model: &Model) -> Option<QueryKey> {
     if reply(model).is_none() {
         return Some(ANSWER);
     }
-    is_loading_past(model).then_some(PAST).or_else(|| limit::awaited(model))
+    if is_loading_past(model) {
+        return Some(PAST);
+    }
+    limit::awaited(model)
 }
 
 fn is_loading_past(model: &Model) -> bool {
@@ -310,7 +323,7 @@ fn is_loading_past(model: &Model) -> bool {
 
 /// The open request at the current revision, with the edits that it assumes.
 fn request(model: &Model) -> CheckRequest {
-    let edits = if model.explain.as_if { model.stage.edits.as_slice() } else { &[] };
+    let edits = if model.explain.assumes_pending { model.stage.edits.as_slice() } else { &[] };
     let staged = edits.iter().filter(|staged| !staged.phase.is_under_way());
     CheckRequest {
         org: model.org.as_ref().map(ToString::to_string),
@@ -352,21 +365,24 @@ fn remedies(model: &Model) -> &[Remedy] {
     if limit::failure(model).is_some() || !limit::open_conditions(model).is_empty() {
         return &[];
     }
+
     let explanation = reply(model).and_then(|reply| reply.explanation.as_ref());
     explanation.map_or(&[][..], |explanation| &explanation.remedies)
 }
 
 fn command_line(model: &Model) -> Option<Vec<String>> {
     let explain = &model.explain;
-    if !explain.is_asked() {
+    if !explain.is_complete() {
         return None;
     }
+
     let CheckRequest { subject, action, resource, context, .. } = &explain.question;
     let words = ["explain", "--subject", subject, "--action", action, "--resource", resource];
     let mut words = of_org(model.org.as_ref(), &words);
     words.extend(context.place.as_ref().map(|place| format!("--place={place}")));
     words.extend(explain.past_revision().map(|revision| format!("--at=at_exactly={revision}")));
-    if explain.as_if {
+
+    if explain.assumes_pending {
         for staged in &model.stage.edits {
             words.extend(["--if".to_owned(), quoted(staged.words()?)]);
         }
@@ -379,7 +395,7 @@ fn has_fix(model: &Model) -> Result<(), &'static str> {
 }
 
 fn has_pending_changes(model: &Model) -> Result<(), &'static str> {
-    if model.explain.as_if || !model.stage.edits.is_empty() {
+    if model.explain.assumes_pending || !model.stage.edits.is_empty() {
         Ok(())
     } else {
         Err("no pending changes")
@@ -397,15 +413,15 @@ fn has_place(model: &Model) -> Result<(), &'static str> {
     model.explain.question.context.place.as_ref().map(|_| ()).ok_or("the request has no place")
 }
 
-fn toggle_as_if(model: &mut Model, _: &mut Effects) {
-    model.explain.as_if = !model.explain.as_if;
+fn toggle_pending_changes(model: &mut Model, _: &mut Effects) {
+    model.explain.assumes_pending = !model.explain.assumes_pending;
 }
 
-fn fix_or_edit(model: &mut Model, fx: &mut Effects) {
+fn fix_or_edit(model: &mut Model, effects: &mut Effects) {
     if has_fix(model).is_ok() && !model.read_only {
-        stage_fix(model, fx);
+        stage_fix(model, effects);
     } else if limit::has_amount(model).is_ok() {
-        limit::ask_amount(model, fx);
+        limit::ask_amount(model, effects);
     } else {
         open_form(model);
     }
@@ -413,16 +429,17 @@ fn fix_or_edit(model: &mut Model, fx: &mut Effects) {
 
 /// Stages the selected fix. If it is not on the screen, scrolls to it instead.
 fn stage_fix(model: &mut Model, _: &mut Effects) {
-    let seen = model.cursor(View::Explain);
+    // A step of zero rows only scrolls the selected fix into view.
+    let cursor_before = model.cursor(View::Explain);
     step(model, 0);
-    if model.cursor(View::Explain) != seen {
+    if model.cursor(View::Explain) != cursor_before {
         return model.notify(Tone::Plain, "press the key again to stage the selected fix");
     }
+
     let Some(remedy) = remedies(model).get(model.cursor(View::Explain).at).cloned() else { return };
-    pipeline::stage(
-        model,
-        remedy.commands.into_iter().map(|command| Staged::new(remedy.text.clone(), command)),
-    );
+    let edits =
+        remedy.commands.into_iter().map(|command| Staged::new(remedy.text.clone(), command));
+    pipeline::stage(model, edits);
 }
 
 fn pick_place(model: &mut Model, _: &mut Effects) {
@@ -438,7 +455,7 @@ fn clear_place(model: &mut Model, _: &mut Effects) {
 
 fn set_place(model: &mut Model, place: Option<String>) {
     let context = CheckContext { place, ..CheckContext::default() };
-    ask(model, CheckRequest { context, at: At::Local, ..model.explain.question.clone() });
+    set_request(model, CheckRequest { context, at: At::Local, ..model.explain.question.clone() });
 }
 
 fn edit(model: &mut Model, _: &mut Effects) {
@@ -457,13 +474,15 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     if form.text(0).is_empty() {
         return Err("a subject is required, such as a user or `till:north-7/t1`".to_owned());
     }
-    action_and_resource(form)?;
+    parse_access(form)?;
 
-    lookup::submit(model, form, Name::Subject(form.text(0).to_owned()), ask_about);
+    lookup::submit(model, form, Name::Subject(form.text(0).to_owned()), submit_with_subject);
     Ok(())
 }
 
-fn action_and_resource(form: &Form) -> Result<(String, String), String> {
+/// Converts the form's action and resource to those of a request. The resource may be a path, a
+/// module, an entity of a rule, or a typed `kind:id`.
+fn parse_access(form: &Form) -> Result<(String, String), String> {
     let action = form.text(1);
     let resource = form.text(2);
 
@@ -488,25 +507,30 @@ fn action_and_resource(form: &Form) -> Result<(String, String), String> {
     })
 }
 
-/// Asks the form's question about the subject that it was found to name.
-fn ask_about(model: &mut Model, form: &Form, subject: String) -> Result<(), String> {
-    let (action, resource) = action_and_resource(form)?;
+/// Submits the form once the lookup has resolved its subject.
+fn submit_with_subject(model: &mut Model, form: &Form, subject: String) -> Result<(), String> {
+    let (action, resource) = parse_access(form)?;
     let mut question = CheckRequest { subject, action, resource, ..CheckRequest::default() };
-    let is_new = question.subject != model.explain.question.subject || model.explain.seeks_store;
+
+    // The place is kept as long as the subject stays the same.
+    let is_new = question.subject != model.explain.question.subject || model.explain.needs_store;
     if !is_new {
         question.context = model.explain.question.context.clone();
     }
-    ask(model, question);
-    model.explain.seeks_store = is_new;
+
+    set_request(model, question);
+    model.explain.needs_store = is_new;
     Ok(())
 }
 
-fn ask(model: &mut Model, question: CheckRequest) {
+/// Replaces the open request, and discards what was known about the previous one.
+fn set_request(model: &mut Model, question: CheckRequest) {
     for key in [USER, ANSWER, HISTORY_SINCE] {
         model.requests.forget(key);
     }
+
     model.cursors.remove(&View::Explain);
     model.explain.question = question;
     model.explain.denial = None;
-    model.explain.seeks_store = false;
+    model.explain.needs_store = false;
 }

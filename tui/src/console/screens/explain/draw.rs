@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_policy::explain::Explanation;
-use bailiwick_rpc::api::{CheckReply, CheckRequest, ExplainReply};
+use bailiwick_rpc::api::{CheckReply, CheckRequest, DecisionHistoryReply, ExplainReply};
 use ratatui::style::Style;
 
 use super::{
@@ -25,6 +25,7 @@ const CHANGE_LINES: usize = 2;
 pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let inner = canvas.titled(area, &title(model), "", true);
+
     match (model.requests.error(ANSWER), reply(model)) {
         (Some(error), _) => {
             canvas.centered(inner, &format!("✗ {error}"), theme.bad, "Press e to edit the request.")
@@ -32,7 +33,7 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         (None, Some(current)) if super::awaits(model).is_none() => {
             draw_answer(model, canvas, padded(inner, 2), current)
         }
-        _ if model.explain.is_asked() => canvas.centered(inner, "Loading…", theme.dim, ""),
+        _ if model.explain.is_complete() => canvas.centered(inner, "Loading…", theme.dim, ""),
         _ => canvas.centered(
             inner,
             "Find out why a request is permitted or denied",
@@ -43,48 +44,56 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn title(model: &Model) -> String {
-    if !model.explain.is_asked() || limit::failure(model).is_some() {
+    if !model.explain.is_complete() || limit::failure(model).is_some() {
         return "Explain".to_owned();
     }
+
     let CheckRequest { subject, action, resource, context, .. } = &model.explain.question;
-    let prefix = if model.explain.as_if { "With pending changes: " } else { "" };
+    let prefix = if model.explain.assumes_pending { "With pending changes: " } else { "" };
     let place = context.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
     format!("{prefix}Can {subject} {}{place}?", describe_access(action, resource))
 }
 
 fn draw_answer(model: &Model, canvas: &mut Canvas<'_>, area: Rect, current: &ExplainReply) {
-    let past = past_reply(model).filter(|past| past.reply.decision != "indeterminate");
-    let shown = past.unwrap_or(current);
     let mut sheet = Sheet::new(area.width);
-    if limit::failure(model).is_some() {
-        limit::add_failure(model, &mut sheet);
-        limit::add_limits(model, &mut sheet);
-        return sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
-    }
-
-    let conditions = limit::open_conditions(model);
-    if !conditions.is_empty() {
-        limit::add_conditions(model, &mut sheet, &conditions);
-        limit::add_limits(model, &mut sheet);
-        return sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
-    }
-
-    add_decision(model, &mut sheet, shown, past.is_some());
-    add_present(model, &mut sheet, past, current);
-    limit::add_limits(model, &mut sheet);
-    let selected = add_fixes(model, &mut sheet);
-    add_facts(model, &mut sheet, shown);
-
+    let selected_fix = add_answer(model, &mut sheet, current);
     sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
-    if let Some(lines) = selected {
+
+    // The canvas records the range of scroll positions at which the selected fix is visible.
+    if let Some(lines) = selected_fix {
         // The last row may say that more lines follow.
         let first = (lines.end + 1).saturating_sub(usize::from(area.height));
         canvas.scroll_chosen = (first.min(canvas.scroll_end), lines.start);
     }
 }
 
+/// Adds the whole explanation. Returns the lines of the selected fix, if fixes are shown.
+fn add_answer(model: &Model, sheet: &mut Sheet, current: &ExplainReply) -> Option<Range<usize>> {
+    if limit::failure(model).is_some() {
+        limit::add_failure(model, sheet);
+        limit::add_limits(model, sheet);
+        return None;
+    }
+
+    let conditions = limit::open_conditions(model);
+    if !conditions.is_empty() {
+        limit::add_conditions(model, sheet, &conditions);
+        limit::add_limits(model, sheet);
+        return None;
+    }
+
+    let past = past_reply(model).filter(|past| past.reply.decision != "indeterminate");
+    let shown = past.unwrap_or(current);
+    add_decision(model, sheet, shown, past.is_some());
+    add_current_decision(model, sheet, past, current);
+    limit::add_limits(model, sheet);
+    let selected_fix = add_fixes(model, sheet);
+    add_facts(model, sheet, shown);
+    selected_fix
+}
+
 /// Relates a request about the past to the current decision.
-fn add_present(
+fn add_current_decision(
     model: &Model,
     sheet: &mut Sheet,
     past: Option<&ExplainReply>,
@@ -103,7 +112,9 @@ fn add_present(
 }
 
 fn add_decision(model: &Model, sheet: &mut Sheet, shown: &ExplainReply, is_past: bool) {
-    let (theme, reply) = (&model.theme, &shown.reply);
+    let theme = &model.theme;
+    let reply = &shown.reply;
+
     let (sign, style) = verdict_style(theme, reply);
     let mut text = format!("{sign} {}", reply.decision.to_uppercase());
     if is_past {
@@ -113,13 +124,15 @@ fn add_decision(model: &Model, sheet: &mut Sheet, shown: &ExplainReply, is_past:
         text += &format!(", {}", ago(model.wall_ms, denial.last.0));
     }
     match &reply.would_deny {
-        Some(reason) => text += &format!(" · would deny: {}", describe(reason)),
-        None => text += &format!(" · {}", describe(reply.reason_and_detail().0)),
+        Some(reason) => text += &format!(" · would deny: {}", describe_reason(reason)),
+        None => text += &format!(" · {}", describe_reason(reply.reason_and_detail().0)),
     }
     sheet.line(text, style);
+
     if let Some(explanation) = &shown.explanation {
         sheet.line(format!("  {}", without_codes(&explanation.sentence)), theme.text);
     }
+
     let reason = reply.would_deny.as_deref().unwrap_or(reply.reason_and_detail().0);
     if let Some(denial) = &model.explain.denial
         && is_past
@@ -128,7 +141,7 @@ fn add_decision(model: &Model, sheet: &mut Sheet, shown: &ExplainReply, is_past:
         let text = format!(
             "▲ The recorded reason differs: {}. It depends on details of the request that are \
              not recorded.",
-            describe(&denial.reason)
+            describe_reason(&denial.reason)
         );
         sheet.line(text, theme.warn);
     }
@@ -140,25 +153,34 @@ fn add_history(model: &Model, sheet: &mut Sheet, past: &ExplainReply, current: &
     if current.reply.revision <= past.reply.revision {
         return;
     }
+
     sheet.heading(theme, "Since then");
-    let Some(reply) = history(model) else {
-        let (sign, style) = verdict_style(theme, &current.reply);
-        let verdict = current.reply.decision.to_uppercase();
-        sheet.line(
-            format!("{sign} {verdict} now · {}", describe(current.reply.reason_and_detail().0)),
-            style,
-        );
-        if let Some(error) = model.requests.error(HISTORY_SINCE) {
-            sheet.line(format!("▲ Cannot find the change: {error}"), theme.warn);
-        }
-        return;
-    };
+    match history(model) {
+        Some(history) => add_cause_of_change(model, sheet, history),
+        None => add_verdict_without_cause(model, sheet, &current.reply),
+    }
+}
+
+/// Adds only the current decision, while its history is loading or if that cannot be read.
+fn add_verdict_without_cause(model: &Model, sheet: &mut Sheet, current: &CheckReply) {
+    let theme = &model.theme;
+    let (sign, style) = verdict_style(theme, current);
+    let verdict = current.decision.to_uppercase();
+    let reason = describe_reason(current.reason_and_detail().0);
+    sheet.line(format!("{sign} {verdict} now · {reason}"), style);
+
+    if let Some(error) = model.requests.error(HISTORY_SINCE) {
+        sheet.line(format!("▲ Cannot find the change: {error}"), theme.warn);
+    }
+}
+
+fn add_cause_of_change(model: &Model, sheet: &mut Sheet, reply: &DecisionHistoryReply) {
+    let theme = &model.theme;
     let (sign, style) = verdict_style(theme, &reply.current);
     let now = CurrentDecision::from(reply);
-    sheet.line(
-        format!("{sign} {} · {}", now.summary, describe(reply.current.reason_and_detail().0)),
-        style,
-    );
+    let reason = describe_reason(reply.current.reason_and_detail().0);
+    sheet.line(format!("{sign} {} · {reason}", now.summary), style);
+
     if let Some(cause) = &now.cause {
         sheet.line(format!("  {cause}"), theme.text);
     }
@@ -171,21 +193,17 @@ fn add_history(model: &Model, sheet: &mut Sheet, past: &ExplainReply, current: &
 
 /// Adds the fixes for the current decision. Returns the lines of the selected one.
 fn add_fixes(model: &Model, sheet: &mut Sheet) -> Option<Range<usize>> {
-    let (theme, fixes) = (&model.theme, remedies(model));
-    match fixes.len() {
-        0 => {
-            if !model.sees_all() && reply(model).is_some_and(|it| it.reply.decision == "deny") {
-                sheet.heading(theme, "Suggested fix");
-                sheet.line(
-                    "  None that you may make or propose. If the access is needed, ask an owner.",
-                    theme.text,
-                );
-            }
-            return None;
-        }
-        1 => sheet.heading(theme, "Suggested fix"),
-        _ => sheet.heading(theme, "Suggested fixes, smallest first"),
+    let theme = &model.theme;
+    let fixes = remedies(model);
+    if fixes.is_empty() {
+        add_missing_fix_note(model, sheet);
+        return None;
     }
+
+    let heading =
+        if fixes.len() == 1 { "Suggested fix" } else { "Suggested fixes, smallest first" };
+    sheet.heading(theme, heading);
+
     let mut selected = None;
     for (at, fix) in fixes.iter().enumerate() {
         let start = sheet.height();
@@ -199,14 +217,27 @@ fn add_fixes(model: &Model, sheet: &mut Sheet) -> Option<Range<usize>> {
     selected
 }
 
+/// Tells a user with limited rights whom to ask about a denial for which they are offered no fix.
+fn add_missing_fix_note(model: &Model, sheet: &mut Sheet) {
+    let is_denied = reply(model).is_some_and(|current| current.reply.decision == "deny");
+    if is_denied && !model.sees_all() {
+        let text = "  None that you may make or propose. If the access is needed, ask an owner.";
+        sheet.heading(&model.theme, "Suggested fix");
+        sheet.line(text, model.theme.text);
+    }
+}
+
 fn add_facts(model: &Model, sheet: &mut Sheet, shown: &ExplainReply) {
-    let (theme, reply) = (&model.theme, &shown.reply);
+    let theme = &model.theme;
+    let reply = &shown.reply;
+
     sheet.heading(theme, "How it was decided");
     for (label, text) in shown.explanation.iter().flat_map(facts) {
         let is_condition = matches!(label.as_str(), "requires" | "places");
         sheet.field(&label, &text, if is_condition { theme.warn } else { theme.text });
     }
-    if let Some(totals) = others(model) {
+
+    if let Some(totals) = permitted_subjects(model) {
         let when = if model.explain.past_revision().is_some() { " at present" } else { "" };
         sheet.field("who can", &format!("{totals}{when}"), theme.text);
     }
@@ -225,16 +256,18 @@ fn facts(explanation: &Explanation) -> Vec<(String, String)> {
 }
 
 /// How many subjects have the access now. Only a caller who sees the whole organisation is told.
-fn others(model: &Model) -> Option<String> {
+fn permitted_subjects(model: &Model) -> Option<String> {
     let (Read::WhoCan(asked), Response::WhoCan(reply)) = model.requests.reply(OTHERS)? else {
         return None;
     };
+
     let question = &model.explain.question;
     if (&asked.action, &asked.resource) != (&question.action, &question.resource)
         || reply.totals.is_empty()
     {
         return None;
     }
+
     let totals = reply.totals.iter().filter(|(_, total)| *total > 0);
     let totals: Vec<String> = totals.map(|(kind, total)| counted(*total, kind)).collect();
     Some(if totals.is_empty() { "nobody".to_owned() } else { totals.join(", ") })
@@ -249,24 +282,27 @@ fn verdict_style(theme: &Theme, reply: &CheckReply) -> (&'static str, Style) {
     }
 }
 
-fn describe(code: &str) -> &str {
+fn describe_reason(code: &str) -> &str {
     reasons::describe(code).unwrap_or(code)
 }
 
 /// Replaces the reason codes in a text with their descriptions, and spells out the kinds of grant.
 fn without_codes(text: &str) -> String {
+    text.split(' ').map(spell_out).collect::<Vec<_>>().join(" ")
+}
+
+/// Spells out a word that is a typed grant, such as `user-group:cashiers`, or a reason code.
+fn spell_out(word: &str) -> String {
     const KINDS: [&str; 6] =
         ["permission", "permission-set", "access-control", "user-group", "privilege", "role"];
-    let replace = |word: &str| {
-        if let Some((kind, id)) = word.split_once(':').filter(|(kind, _)| KINDS.contains(kind)) {
-            return format!("{} {id}", kind.replace('-', " "));
-        }
-        let code = word.trim_matches(['(', ')', ',', ';']);
-        match reasons::describe(code) {
-            // Codes without an underscore are also ordinary words.
-            Some(description) if code.contains('_') => word.replace(code, description),
-            _ => word.to_owned(),
-        }
-    };
-    text.split(' ').map(replace).collect::<Vec<_>>().join(" ")
+    if let Some((kind, id)) = word.split_once(':').filter(|(kind, _)| KINDS.contains(kind)) {
+        return format!("{} {id}", kind.replace('-', " "));
+    }
+
+    let code = word.trim_matches(['(', ')', ',', ';']);
+    match reasons::describe(code) {
+        // Codes without an underscore are also ordinary words.
+        Some(description) if code.contains('_') => word.replace(code, description),
+        _ => word.to_owned(),
+    }
 }

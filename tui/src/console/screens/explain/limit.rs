@@ -29,7 +29,7 @@ use crate::limit_table::{clause, compare_amount};
 const LIMITS: QueryKey = QueryKey::Data(View::Explain, 4);
 /// The users who have the action there.
 const HOLDERS: QueryKey = QueryKey::Data(View::Explain, 5);
-/// The limits of all groups, which tell the entity's other actions.
+/// The limits of all groups, which reveal the entity's other actions.
 const MATRIX: QueryKey = QueryKey::Data(View::Explain, 6);
 /// The users who have those actions there, one query for each.
 const OTHER_HOLDERS: [QueryKey; 3] = [
@@ -37,7 +37,9 @@ const OTHER_HOLDERS: [QueryKey; 3] = [
     QueryKey::Data(View::Explain, 8),
     QueryKey::Data(View::Explain, 9),
 ];
+/// Maximum number of holders requested for an action.
 const HOLDERS_READ: usize = 200;
+/// Maximum number of holders listed for an action.
 const HOLDERS_SHOWN: usize = 4;
 const AMOUNT: FormField = FormField::text("Amount", "");
 
@@ -59,6 +61,7 @@ pub(super) fn queries(model: &Model) -> Vec<Query> {
         at: model.at(),
         ..HoldersRequest::default()
     };
+
     let mut queries = vec![
         Query::read(LIMITS, Read::Actions(limits.with_rules()), Fresh::OnChange),
         Query::read(HOLDERS, Read::Holders(holders.clone()), Fresh::OnChange),
@@ -81,7 +84,7 @@ pub(super) fn awaited(model: &Model) -> Option<QueryKey> {
 
 /// The recorded denial that is being explained, if a test caused it, and that test.
 pub(super) fn failure(model: &Model) -> Option<(&Denial, &str)> {
-    let denial = model.explain.denial.as_ref().filter(|_| !model.explain.as_if)?;
+    let denial = model.explain.denial.as_ref().filter(|_| !model.explain.assumes_pending)?;
     Some((denial, failed_test(&denial.path)?))
 }
 
@@ -90,6 +93,7 @@ pub(super) fn prose(model: &Model) -> Vec<TextLine> {
     let (Some((denial, test)), Some(asked)) = (failure(model), asked_action(model)) else {
         return Vec::new();
     };
+
     let ActionResource { entity, action, .. } = asked;
     let place = denial.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
     let age = ago(model.wall_ms, denial.last.0);
@@ -104,16 +108,21 @@ pub(super) fn prose(model: &Model) -> Vec<TextLine> {
 /// requires. The subject's other limits are exceeded by the values that it has.
 pub(super) fn open_conditions(model: &Model) -> Vec<Limit> {
     let explain = &model.explain;
-    let is_present = !explain.as_if && explain.past_revision().is_none();
-    let reply = super::reply(model).filter(|it| is_present && depends_on_values(&it.reply));
-    let Some((_, asked)) = reply.zip(asked_action(model)) else { return Vec::new() };
+    let is_present = !explain.assumes_pending && explain.past_revision().is_none();
+    let lacks_values =
+        is_present && super::reply(model).is_some_and(|current| depends_on_values(&current.reply));
+    let Some(asked) = asked_action(model).filter(|_| lacks_values) else { return Vec::new() };
 
-    let clauses = own_rights(model).into_iter().filter_map(clause);
-    let open = clauses.filter_map(|clause| clause.narrow(|test| test.result(&asked.properties)));
-    open.filter(|it| !it.tests.is_empty()).map(|it| Limit::of_tests(&it.tests)).collect()
+    own_rights(model)
+        .into_iter()
+        .filter_map(clause)
+        .filter_map(|clause| clause.narrow(|test| test.result(&asked.properties)))
+        .filter(|remaining| !remaining.tests.is_empty())
+        .map(|remaining| Limit::of_tests(&remaining.tests))
+        .collect()
 }
 
-/// A suspended user or a closed store is denied whatever the values are.
+/// Whether other values could change a denial. They cannot for a suspended user or a closed store.
 fn depends_on_values(reply: &CheckReply) -> bool {
     matches!(
         DecisionReason::from_code(reply.reason_and_detail().0),
@@ -162,10 +171,12 @@ pub(super) fn add_failure(model: &Model, sheet: &mut Sheet) {
 
 /// Adds the subject's limits, and who else has the action. Neither reflects pending changes.
 pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
-    let Some(asked) = asked_action(model).filter(|_| !model.explain.as_if) else { return };
+    let Some(asked) = asked_action(model).filter(|_| !model.explain.assumes_pending) else {
+        return;
+    };
     let theme = &model.theme;
-    let amount = amount_property(model).and_then(|it| asked.properties.get(&it));
-    let of_amount = amount.map(|amount| format!(" for {amount}")).unwrap_or_default();
+    let amount = amount_property(model).and_then(|property| asked.properties.get(&property));
+    let for_amount = amount.map(|amount| format!(" for {amount}")).unwrap_or_default();
     let here = if model.explain.question.context.place.is_some() { " here" } else { "" };
 
     let rights = own_rights(model);
@@ -173,7 +184,7 @@ pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
         sheet.heading(theme, &format!("Their limits{here} now"));
     }
     for right in rights {
-        let (line, style) = compare(model, right, &asked);
+        let (line, style) = limit_line(model, right, &asked);
         sheet.line(line, style);
     }
 
@@ -181,14 +192,14 @@ pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
         return;
     }
 
-    sheet.heading(theme, &format!("Who else can do it{of_amount}{here}"));
+    sheet.heading(theme, &format!("Who else can do it{for_amount}{here}"));
     add_holders(model, sheet, HOLDERS, &model.explain.question.resource, amount.is_some());
 
     let others = other_actions(model);
     for (key, other) in OTHER_HOLDERS.into_iter().zip(&others) {
         let ActionResource { entity, action, .. } = other;
-        let of_amount = if other.properties.iter().next().is_some() { &of_amount } else { "" };
-        sheet.heading(theme, &format!("Who can do {entity}/{action}{of_amount}{here}"));
+        let for_amount = if other.properties.iter().next().is_some() { &for_amount } else { "" };
+        sheet.heading(theme, &format!("Who can do {entity}/{action}{for_amount}{here}"));
         add_holders(model, sheet, key, &other.to_string(), amount.is_some());
     }
     if others.len() > OTHER_HOLDERS.len() {
@@ -196,28 +207,32 @@ pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
     }
 }
 
-/// A denied request with each other action that a group has on its entity. Nothing marks an action
-/// as an override, so those that the subject lacks come first.
+/// If the request is denied: one request for each other action that a group has on its entity.
+/// Nothing marks an action as an override, so the actions that the subject lacks come first.
 fn other_actions(model: &Model) -> Vec<ActionResource> {
     let is_denied = failure(model).is_some()
-        || (super::reply(model).is_some_and(|it| it.reply.decision == "deny")
+        || (super::reply(model).is_some_and(|current| current.reply.decision == "deny")
             && open_conditions(model).is_empty());
     let Some(asked) = asked_action(model).filter(|_| is_denied) else { return Vec::new() };
 
-    let groups = limits::matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups);
-    let granted = BTreeSet::from_iter(groups.flat_map(|it| &it.rights).map(|it| it.rule_action()));
+    let granted = BTreeSet::from_iter(rights_of_all_groups(model).map(ActionRight::rule_action));
     let mut others = Vec::from_iter(granted);
-    others.retain(|it| *it.entity == *asked.entity && *it.action != *asked.action);
+    others.retain(|other| *other.entity == *asked.entity && *other.action != *asked.action);
     others.sort_by_key(|other| all_rights(model).iter().any(|own| own.rule_action() == *other));
 
     others.iter().map(|other| with_tested_values(model, &asked, other)).collect()
 }
 
-/// A request for another action. It is refused if it has a value that no limit of that one tests.
+fn rights_of_all_groups(model: &Model) -> impl Iterator<Item = &ActionRight> {
+    let groups = limits::matrix(model, MATRIX).into_iter().flat_map(|matrix| &matrix.groups);
+    groups.flat_map(|group| &group.rights)
+}
+
+/// Builds the request for another action, with only the values that a limit of that action tests.
+/// A request with any other value would be refused.
 fn with_tested_values(model: &Model, asked: &ActionResource, other: &RuleAction) -> ActionResource {
-    let groups = limits::matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups);
-    let rights = groups.flat_map(|it| &it.rights).filter(|it| it.rule_action() == *other);
-    let tests = Vec::from_iter(rights.filter_map(clause).flat_map(|it| it.tests));
+    let rights = rights_of_all_groups(model).filter(|right| right.rule_action() == *other);
+    let tests = Vec::from_iter(rights.filter_map(clause).flat_map(|clause| clause.tests));
 
     let mut request = ActionResource::new(asked.entity.as_str(), &other.action);
     for (property, value) in asked.properties.iter() {
@@ -228,8 +243,8 @@ fn with_tested_values(model: &Model, asked: &ActionResource, other: &RuleAction)
     request
 }
 
-/// Words a limit, and says whether the tried amount is within it.
-fn compare(model: &Model, right: &ActionRight, asked: &ActionResource) -> TextLine {
+/// Describes a limit, and says whether the tried amount is within it.
+fn limit_line(model: &Model, right: &ActionRight, asked: &ActionResource) -> TextLine {
     let theme = &model.theme;
     match compare_amount(right, &asked.properties) {
         Some((text, true)) => (format!("✓ {text}"), theme.good),
@@ -238,7 +253,13 @@ fn compare(model: &Model, right: &ActionRight, asked: &ActionResource) -> TextLi
     }
 }
 
-fn add_holders(model: &Model, sheet: &mut Sheet, query: QueryKey, resource: &str, is_tried: bool) {
+fn add_holders(
+    model: &Model,
+    sheet: &mut Sheet,
+    query: QueryKey,
+    resource: &str,
+    has_tried_amount: bool,
+) {
     let theme = &model.theme;
     let (reply, hidden) = match (holders(model, query, resource), model.requests.error(query)) {
         (_, Some(error)) => return sheet.line(format!("▲ {error}"), theme.warn),
@@ -248,11 +269,9 @@ fn add_holders(model: &Model, sheet: &mut Sheet, query: QueryKey, resource: &str
 
     // Whoever has the bound that failed would have been denied too.
     let failed = failure(model).map(|(_, test)| test);
-    let failed = failed.filter(|test| !is_tried && property_of_bound(test).is_some());
+    let failed = failed.filter(|test| !has_tried_amount && property_of_bound(test).is_some());
 
-    let others = reply.rows.iter().filter(|it| it.subject != model.explain.question.subject);
-    let mut able = Vec::from_iter(others.filter_map(|it| Some((it, open_tests(it, failed)?))));
-    able.sort_by_key(|(holder, tests)| (is_owner(holder), split_tests(tests).len()));
+    let able = able_holders(model, reply, failed);
     for (holder, tests) in able.iter().take(HOLDERS_SHOWN) {
         let mut line = format!("  {}", holder.name);
         if !tests.is_empty() {
@@ -280,12 +299,33 @@ fn add_holders(model: &Model, sheet: &mut Sheet, query: QueryKey, resource: &str
     }
 }
 
+/// The holders other than the request's subject who could act, each with the tests that they must
+/// still pass. Those with the fewest tests come first, and owners last.
+fn able_holders<'a>(
+    model: &Model,
+    reply: &'a HoldersReply,
+    failed: Option<&str>,
+) -> Vec<(&'a Holder, &'a str)> {
+    let mut able: Vec<_> = reply
+        .rows
+        .iter()
+        .filter(|holder| holder.subject != model.explain.question.subject)
+        .filter_map(|holder| Some((holder, open_tests(holder, failed)?)))
+        .collect();
+
+    able.sort_by_key(|(holder, tests)| (is_owner(holder), split_tests(tests).len()));
+    able
+}
+
 /// The tests of a holder's simplest grant that lacks the failed test.
 fn open_tests<'a>(holder: &'a Holder, failed: Option<&str>) -> Option<&'a str> {
-    let all = holder.grants.iter().map(|grant| {
-        grant.obligations.iter().find_map(|it| it.strip_prefix("if ")).unwrap_or_default()
+    let tests_per_grant = holder.grants.iter().map(|grant| {
+        let mut obligations = grant.obligations.iter();
+        obligations.find_map(|obligation| obligation.strip_prefix("if ")).unwrap_or_default()
     });
-    all.filter(|tests| failed.is_none_or(|failed| !split_tests(tests).contains(&failed)))
+
+    tests_per_grant
+        .filter(|tests| failed.is_none_or(|failed| !split_tests(tests).contains(&failed)))
         .min_by_key(|tests| tests.len())
 }
 
