@@ -62,16 +62,7 @@ pub static SCREEN: Screen = Screen {
             "Revoke the credential permanently",
             |model, _| revoke(model),
         )
-        // One's own needs no right to change anything.
-        .when(|model| match record(model).and_then(as_credential) {
-            _ if model.read_only => Err("read-only"),
-            Some(credential) if credential.revoked => Err("the credential is already revoked"),
-            Some(credential) if !may_revoke(model, &credential.kind) => {
-                Err("only an owner may revoke this credential")
-            }
-            Some(_) => Ok(()),
-            None => Err("no credential selected"),
-        }),
+        .when(can_revoke),
         Binding::create(
             "new-operator",
             "N",
@@ -85,43 +76,11 @@ pub static SCREEN: Screen = Screen {
     list: |text| only(List::Credentials, text),
     empty: ("No credentials", "Press n to create one."),
     fields: &[
-        own(text("id", 14, 26, 0), |model, item| {
-            let id = item.key();
-            let you = model.who.as_ref().is_some_and(|who| who.credential == id);
-            Cell::from(if you { format!("{id} (you)") } else { id })
-        }),
-        own(text("kind", 17, 17, 1), |model, item| {
-            as_credential(item)
-                .map(|credential| kind_words(model, credential).0.into())
-                .unwrap_or_default()
-        }),
-        own(text("principal", 14, 34, 2), |model, item| {
-            Cell::new(
-                as_credential(item)
-                    .map(|credential| kind_words(model, credential).1)
-                    .unwrap_or_default(),
-                model.theme.dim,
-            )
-        }),
-        own(text("status", 9, 9, 0), |model, item| {
-            let theme = &model.theme;
-            match (
-                as_credential(item).is_some_and(|credential| credential.revoked),
-                is_staged(model, item),
-            ) {
-                (true, _) => Cell::new("revoked", theme.disabled),
-                (false, true) => Cell::new("→ revoke", theme.changed),
-                (false, false)
-                    if as_credential(item)
-                        .and_then(|credential| credential.bounds.not_after)
-                        .is_some_and(|end| end.0 <= model.wall_ms) =>
-                {
-                    Cell::new("expired", theme.disabled)
-                }
-                (false, false) => Cell::new("active", theme.good),
-            }
-        }),
-        own(text("expires", 11, 11, 4), expiry),
+        own(text("id", 14, 26, 0), id_cell),
+        own(text("kind", 17, 17, 1), kind_cell),
+        own(text("principal", 14, 34, 2), principal_cell),
+        own(text("status", 9, 9, 0), status_cell),
+        own(text("expires", 11, 11, 4), expiry_cell),
         field("label", 12, 40, 3),
     ],
     tabs: &[ABOUT, HISTORY],
@@ -130,8 +89,10 @@ pub static SCREEN: Screen = Screen {
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
+
     let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().take(PAGE_ROWS_MAX);
-    let targets: Vec<ObjectId> = (rows.filter_map(as_credential))
+    let targets: Vec<ObjectId> = rows
+        .filter_map(as_credential)
         .filter(|credential| matches!(credential.kind, CredentialKind::EnforcementPoint { .. }))
         .map(|credential| ObjectId::Credential(credential.id.clone()))
         .collect();
@@ -152,26 +113,78 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 pub(super) fn principal(model: &Model, credential: &Credential) -> Principal {
     let target = ObjectId::Credential(credential.id.clone());
     let kinds = [AttachmentKind::Follower, AttachmentKind::FollowerKey];
-    if let Some((_, Response::Attachments(attached))) = model.requests.reply(FOLLOWERS)
-        && let Some(follower) =
-            (attached.iter()).find(|it| it.target == target && kinds.contains(&it.value.kind()))
+
+    if let Some((_, Response::Attachments(attachments))) = model.requests.reply(FOLLOWERS)
+        && let Some(follower) = attachments.iter().find(|attachment| {
+            attachment.target == target && kinds.contains(&attachment.value.kind())
+        })
     {
         return Principal::Follower { org: follower.org.clone() };
     }
     Principal::from(&credential.kind)
 }
 
-fn expiry(model: &Model, item: &Item) -> Cell {
+fn id_cell(model: &Model, item: &Item) -> Cell {
+    let id = item.key();
+    let is_own = model.who.as_ref().is_some_and(|who| who.credential == id);
+    Cell::from(if is_own { format!("{id} (you)") } else { id })
+}
+
+fn kind_cell(model: &Model, item: &Item) -> Cell {
+    let Some(credential) = as_credential(item) else { return Cell::default() };
+    let (kind, _) = describe_principal(model, credential);
+    kind.into()
+}
+
+fn principal_cell(model: &Model, item: &Item) -> Cell {
+    let holder = as_credential(item).map(|credential| describe_principal(model, credential).1);
+    Cell::new(holder.unwrap_or_default(), model.theme.dim)
+}
+
+fn status_cell(model: &Model, item: &Item) -> Cell {
+    let theme = &model.theme;
+    let credential = as_credential(item);
+    let expiry = credential.and_then(|credential| credential.bounds.not_after);
+
+    if credential.is_some_and(|credential| credential.revoked) {
+        Cell::new("revoked", theme.disabled)
+    } else if is_staged(model, item) {
+        Cell::new("→ revoke", theme.changed)
+    } else if expiry.is_some_and(|end| end.0 <= model.wall_ms) {
+        Cell::new("expired", theme.disabled)
+    } else {
+        Cell::new("active", theme.good)
+    }
+}
+
+fn expiry_cell(model: &Model, item: &Item) -> Cell {
     match as_credential(item).and_then(|credential| credential.bounds.not_after) {
         Some(end) => Cell::sorted_by(styled::end_date(model.wall_ms, end), end.0),
         None => Cell::new("·", model.theme.dim),
     }
 }
 
+/// Users may revoke their own credentials without the right to change anything else. The key is
+/// therefore not a `Binding::change`, and checks for read-only mode here.
+fn can_revoke(model: &Model) -> Result<(), &'static str> {
+    if model.read_only {
+        return Err("read-only");
+    }
+
+    let credential = record(model).and_then(as_credential).ok_or("no credential selected")?;
+    if credential.revoked {
+        Err("the credential is already revoked")
+    } else if !may_revoke(model, &credential.kind) {
+        Err("only an owner may revoke this credential")
+    } else {
+        Ok(())
+    }
+}
+
 fn may_revoke(model: &Model, kind: &CredentialKind) -> bool {
-    let me = model.who.as_ref().and_then(|who| who.user.as_deref());
+    let own_user = model.who.as_ref().and_then(|who| who.user.as_deref());
     match kind {
-        CredentialKind::User { user, .. } if me == Some(user.as_str()) => true,
+        CredentialKind::User { user, .. } if own_user == Some(user.as_str()) => true,
         CredentialKind::Application { .. } => abilities::has(model, Ability::EditApplication),
         _ => abilities::has(model, Ability::CreateCredential),
     }
@@ -182,7 +195,7 @@ fn as_credential(item: &Item) -> Option<&Arc<Credential>> {
 }
 
 /// What a credential is for, in words: its kind, and who signs in with it.
-fn kind_words(model: &Model, credential: &Credential) -> (&'static str, String) {
+fn describe_principal(model: &Model, credential: &Credential) -> (&'static str, String) {
     match principal(model, credential) {
         Principal::Operator => ("operator", "all organisations".to_owned()),
         Principal::User { org, user } => ("user", format!("{user} of {org}")),
@@ -202,8 +215,10 @@ fn new_enforcement_point(model: &mut Model) {
     let note = "A gateway (enforcement point) uses this credential to check requests.";
     let words = ["credential", "create", "enforcement-point"];
     let lines = [(CREDENTIAL_ID, ""), (LABEL, ""), (LIFETIME, ""), (ALLOW_SEARCH, "")];
-    let build = |[id, label, lasts, search]: [FormEntry; 4]| {
-        let (new, allow_search) = (new_credential(id, label, lasts)?, search.parse(parse_switch)?);
+
+    let build = |[id, label, lifetime, search]: [FormEntry; 4]| {
+        let new = new_credential(id, label, lifetime)?;
+        let allow_search = search.parse(parse_switch)?;
         Ok(create_command(CredentialOf::EnforcementPoint { new, allow_search }))
     };
     Form::command("New gateway credential", note, &words, lines, build).open(model);
@@ -235,8 +250,9 @@ fn new_user_credential(model: &mut Model) {
     let note = "To issue a one-time sign-in code instead, press K in Users.";
     let words = ["credential", "create", "user"];
     let lines = [(CREDENTIAL_ID, ""), (fields::USER, ""), (LABEL, ""), (LIFETIME, "")];
-    let build = |[id, user, label, lasts]: [FormEntry; 4]| {
-        let new = new_credential(id, label, lasts)?;
+
+    let build = |[id, user, label, lifetime]: [FormEntry; 4]| {
+        let new = new_credential(id, label, lifetime)?;
         Ok(create_command(CredentialOf::Owner { new, user: user.required()? }))
     };
     Form::command("New user credential", note, &words, lines, build).open(model);
@@ -245,20 +261,21 @@ fn new_user_credential(model: &mut Model) {
 fn new_operator(model: &mut Model) {
     let note = "A platform operator has full access to every organisation.";
     let words = ["credential", "create", "operator"];
-    let build = |[id, label, lasts]: [FormEntry; 3]| {
-        Ok(create_command(CredentialOf::Operator(new_credential(id, label, lasts)?)))
-    };
     let lines = [(CREDENTIAL_ID, ""), (LABEL, ""), (LIFETIME, "")];
+
+    let build = |[id, label, lifetime]: [FormEntry; 3]| {
+        Ok(create_command(CredentialOf::Operator(new_credential(id, label, lifetime)?)))
+    };
     Form::command("New platform operator", note, &words, lines, build).open(model);
 }
 
 fn new_credential(
     id: FormEntry,
     label: FormEntry,
-    lasts: FormEntry,
+    lifetime: FormEntry,
 ) -> Result<NewCredential, String> {
     Ok(NewCredential {
-        lasts: lasts.parse(parse_lifetime)?,
+        lasts: lifetime.parse(parse_lifetime)?,
         id: id.required()?,
         label: label.text,
         token_out: None,

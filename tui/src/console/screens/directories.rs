@@ -11,7 +11,7 @@ use crate::cli::args::{DirectoryKeyFlags, DirectoryVerb, LinkArgs, UnlinkArgs};
 use crate::console::places;
 use crate::parse::parse_lifetime;
 
-/// The lower numbers belong to the tabs and to the attachments.
+/// The report on all directories. The lower query numbers belong to the tabs and the attachments.
 const REPORT: QueryKey = QueryKey::Data(View::Directories, u8::MAX);
 /// The directories among the rows of the Applications screen.
 const AMONG_APPLICATIONS: QueryKey = QueryKey::Data(View::Applications, u8::MAX);
@@ -102,18 +102,20 @@ pub static SCREEN: Screen = Screen {
     new: new_directory,
     edit: edit_directory,
     filter: Some("text in the ID or the name"),
-    list: |text| Ok((list(), text.to_owned())),
+    list: |text| Ok((directory_list(), text.to_owned())),
     empty: ("No directories", "Press n to let Entra ID, Okta or another provider manage users."),
     fields: &[
         field("id", 8, 20, 0),
         field("name", 10, 26, 4),
         own(text("status", 9, 9, 0), status),
-        own(figure("users", 6, 1), |model, item| number(model, item, |it| it.summary.linked_users)),
+        own(figure("users", 6, 1), |model, item| {
+            count_cell(model, item, |row| row.summary.linked_users)
+        }),
         own(figure("deactivated", 11, 5), |model, item| {
-            number(model, item, |it| it.summary.deactivated_users)
+            count_cell(model, item, |row| row.summary.deactivated_users)
         }),
         own(figure("groups", 6, 2), |model, item| {
-            number(model, item, |it| it.summary.linked_groups)
+            count_cell(model, item, |row| row.summary.linked_groups)
         }),
         own(text("last sync", 10, 12, 0), last_sync),
         own(text("key expires", 12, 12, 3), key_expiry),
@@ -121,17 +123,11 @@ pub static SCREEN: Screen = Screen {
     tabs: &[ABOUT, HISTORY],
     queries,
     draw: draw_list_above_summary,
-    command_line: |model| {
-        let key = record(model).filter(|_| pane(model) > 0).map(Item::key);
-        Some(match key {
-            Some(id) => of_org(model.org.as_ref(), &["directory", "show", &id]),
-            None => of_org(model.org.as_ref(), &["directory", "list"]),
-        })
-    },
+    command_line,
     ..RECORDS
 };
 
-fn list() -> List {
+fn directory_list() -> List {
     List::Only { list: Box::new(List::Applications), active: None, kind: Some("directory".into()) }
 }
 
@@ -144,10 +140,18 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     Ok(queries)
 }
 
+fn command_line(model: &Model) -> Option<Vec<String>> {
+    let open_directory = record(model).filter(|_| pane(model) > 0).map(Item::key);
+    Some(match open_directory {
+        Some(id) => of_org(model.org.as_ref(), &["directory", "show", &id]),
+        None => of_org(model.org.as_ref(), &["directory", "list"]),
+    })
+}
+
 /// The queries of the Applications screen, which marks the directories among its rows.
 pub(super) fn application_queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
-    queries.push(Query::all(model, AMONG_APPLICATIONS, list(), PAGE_ROWS_MAX));
+    queries.push(Query::all(model, AMONG_APPLICATIONS, directory_list(), PAGE_ROWS_MAX));
     Ok(queries)
 }
 
@@ -180,49 +184,53 @@ pub(super) fn reported<'a>(model: &'a Model, item: &Item) -> Option<&'a Director
     report(model)?.directories.iter().find(|row| row.summary.id.as_str() == id)
 }
 
-fn unknown(model: &Model) -> Cell {
+fn unknown_cell(model: &Model) -> Cell {
     Cell::new("·", model.theme.dim)
 }
 
-fn number(model: &Model, item: &Item, of: fn(&DirectoryRow) -> u64) -> Cell {
-    let number = reported(model, item).map(of);
-    number.map_or_else(|| unknown(model), |number| Cell::sorted_by(count(number), number))
+fn count_cell(model: &Model, item: &Item, count_of: fn(&DirectoryRow) -> u64) -> Cell {
+    let number = reported(model, item).map(count_of);
+    number.map_or_else(|| unknown_cell(model), |number| Cell::sorted_by(count(number), number))
 }
 
 fn last_sync(model: &Model, item: &Item) -> Cell {
     match reported(model, item).map(DirectoryRow::last_sync) {
         Some(Some(at)) => Cell::age(model, at.0),
         Some(None) => Cell::new("none seen", model.theme.dim),
-        None => unknown(model),
+        None => unknown_cell(model),
     }
 }
 
 fn key_expiry(model: &Model, item: &Item) -> Cell {
-    let Some(row) = reported(model, item) else { return unknown(model) };
-    match row.summary.keys.first().map(|newest| newest.until) {
-        Some(Some(until)) if styled::is_soon(model.wall_ms, until) => {
-            Cell::new(styled::end_date(model.wall_ms, until), model.theme.warn)
-        }
-        Some(Some(until)) => Cell::sorted_by(styled::end_date(model.wall_ms, until), until.0),
-        Some(None) => Cell::new("never", model.theme.dim),
-        None => Cell::new("no valid key", model.theme.warn),
+    let theme = &model.theme;
+    let Some(row) = reported(model, item) else { return unknown_cell(model) };
+    let Some(newest_key) = row.summary.keys.first() else {
+        return Cell::new("no valid key", theme.warn);
+    };
+    let Some(until) = newest_key.until else { return Cell::new("never", theme.dim) };
+
+    let date = styled::end_date(model.wall_ms, until);
+    if styled::is_soon(model.wall_ms, until) {
+        Cell::new(date, theme.warn)
+    } else {
+        Cell::sorted_by(date, until.0)
     }
 }
 
 /// The number of the selected directory's links, if it is known.
-fn links(model: &Model) -> Option<u64> {
+fn link_count(model: &Model) -> Option<u64> {
     let summary = &reported(model, record(model)?)?.summary;
     Some(summary.linked_users + summary.linked_groups)
 }
 
 fn has_links(model: &Model) -> Result<(), &'static str> {
     has_record(model)?;
-    if links(model) == Some(0) { Err("nothing is linked to the directory") } else { Ok(()) }
+    if link_count(model) == Some(0) { Err("nothing is linked to the directory") } else { Ok(()) }
 }
 
 fn can_remove(model: &Model) -> Result<(), &'static str> {
     has_record(model)?;
-    match links(model) {
+    match link_count(model) {
         Some(1..) => Err("unlink the directory's users and user groups first"),
         Some(0) | None => Ok(()),
     }
@@ -236,11 +244,13 @@ fn new_directory(model: &mut Model) {
     let note = "The key is shown once: enter it at the provider as the bearer token.";
     let lines =
         [(DIRECTORY_ID, ""), (fields::NAME, ""), (DIRECTORY_PLACES, ""), (fields::KEY_TTL, "")];
+
     create(model, note, lines, |[id, name, places, lifetime]| {
         let id = id.required()?;
         if places.text.is_none() {
             return Err("Places is required".to_owned());
         }
+
         Ok(Subcommand::Directory(DirectoryVerb::Create {
             id,
             name: name.text,
@@ -253,6 +263,7 @@ fn new_directory(model: &mut Model) {
 fn edit_directory(model: &mut Model) {
     let note = "Existing users keep their places.";
     let lines = [(fields::NAME, "name"), (DIRECTORY_PLACES, "directory_places")];
+
     edit(model, note, &["directory", "edit", IT], lines, |id, [name, places]| {
         let places = places.parse_list(str::parse)?;
         Ok(Subcommand::Directory(DirectoryVerb::Edit { id, name: name.text, places }))
@@ -261,8 +272,9 @@ fn edit_directory(model: &mut Model) {
 
 fn rotate_key(model: &mut Model) {
     let note = "The new key is shown once. An overlap gives you time to enter it at the provider.";
-    let (words, lines) =
-        (["directory", "rotate-key", IT], [(fields::OVERLAP, ""), (fields::NEW_KEY_TTL, "")]);
+    let words = ["directory", "rotate-key", IT];
+    let lines = [(fields::OVERLAP, ""), (fields::NEW_KEY_TTL, "")];
+
     fill(model, "Rotate the key", note, &words, lines, |id, [overlap, lifetime]| {
         Ok(Subcommand::Directory(DirectoryVerb::RotateKey {
             id,
@@ -277,6 +289,7 @@ fn link_user(model: &mut Model) {
     let note = "The directory can then rename, deactivate and delete the user.";
     let lines = [(fields::USER, ""), (USER_NAME, ""), (DIRECTORY_EXTERNAL_ID, "")];
     let words = ["directory", "link", IT];
+
     fill(model, "Link a user", note, &words, lines, |id, [user, user_name, external_id]| {
         Ok(Subcommand::Directory(DirectoryVerb::Link(LinkArgs {
             id,
@@ -290,8 +303,9 @@ fn link_user(model: &mut Model) {
 
 fn link_user_group(model: &mut Model) {
     let note = "The directory then decides who gets the group's access.";
-    let (words, lines) =
-        (["directory", "link", IT], [(fields::USER_GROUP, ""), (DIRECTORY_EXTERNAL_ID, "")]);
+    let words = ["directory", "link", IT];
+    let lines = [(fields::USER_GROUP, ""), (DIRECTORY_EXTERNAL_ID, "")];
+
     fill(model, "Link a user group", note, &words, lines, |id, [group, external_id]| {
         Ok(Subcommand::Directory(DirectoryVerb::Link(LinkArgs {
             id,
@@ -311,13 +325,16 @@ fn link_all_users(model: &mut Model) {
 
 fn unlink(model: &mut Model) {
     let note = "Name a user, a user group or both. They keep their access.";
-    let (words, lines) =
-        (["directory", "unlink", IT], [(fields::USER, ""), (fields::USER_GROUP, "")]);
+    let words = ["directory", "unlink", IT];
+    let lines = [(fields::USER, ""), (fields::USER_GROUP, "")];
+
     fill(model, "Unlink", note, &words, lines, |id, [user, group]| {
-        let (users, user_groups) = (user.list(), Vec::from_iter(group.text));
+        let users = user.list();
+        let user_groups = Vec::from_iter(group.text);
         if users.is_empty() && user_groups.is_empty() {
             return Err("name a user or a user group".to_owned());
         }
+
         let args = UnlinkArgs { id, users, user_groups, all: false };
         Ok(Subcommand::Directory(DirectoryVerb::Unlink(args)))
     });

@@ -1,4 +1,4 @@
-//! Offline: the followers that keep shops deciding without a link, the unreachable ones first.
+//! Offline: the followers that decide for shops whose link is down, the unreachable ones first.
 
 pub mod copy;
 
@@ -17,7 +17,7 @@ use crate::parse::{parse_lifetime, parse_switch};
 const ROWS: QueryKey = QueryKey::Data(View::Followers, 0);
 /// The stores that the filter names. A follower has only the code of its place.
 const NAMED_STORES: QueryKey = QueryKey::Data(View::Followers, u8::MAX);
-/// Contacts change without a revision.
+/// Milliseconds between reads. The followers are polled, because a contact creates no revision.
 const REFRESH_MS: u64 = 3_000;
 
 const COLUMNS: &[Column] = &[
@@ -61,9 +61,7 @@ pub static SCREEN: Screen = Screen {
                 *pane_mut(model) = 1;
             },
         )
-        .when(|model| {
-            if is_open(model) { Err("the details are already open") } else { has_current(model) }
-        }),
+        .when(can_open),
         Binding::create("new", "n", "Create", "Create a follower", |model, _| create(model)),
         Binding::change("edit", "e", "Edit", "Edit the follower", |model, _| edit(model))
             .when(has_current),
@@ -161,30 +159,37 @@ fn silent_nodes(model: &Model) -> &[u64] {
     reply(model).map(|reply| reply.silent.as_slice()).unwrap_or_default()
 }
 
-fn counts(model: &Model) -> String {
-    let count = |status: &FollowerStatus| {
+fn status_counts(model: &Model) -> String {
+    let describe = |status: &FollowerStatus| {
         let count = all(model).iter().filter(|row| row.status == *status).count();
         (count > 0).then(|| format!("{count} {}", status.as_str()))
     };
-    Vec::from_iter(FollowerStatus::ALL.iter().rev().filter_map(count)).join(", ")
+    Vec::from_iter(FollowerStatus::ALL.iter().rev().filter_map(describe)).join(", ")
 }
 
-/// Those that decide by an old copy come first, and the current ones last.
+/// The followers that match the filter. Those that decide by an old copy come first, and the
+/// current ones last.
 fn rows(model: &Model) -> Vec<&FollowerRow> {
     let filter = model.filter_text(View::Followers).to_lowercase();
-    let passes = |row: &&FollowerRow| {
-        filter.split_whitespace().all(|word| {
-            let it = FollowerRecord::from(*row);
-            format!("{} {} {} {}", it.id, it.settings.place, it.status, it.note())
-                .to_lowercase()
-                .contains(word)
-        })
-    };
 
-    let mut rows: Vec<&FollowerRow> =
-        all(model).into_iter().filter(|row| passes(row) || is_at_named_store(model, row)).collect();
+    let mut rows = all(model);
+    rows.retain(|row| matches_filter(row, &filter) || is_at_named_store(model, row));
     rows.sort_by_key(|row| (row.is_reachable(), row.decides_until.is_none()));
     rows
+}
+
+/// Whether the follower's ID, place, status and note contain every word of a lowercase filter.
+fn matches_filter(row: &FollowerRow, filter: &str) -> bool {
+    // The rows are filtered for every frame, so no text is built without a filter.
+    if filter.is_empty() {
+        return true;
+    }
+
+    let record = FollowerRecord::from(row);
+    let text =
+        format!("{} {} {} {}", record.id, record.settings.place, record.status, record.note())
+            .to_lowercase();
+    filter.split_whitespace().all(|word| text.contains(word))
 }
 
 fn is_at_named_store(model: &Model, row: &FollowerRow) -> bool {
@@ -210,16 +215,20 @@ fn is_open(model: &Model) -> bool {
     pane(model) > 0 && selected(model).is_some()
 }
 
+fn can_open(model: &Model) -> Result<(), &'static str> {
+    if is_open(model) { Err("the details are already open") } else { has_current(model) }
+}
+
 fn has_current(model: &Model) -> Result<(), &'static str> {
     current(model).map(drop).ok_or("no follower is selected")
 }
 
-fn flags(
-    [place, points, offline_for, org_wide_users, emails]: [FormEntry; 5],
+fn parse_settings(
+    [place, gateways, offline_for, org_wide_users, emails]: [FormEntry; 5],
 ) -> Result<FollowerFlags, String> {
     Ok(FollowerFlags {
         place: Some(place.parse_required(str::parse)?),
-        enforcement_points: Some(points.list()),
+        enforcement_points: Some(gateways.list()),
         offline_for: offline_for.parse(parse_lifetime)?,
         org_wide_users: org_wide_users.parse(parse_switch)?,
         emails: emails.parse(parse_switch)?,
@@ -235,8 +244,10 @@ fn create(model: &mut Model) {
         (ORG_WIDE_USERS, ""),
         (EMAILS, ""),
     ];
+
     let build = |[id, rest @ ..]: [FormEntry; 6]| {
-        let (id, mut settings) = (id.required()?, flags(rest)?);
+        let id = id.required()?;
+        let mut settings = parse_settings(rest)?;
         settings.enforcement_points.take_if(|ids| ids.is_empty());
         Ok(Subcommand::Follower(FollowerVerb::Create {
             id,
@@ -245,12 +256,14 @@ fn create(model: &mut Model) {
             token_out: None,
         }))
     };
+
     let note = "The key is shown once: save it on the shop's computer.";
     Form::command("New follower", note, &["follower", "create"], lines, build).open(model);
 }
 
 fn edit(model: &mut Model) {
     let Some(FollowerRecord { id, settings, .. }) = current(model) else { return };
+
     let switch = |is_on| if is_on { "on" } else { "off" };
     let lines = [
         (fields::PLACE, settings.place.as_str()),
@@ -259,14 +272,16 @@ fn edit(model: &mut Model) {
         (ORG_WIDE_USERS, switch(settings.org_wide_users)),
         (EMAILS, switch(settings.emails)),
     ];
+
     let ids = vec![id.clone()];
     let build = move |entries| {
         Ok(Subcommand::Follower(FollowerVerb::Edit {
             ids: ids.clone(),
             all: false,
-            settings: flags(entries)?,
+            settings: parse_settings(entries)?,
         }))
     };
+
     let note = "The follower gets the change at its next contact.";
     Form::command(format!("Edit follower {id}"), note, &["follower", "edit", &id], lines, build)
         .open(model);
@@ -274,13 +289,9 @@ fn edit(model: &mut Model) {
 
 fn revoke(model: &mut Model) {
     let Some(FollowerRecord { id, .. }) = current(model) else { return };
-    let command = Subcommand::Follower(FollowerVerb::Revoke { id: id.clone() });
-    command_line::ask(
-        model,
-        Invocation::shown_as(command, &["follower", "revoke", &id]),
-        None,
-        None,
-    );
+    let subcommand = Subcommand::Follower(FollowerVerb::Revoke { id: id.clone() });
+    let command = Invocation::shown_as(subcommand, &["follower", "revoke", &id]);
+    command_line::ask(model, command, None, None);
 }
 
 /// The follower's place, in the form that [`names`] replaces.
@@ -326,7 +337,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if rows.is_empty() {
         let inner = canvas.titled(area, "Followers", "", true);
         let empty = ("No followers", "A follower keeps a shop deciding while its link is down.");
-        return absent(canvas, inner, &model.load(ROWS), !all(model).is_empty(), model.none(empty));
+        let is_filtered = !all(model).is_empty();
+        return absent(canvas, inner, &model.load(ROWS), is_filtered, model.none(empty));
     }
     if is_open(model) {
         return draw_details(model, canvas, area);
@@ -337,7 +349,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let [list, below] =
         Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
 
-    let table = Table { note: counts(model), ..Table::new("Followers", COLUMNS, true) };
+    let table = Table { note: status_counts(model), ..Table::new("Followers", COLUMNS, true) };
     table.rows(canvas, list, &rows, Some(model.cursor(View::Followers)), |_, row| {
         table_row(model, row)
     });

@@ -1,4 +1,4 @@
-//! Leads from a failed node to its repair, and takes a backup.
+//! Incident response: the repair steps for a failed node, node replacement, and backups.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::cli::cluster::health::{has_quorum, quorum_repair, repair, sightings};
 use crate::console::screens::prelude::*;
 
 const FAILED: QueryKey = QueryKey::Data(View::Cluster, 3);
-/// Milliseconds between reads of the failed nodes, for each of which every member probes the others.
+/// Milliseconds between reads of the failed nodes. Each read makes every member probe the others.
 const FAILED_EVERY_MS: u64 = 2_000;
 /// How long a replacement waits for the new node, as on the command line.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(10 * 60);
@@ -42,14 +42,14 @@ pub const BACK_UP: Binding =
 
 /// The query for what the other nodes know of the unreachable ones, if there are any.
 pub fn query(model: &Model) -> Option<Query> {
-    let mut nodes = model.cluster.status.as_ref()?.nodes.iter();
-    let query = || Query::read(FAILED, Read::FailedNodes, Fresh::Every(FAILED_EVERY_MS));
-    nodes.any(|node| node.error.is_some()).then(query)
+    let status = model.cluster.status.as_ref()?;
+    let has_failed_node = status.nodes.iter().any(|node| node.error.is_some());
+    has_failed_node.then(|| Query::read(FAILED, Read::FailedNodes, Fresh::Every(FAILED_EVERY_MS)))
 }
 
 /// An unreachable node's row in the table.
 pub fn condition(model: &Model, node: &NodeStatus) -> String {
-    let Some(failed) = failed(model, node) else { return "unreachable".to_owned() };
+    let Some(failed) = failure_report(model, node) else { return "unreachable".to_owned() };
     let state = if failed.is_lost { "lost its data" } else { "unreachable" };
 
     match failed.last_contact {
@@ -59,13 +59,15 @@ pub fn condition(model: &Model, node: &NodeStatus) -> String {
     }
 }
 
-/// What to do about an unreachable node, and what the others get from it.
+/// What to do about an unreachable node, and the errors that the other nodes get from it.
 pub fn details(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<TextLine> {
     let theme = &model.theme;
-    let failed = failed(model, node);
+    let failed = failure_report(model, node);
 
     let mut steps = repair(status, node, failed);
-    steps.extend(can_replace(model).ok().map(|()| "r shows the plan for replacing it".to_owned()));
+    if can_replace(model).is_ok() {
+        steps.push("r shows the plan for replacing it".to_owned());
+    }
     let errors = failed.map_or_else(|| Vec::from_iter(node.error.clone()), sightings);
 
     let steps = steps.into_iter().map(|step| (step, theme.text));
@@ -75,7 +77,8 @@ pub fn details(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<
 /// The way out of a lost quorum, the progress of a replacement, and where to find a node's repair.
 pub fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut lines = Vec::from_iter(quorum_repair(status).into_iter().map(|it| (it, theme.text)));
+    let mut lines =
+        Vec::from_iter(quorum_repair(status).into_iter().map(|step| (step, theme.text)));
 
     if model.jobs.is_running && !model.jobs.is_import() {
         lines.extend(model.jobs.lines.last().map(|(_, line)| (format!("◌ {line}"), theme.warn)));
@@ -87,7 +90,7 @@ pub fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
     lines
 }
 
-fn failed<'a>(model: &'a Model, node: &NodeStatus) -> Option<&'a FailedNode> {
+fn failure_report<'a>(model: &'a Model, node: &NodeStatus) -> Option<&'a FailedNode> {
     let (_, Response::FailedNodes(all)) = model.requests.reply(FAILED)? else { return None };
     all.iter().find(|failed| failed.id == node.id)
 }

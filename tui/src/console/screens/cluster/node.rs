@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_rpc::api::{Build, ClusterStatus, NodeStatus};
 
-use super::{build_of, incident, label, report, staleness};
+use super::{build_of, incident, label, staleness_cell, version_report};
 use crate::cli::cluster::health::{has_quorum, lag};
 use crate::cli::versions::versions;
 use crate::console::reasons;
@@ -17,7 +17,14 @@ use crate::console::widgets::chart::{Frame, bar};
 pub const ROWS: u16 = 8;
 /// The width of a fact's label, with its gap.
 const LABEL_COLUMNS: u16 = 12;
+/// The width from which the decisions fit beside the two panels of facts.
+const THREE_PANELS_COLUMNS: u16 = 140;
+/// The maximum width of a decision's label, with its sign.
+const REASON_COLUMNS_MAX: u16 = 36;
+/// The number of leading characters that are shown of the history hash.
+const HASH_CHARS: usize = 16;
 
+/// A label and its value.
 type Fact = (&'static str, String);
 
 pub fn draw(
@@ -27,9 +34,10 @@ pub fn draw(
     status: &ClusterStatus,
     node: &NodeStatus,
 ) {
-    let name = report(model).and_then(|report| report.name_of(node.id));
+    let name = version_report(model).and_then(|report| report.name_of(node.id));
     let name = name.map(|name| format!(" ({name})")).unwrap_or_default();
     let title = |part: &str| format!("Node {}{name} · {part}", node.id);
+
     if node.error.is_some() {
         let inner = padded(frame.draw(canvas, area, (&title("unreachable"), &node.client), false));
         let lines = incident::details(model, status, node);
@@ -40,20 +48,20 @@ pub fn draw(
     let heights = [Constraint::Length(ROWS + frame.rows()), Constraint::Fill(1)];
     let [area, below] = Layout::vertical(heights).areas(area);
     let below = (below.height > frame.rows()).then_some(below);
-    let shares: &[u16] = if area.width >= 140 && below.is_none() { &[3, 3, 4] } else { &[1, 1] };
-    let areas = Layout::horizontal(shares.iter().copied().map(Constraint::Fill))
+    let has_third_panel = area.width >= THREE_PANELS_COLUMNS && below.is_none();
+    let weights: &[u16] = if has_third_panel { &[3, 3, 4] } else { &[1, 1] };
+    let areas = Layout::horizontal(weights.iter().copied().map(Constraint::Fill))
         .spacing(frame.gap())
         .split(area);
-    let panels =
-        [("replication", replication(model, status, node)), ("process", process(model, node))];
-    let notes = [String::new(), format!("up {}", span_of(node.uptime_s.saturating_mul(1_000)))];
-    for ((area, (part, facts)), note) in areas.iter().zip(panels).zip(notes) {
-        let inner = padded(frame.draw(canvas, *area, (&title(part), &note), false));
-        for (y, (label, value)) in (inner.top()..inner.bottom()).zip(facts) {
-            canvas.text((inner.x, y), inner.width, label, model.theme.dim);
-            let room = inner.width.saturating_sub(LABEL_COLUMNS);
-            canvas.text((inner.x + LABEL_COLUMNS, y), room, &value, model.theme.text);
-        }
+
+    let uptime = format!("up {}", span_of(node.uptime_s.saturating_mul(1_000)));
+    let panels = [
+        ("replication", "", replication_facts(model, status, node)),
+        ("process", uptime.as_str(), process_facts(model, node)),
+    ];
+    for (area, (part, note, facts)) in areas.iter().zip(panels) {
+        let inner = padded(frame.draw(canvas, *area, (&title(part), note), false));
+        draw_facts(model, canvas, inner, &facts);
     }
 
     if let Some(area) = below.as_ref().or(areas.get(2)) {
@@ -62,38 +70,49 @@ pub fn draw(
     }
 }
 
+fn draw_facts(model: &Model, canvas: &mut Canvas<'_>, area: Rect, facts: &[Fact]) {
+    let value_columns = area.width.saturating_sub(LABEL_COLUMNS);
+    for (y, (label, value)) in (area.top()..area.bottom()).zip(facts) {
+        canvas.text((area.x, y), area.width, label, model.theme.dim);
+        canvas.text((area.x + LABEL_COLUMNS, y), value_columns, value, model.theme.text);
+    }
+}
+
 fn padded(area: Rect) -> Rect {
     Rect { x: area.x + 2, width: area.width.saturating_sub(3), ..area }
 }
 
-fn replication(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<Fact> {
+fn replication_facts(model: &Model, status: &ClusterStatus, node: &NodeStatus) -> Vec<Fact> {
     let leader = node.leader.filter(|_| has_quorum(status));
     let leader = leader
         .map_or("unknown".to_owned(), |id| format!("{} in term {}", label(model, id), node.term));
-    let (stale, bound) = (staleness(&model.theme, node).text, span_of(node.staleness_bound_ms));
+    let staleness = staleness_cell(&model.theme, node).text;
+    let bound = span_of(node.staleness_bound_ms);
     let members = node.members.iter().map(|member| match member.role.as_str() {
         "voter" => label(model, member.id),
         role => format!("{} ({role})", label(model, member.id)),
     });
+
     vec![
         ("leader", leader),
-        ("staleness", format!("{stale} (limit {bound})")),
+        ("staleness", format!("{staleness} (limit {bound})")),
         ("applied", format!("{}, {} behind", count(node.applied), count(lag(status, node)))),
         ("log", format!("{} last, {} committed", count(node.last_log), count(node.committed))),
         ("persisted", count(node.persisted)),
         ("snapshot", format!("{}, purged to {}", count(node.snapshot), count(node.purged))),
         ("read index", micros(node.read_index_us)),
         ("members", members.collect::<Vec<_>>().join(", ")),
-        ("history", node.history_hash.chars().take(16).collect()),
+        ("history", node.history_hash.chars().take(HASH_CHARS).collect()),
     ]
 }
 
-fn process(model: &Model, node: &NodeStatus) -> Vec<Fact> {
+fn process_facts(model: &Model, node: &NodeStatus) -> Vec<Fact> {
     let build = build_of(model, node);
     let latency = format!("p50 {}, p99 {}", micros(node.write_p50_us), micros(node.write_p99_us));
     let checks = count(node.decisions.values().sum());
     let writes = format!("{}, {latency}", count(node.writes));
-    let own = node.members.iter().find(|member| member.id == node.id);
+    let membership = node.members.iter().find(|member| member.id == node.id);
+
     vec![
         ("checks", checks),
         ("writes", writes),
@@ -105,7 +124,7 @@ fn process(model: &Model, node: &NodeStatus) -> Vec<Fact> {
         ),
         ("supports", build.map_or("unknown".to_owned(), |build| versions(build.supports))),
         ("clients", node.client.clone()),
-        ("peers", own.map_or("not a member".to_owned(), |member| member.peer.clone())),
+        ("peers", membership.map_or("not a member".to_owned(), |member| member.peer.clone())),
     ]
 }
 
@@ -116,14 +135,18 @@ fn draw_decisions(model: &Model, canvas: &mut Canvas<'_>, area: Rect, node: &Nod
     let Some(max) = decisions.first().map(|(_, times)| **times) else {
         return canvas.centered(area, "No checks yet", theme.dim, "");
     };
-    let (label_columns, figure_columns) = ((area.width * 3 / 5).min(36), width(&count(max)) + 1);
+
+    let label_columns = (area.width * 3 / 5).min(REASON_COLUMNS_MAX);
+    let figure_columns = width(&count(max)) + 1;
     let bar_columns = area.width.saturating_sub(label_columns + figure_columns);
+
     for (y, (reason, times)) in (area.top()..area.bottom()).zip(decisions) {
         let (sign, style) = tone(theme, tone_of(reason));
         let label = reasons::describe(reason).unwrap_or(reason);
         canvas.text((area.x, y), 1, sign, style);
         canvas.text((area.x + 2, y), label_columns.saturating_sub(3), label, theme.text);
         bar(canvas, (area.x + label_columns, y), bar_columns, (*times, max), style);
+
         let figure = count(*times);
         let x = area.right().saturating_sub(width(&figure));
         canvas.text((x, y), width(&figure), &figure, theme.text);

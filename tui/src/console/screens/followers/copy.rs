@@ -12,14 +12,14 @@ const OF_USER: QueryKey = QueryKey::Data(View::Followers, 2);
 
 /// The query that finds the offline shops in which a suspended user is still active.
 pub fn user_query(model: &Model, user: &User) -> Query {
-    Query::read(OF_USER, read_access(model, user), Fresh::Every(REFRESH_MS))
+    Query::read(OF_USER, offline_access_read(model, user), Fresh::Every(REFRESH_MS))
 }
 
 /// The warnings for the record of a suspended user.
 pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
     let mut warnings = Vec::new();
     if let Some((asked, Response::Followers(reply))) = model.requests.reply(OF_USER)
-        && *asked == read_access(model, user)
+        && *asked == offline_access_read(model, user)
     {
         for row in reply.all() {
             let until = row.decides_until.map(styled::date_and_time).unwrap_or_default();
@@ -29,7 +29,7 @@ pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
 
     // Nodes of earlier releases cannot answer, which matters only if there are shops.
     let error = model.requests.error(OF_USER);
-    if error.is_some_and(|it| it.is_temporary() || !all(model).is_empty()) {
+    if error.is_some_and(|error| error.is_temporary() || !all(model).is_empty()) {
         warnings.push("▲ The offline shops cannot be checked now".to_owned());
     }
     warnings
@@ -38,16 +38,19 @@ pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
 /// The query for the selected follower, if it has a copy. One that has just been cut off still
 /// counts as reachable, so only its copy shows a missed change.
 pub(super) fn query(model: &Model, row: &FollowerRow) -> Option<Query> {
-    row.contact.is_some().then(|| Query::read(SELECTED, read(model, row), Fresh::Every(REFRESH_MS)))
+    row.contact
+        .is_some()
+        .then(|| Query::read(SELECTED, follower_read(model, row), Fresh::Every(REFRESH_MS)))
 }
 
 /// Describes the copy of the selected follower.
 pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
     let theme = &model.theme;
-    let copy = reply(model, row).and_then(|it| it.copy.as_ref());
+    let copy = reply(model, row).and_then(|reply| reply.copy.as_ref());
     if row.is_reachable() && copy.is_some_and(|copy| copy.missed_total == 0) {
         return vec![("✓ The shop receives changes at once.".to_owned(), theme.good)];
     }
+
     if row.contact.is_none() && silent_nodes(model).is_empty() {
         return vec![(
             "The follower has never connected, so it permits nothing.".to_owned(),
@@ -70,7 +73,7 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
         return lines;
     }
 
-    match reply(model, row).map(|it| &it.copy) {
+    match reply(model, row).map(|reply| &reply.copy) {
         Some(Some(copy)) => {
             lines.extend(describe_leavers(model, copy));
             lines.extend(describe_missed(model, copy));
@@ -83,8 +86,10 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
     lines
 }
 
+/// Warns about the users who have lost their access but are still permitted by the copy.
 fn describe_leavers(model: &Model, copy: &FollowerCopy) -> Vec<TextLine> {
     let theme = &model.theme;
+
     let mut lines = Vec::new();
     for user in copy.users.iter().filter(|user| should_be_denied(user)) {
         let standing = user.standing.as_str();
@@ -129,18 +134,18 @@ fn describe_missed(model: &Model, copy: &FollowerCopy) -> Vec<TextLine> {
     lines
 }
 
-fn read_access(model: &Model, user: &User) -> Read {
+fn offline_access_read(model: &Model, user: &User) -> Read {
     Read::OfflineAccess(OfflineAccessRequest::new(model.org.clone(), user.id.clone()))
 }
 
-fn read(model: &Model, row: &FollowerRow) -> Read {
+fn follower_read(model: &Model, row: &FollowerRow) -> Read {
     Read::Follower(FollowerRequest::new(model.org.clone(), row.id.clone(), model.at()))
 }
 
 /// The copy of a follower; `None` while the last reply is about another one.
 fn reply<'a>(model: &'a Model, row: &FollowerRow) -> Option<&'a FollowerReply> {
     match model.requests.reply(SELECTED)? {
-        (asked, Response::Follower(reply)) if *asked == read(model, row) => Some(&**reply),
+        (asked, Response::Follower(reply)) if *asked == follower_read(model, row) => Some(&**reply),
         _ => None,
     }
 }
