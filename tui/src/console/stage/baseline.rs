@@ -40,14 +40,17 @@ impl Baseline {
         reply: &PreviewReply,
         own: &BTreeSet<Revision>,
     ) -> Option<(String, PreviewReply)> {
-        let (mut message, mut outdated) = (None, Vec::new());
+        let mut message = None;
+        let mut outdated = Vec::new();
         for (at, change) in codec::deltas(&reply.changes).iter().enumerate() {
             let Some(theirs) = &change.before else { continue };
-            let (id, meta) = (theirs.id(), theirs.meta());
+            let id = theirs.id();
+            let meta = theirs.meta();
             let Some(base) = self.objects.get(&id) else { continue };
             if base.meta().revision >= meta.revision || own.contains(&meta.revision) {
                 continue;
             }
+
             let id = id.subject();
             let edit = format!("{} changed {id} in r{}", meta.updated_by, meta.revision);
             let mine = changed_parts(theirs, change.after.as_ref());
@@ -58,26 +61,34 @@ impl Baseline {
                 outdated.push((at, base.clone()));
             }
         }
+
         let Some(message) = message else {
             self.accept(reply);
             return None;
         };
-        let mut earlier = reply.clone();
-        for (at, base) in outdated {
-            if let Some(read) = earlier.reads.iter_mut().find(|(id, _)| *id == base.id()) {
-                read.1 = base.meta().revision;
-            }
-            if let Some(change) = earlier.changes.get_mut(at) {
-                change.before = Some(base.into());
-            }
-        }
-        Some((message, earlier))
+        Some((message, preview_on_baseline(reply, outdated)))
     }
+}
+
+/// A copy of a preview that has read the baseline's versions of the `outdated` objects. Each of
+/// these comes with its position among the preview's changes.
+fn preview_on_baseline(reply: &PreviewReply, outdated: Vec<(usize, Stored)>) -> PreviewReply {
+    let mut earlier = reply.clone();
+    for (at, base) in outdated {
+        if let Some((_, revision)) = earlier.reads.iter_mut().find(|(id, _)| *id == base.id()) {
+            *revision = base.meta().revision;
+        }
+        if let Some(change) = earlier.changes.get_mut(at) {
+            change.before = Some(base.into());
+        }
+    }
+    earlier
 }
 
 /// The names of the parts in which two versions of an object differ.
 fn changed_parts(before: &Stored, after: Option<&Stored>) -> BTreeSet<String> {
-    let (before, after) = (parts(before), after.map(parts).unwrap_or_default());
+    let before = parts(before);
+    let after = after.map(parts).unwrap_or_default();
     let names = before.keys().chain(after.keys());
     names.filter(|name| before.get(*name) != after.get(*name)).cloned().collect()
 }
@@ -85,19 +96,17 @@ fn changed_parts(before: &Stored, after: Option<&Stored>) -> BTreeSet<String> {
 /// The parts of an object that can be edited independently: its fields, and each entry of a list.
 fn parts(object: &Stored) -> BTreeMap<String, Value> {
     const METADATA: [&str; 3] = ["updated_by", "updated_at", "revision"];
-    const ENTRY_KEYS: [&str; 7] =
-        ["resource", "class", "module", "set", "role", "group", "control"];
     let Value::Object(record) = fields(&ObjectRecord::from(object)) else { return BTreeMap::new() };
+
     let mut parts = BTreeMap::new();
     for (name, value) in record.into_iter().filter(|(name, _)| !METADATA.contains(&name.as_str())) {
         let Value::Array(entries) = value else {
             parts.insert(name, value);
             continue;
         };
+
         for entry in entries {
-            let keys: String =
-                ENTRY_KEYS.iter().filter_map(|key| entry.get(key)).map(Value::to_string).collect();
-            let key = if keys.is_empty() { entry.to_string() } else { keys };
+            let key = entry_key(&entry);
             // A bundle can be assigned several times, with different periods.
             let part = parts.entry(format!("{name}/{key}")).or_insert(Value::Array(Vec::new()));
             if let Value::Array(versions) = part {
@@ -106,4 +115,14 @@ fn parts(object: &Stored) -> BTreeMap<String, Value> {
         }
     }
     parts
+}
+
+/// What identifies an entry of a list: its key fields, or else its whole value.
+fn entry_key(entry: &Value) -> String {
+    const KEY_FIELDS: [&str; 7] =
+        ["resource", "class", "module", "set", "role", "group", "control"];
+
+    let key: String =
+        KEY_FIELDS.iter().filter_map(|field| entry.get(field)).map(Value::to_string).collect();
+    if key.is_empty() { entry.to_string() } else { key }
 }

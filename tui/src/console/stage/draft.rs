@@ -25,7 +25,7 @@ use crate::console::screens::{access_groups, bundles};
 use crate::sentence::{self, Names};
 use crate::show::{fields, object_of};
 
-/// A group by id, with the name for people.
+/// A group's ID and its display name.
 pub type GroupLabel = (GroupId, Arc<str>);
 
 /// A change that is staged: an allocation, an undo, a remedy, a new org, an edit of a bundle.
@@ -38,7 +38,7 @@ pub struct Staged {
     /// A description in one line. `{}` stands for the number of stores.
     pub title: String,
     pub command: Command,
-    /// The name of the group that it allocates: the command has the id.
+    /// The display name of the allocated group. The command has only its ID.
     pub group: Option<Arc<str>>,
     /// The command line that the command comes from.
     pub words: Option<Vec<String>>,
@@ -60,17 +60,16 @@ pub struct Staged {
 
 impl Staged {
     pub fn new(title: impl Into<String>, command: Command) -> Self {
-        let (id, title, phase) = (StagedId(0), title.into(), Phase::Staged);
         Self {
-            id,
+            id: StagedId(0),
             target: None,
-            title,
+            title: title.into(),
             command,
             group: None,
             words: None,
             source: None,
             cells: None,
-            phase,
+            phase: Phase::Staged,
             propose: false,
             timing: None,
             reason: None,
@@ -85,6 +84,7 @@ impl Staged {
             (Some(timing), Some(org)) => timing.due.schedule(org, self.command.clone()),
             _ => self.command.clone(),
         };
+
         let command = match command.org().cloned() {
             Some(org) if self.propose => {
                 Command::Propose { org, command: Box::new(command), lasts_ms: None }
@@ -92,6 +92,11 @@ impl Staged {
             Some(_) | None => command,
         };
         encode_command(&command).ok()
+    }
+
+    /// Whether the change takes effect later, because it is proposed or scheduled.
+    pub(super) fn is_deferred(&self) -> bool {
+        self.propose || self.timing.is_some()
     }
 
     pub fn is_about(&self, id: &ObjectId) -> bool {
@@ -111,12 +116,12 @@ impl Staged {
         stores.iter().chain(rows.iter().map(|row| &row.code))
     }
 
-    pub fn retain_stores(&mut self, mut stays: impl FnMut(&StoreCode) -> bool) {
+    pub fn retain_stores(&mut self, mut should_keep: impl FnMut(&StoreCode) -> bool) {
         match &mut self.command {
             Command::Allocate { stores, .. } | Command::SetStoresActive { stores, .. } => {
-                stores.retain(stays)
+                stores.retain(should_keep)
             }
-            Command::PutStores { rows, .. } => rows.retain(|row| stays(&row.code)),
+            Command::PutStores { rows, .. } => rows.retain(|row| should_keep(&row.code)),
             _ => {}
         }
     }
@@ -132,6 +137,7 @@ impl Staged {
         } else {
             self.title.replacen("{}", &counted(stores, "store"), 1)
         };
+
         let prefix = match (self.propose, self.timing.is_some()) {
             (true, true) => "Propose to schedule: ",
             (true, false) => "Propose: ",
@@ -146,7 +152,7 @@ impl Staged {
         self.words.clone().or_else(|| to_words(&self.command))
     }
 
-    /// What it changes, as far as that is known without a preview.
+    /// What the edit changes, as far as that is known without a preview.
     pub fn text(&self) -> String {
         let stores: Vec<&str> = self.stores().map(StoreCode::as_str).collect();
         if stores.is_empty() { self.title() } else { stores.join(", ") }
@@ -156,6 +162,7 @@ impl Staged {
     pub fn name_target(&mut self, reply: &PreviewReply) {
         let Some(target) = &self.target else { return };
         let Some(verb) = self.title.strip_suffix(&format!(" {target}")) else { return };
+
         let read = reply.changes.iter().filter_map(|change| change.before.as_ref());
         let names = read.filter(|object| object.id() == *target).filter_map(|object| {
             let fields = fields(&ObjectRecord::from(&Stored::from(object.clone())));
@@ -164,8 +171,8 @@ impl Staged {
         self.title = format!("{verb} {}", sentence::object(target, &names.collect()));
     }
 
-    /// Takes over from the edit that this one replaces everything that isn't made from its cells.
-    pub(super) fn succeeding(self, earlier: &Self) -> Self {
+    /// Copies what does not derive from the cells from the edit that this one replaces.
+    pub(super) fn inheriting_from(self, earlier: &Self) -> Self {
         Self {
             id: earlier.id,
             propose: earlier.propose,
@@ -176,28 +183,34 @@ impl Staged {
         }
     }
 
-    /// Lets the edits of a bundle start from the state that their preview has read. Returns whether
-    /// others have changed the bundle by then.
+    /// Rebases the edits of a bundle on the state that their preview has read. Returns whether
+    /// others had changed the bundle by then.
     pub fn rebase(&mut self, reply: &PreviewReply) -> bool {
-        let Some(cells) = &self.cells else { return false };
-        let change = reply.changes.iter().find(|change| change.id() == self.target);
-        let read = change
-            .and_then(|change| change.before.clone())
-            .filter(|read| Some(read.meta().revision) > cells.revision());
-        let rebased = read.and_then(|read| {
-            Cells { bundle: bundle_of(&item_of(read.into())?)?, ..cells.clone() }.ready()
-        });
-        let Some(rebased) = rebased else { return false };
-        *self = rebased.succeeding(self);
+        let Some(rebased) = self.rebased(reply) else { return false };
+        *self = rebased.inheriting_from(self);
         true
     }
 
-    /// Whether it changes nothing any more. A command line stays as it was entered.
+    /// The same cell edits on the bundle that a preview has read, if that is a newer version.
+    fn rebased(&self, reply: &PreviewReply) -> Option<Self> {
+        let cells = self.cells.as_ref()?;
+        let change = reply.changes.iter().find(|change| change.id() == self.target)?;
+        let latest = change.before.clone()?;
+        if Some(latest.meta().revision) <= cells.revision() {
+            return None;
+        }
+
+        let bundle = bundle_of(&item_of(latest.into())?)?;
+        Cells { bundle, ..cells.clone() }.ready()
+    }
+
+    /// Whether the edit no longer changes anything. A command line stays as it was entered.
     pub fn is_empty(&self) -> bool {
         let takes_many = matches!(
             self.command,
             Command::Allocate { .. } | Command::SetStoresActive { .. } | Command::PutStores { .. }
         );
+
         match &self.cells {
             Some(Cells { bundle, name, description, cells }) => {
                 !bundle.is_new && name.is_none() && description.is_none() && cells.is_empty()
@@ -211,8 +224,8 @@ impl Staged {
 pub struct CellEdit {
     /// One of the sheet's values.
     pub to: u8,
-    /// The endpoints that the cell is narrowed to (AG-6). The inner none lets it reach all, the
-    /// outer one keeps what it has.
+    /// The endpoints that the cell is narrowed to (AG-6). `Some(None)` removes the narrowing, and
+    /// `None` leaves it unchanged.
     pub narrow: Option<Option<Narrow>>,
 }
 
@@ -249,17 +262,20 @@ impl Cells {
     /// Makes the command. Cells that were set back to their old value are removed, unless their
     /// narrowing changes too. None if a new bundle's name gives no id.
     pub fn ready(mut self) -> Option<Staged> {
-        let (sheet, Bundle { id, item, .. }) = (self.bundle.sheet(), &self.bundle);
+        let sheet = self.bundle.sheet();
+        let Bundle { id, item, .. } = &self.bundle;
         self.cells.retain(|(row, column), cell| {
-            let was = access_groups::narrowed(item, row, *column);
-            cell.narrow = cell.narrow.take().filter(|narrow| *narrow != was);
+            let old_narrow = access_groups::narrowed(item, row, *column);
+            cell.narrow = cell.narrow.take().filter(|narrow| *narrow != old_narrow);
             cell.narrow.is_some() || cell.to != (sheet.value)(item, row, *column)
         });
+
         let org = id.org()?.clone();
         let command = (sheet.command)(&self, org, self.name.clone(), self.description.clone())?;
         let names = Names::from([(id.clone(), self.bundle.name.to_string())]);
         // The edit of a bundle has no dates.
         let mut ready = Staged::new(sentence::describe(&command, &names, Tick(0)), command);
+
         if let Some(object) = object_of(item.clone()).filter(|_| !self.bundle.is_new) {
             ready.baseline.record(object);
         }
@@ -278,27 +294,28 @@ impl Cells {
         is_newer && reply.rejected.is_none() && reply.changes_total == 0
     }
 
-    /// How this edit changes the ticks, and the rows that its command names. `held` has those with
-    /// a tick now. If ticks are only set, or only taken away, the others aren't named: they stay as
-    /// others leave them until the command is applied.
-    pub fn ticks<T: FromStr + Clone + PartialEq>(&self, held: &[T]) -> (Verb, Vec<T>) {
-        let rows = |to: u8| -> Vec<T> {
-            self.cells
-                .iter()
-                .filter(|(_, cell)| cell.to == to)
-                .filter_map(|((row, _), _)| row.parse().ok())
-                .collect()
-        };
-        let (on, off) = (rows(1), rows(0));
-        match self.bundle.is_new {
-            false if off.is_empty() => (Verb::Add, on),
-            false if on.is_empty() => (Verb::Remove, off),
-            _ => (
-                Verb::Set,
-                on.into_iter()
-                    .chain(held.iter().filter(|row| !off.contains(row)).cloned())
-                    .collect(),
-            ),
+    /// The verb and the rows of the command for this edit. `ticked` has the rows with a tick now.
+    /// If ticks are only set or only cleared, the command names no other row, so that it preserves
+    /// concurrent edits of those.
+    pub fn ticks<T: FromStr + Clone + PartialEq>(&self, ticked: &[T]) -> (Verb, Vec<T>) {
+        let added: Vec<T> = self.rows_set_to(1);
+        let removed: Vec<T> = self.rows_set_to(0);
+
+        if !self.bundle.is_new {
+            if removed.is_empty() {
+                return (Verb::Add, added);
+            }
+            if added.is_empty() {
+                return (Verb::Remove, removed);
+            }
         }
+
+        let kept = ticked.iter().filter(|row| !removed.contains(row)).cloned();
+        (Verb::Set, added.into_iter().chain(kept).collect())
+    }
+
+    fn rows_set_to<T: FromStr>(&self, value: u8) -> Vec<T> {
+        let edits = self.cells.iter().filter(|(_, cell)| cell.to == value);
+        edits.filter_map(|((row, _), _)| row.parse().ok()).collect()
     }
 }

@@ -47,7 +47,7 @@ pub struct Previewed {
     /// The request id under which the command will be sent. It applies only once, however often it
     /// is sent.
     pub id: RequestId,
-    /// The command, encoded: what will be sent.
+    /// The encoded command that will be sent.
     pub command: ByteBuf,
     pub reply: PreviewReply,
 }
@@ -62,8 +62,7 @@ pub enum Phase {
     Conflict {
         message: String,
         sent: Box<Previewed>,
-        /// A preview of the same on top of the others' changes, or why there is none; none until it
-        /// has come.
+        /// The edit's preview on top of the others' changes, or its error; `None` until it arrives.
         theirs: Option<Result<Box<PreviewReply>, String>>,
     },
     /// The cluster has rejected the edit, at its preview or when it was sent.
@@ -76,6 +75,7 @@ pub enum Phase {
         since_ms: u64,
         /// Why its outcome is unknown; none while the first answer may still come.
         unknown: Option<String>,
+        /// How often the outcome has been polled.
         asked: u32,
         /// Whether a node has said that the write wasn't applied by then, so that it makes sense to
         /// send it again.
@@ -89,7 +89,7 @@ impl Phase {
         if let Self::Sent { sent, .. } = self { Some(sent.id) } else { None }
     }
 
-    /// Whether it has been sent and its outcome isn't known.
+    /// Whether the edit has been sent and its outcome isn't known.
     pub fn is_under_way(&self) -> bool {
         self.request().is_some()
     }
@@ -109,13 +109,13 @@ pub struct Stage {
     pub stopped: Option<String>,
     /// The first change that has not reached a shop, until the operator looks at the offline shops.
     undelivered: Option<Revision>,
-    next: u64,
+    last_id: u64,
     /// The revisions that this console has made. They are never reported as conflicts.
     own: BTreeSet<Revision>,
-    /// The stores that the commands name, sorted, each with the place of its edit and its own place
-    /// in the command. Each visible row of a list looks for its store here. Every change of the
-    /// edits empties it, and the next look fills it again.
-    stores: OnceLock<Vec<(StoreCode, usize, usize)>>,
+    /// A sorted index of the stores that the commands name, each with the position of its edit and
+    /// its position in the command. Each visible row of a list looks up its store here. Every
+    /// change of the edits clears the index, and the next lookup rebuilds it.
+    store_index: OnceLock<Vec<(StoreCode, usize, usize)>>,
 }
 
 impl Stage {
@@ -131,7 +131,7 @@ impl Stage {
     pub fn remove(&mut self, id: StagedId) {
         self.edits.retain(|staged| staged.id != id);
         self.stopped = None;
-        self.stores = OnceLock::new();
+        self.store_index = OnceLock::new();
     }
 
     pub fn under_way(&self) -> usize {
@@ -140,11 +140,11 @@ impl Stage {
 
     fn push(&mut self, staged: Staged) -> StagedId {
         self.stopped = None;
-        self.next += 1;
-        let id = StagedId(self.next);
+        self.last_id += 1;
+        let id = StagedId(self.last_id);
         self.edits.push(Staged { id, ..staged });
         self.latest = Some(id);
-        self.stores = OnceLock::new();
+        self.store_index = OnceLock::new();
         id
     }
 
@@ -154,19 +154,12 @@ impl Stage {
             self.latest = Some(same.id);
             return Ok(same.id);
         }
-        // Commands from command lines don't replace each other: two assignments to a user are two
-        // changes.
-        let is_replaceable = |staged: &Staged| staged.target.is_some() && staged.words.is_none();
-        let is_alike = |staged: &Staged| {
-            staged.target == new.target
-                && discriminant(&staged.command) == discriminant(&new.command)
-        };
-        let gives_way =
-            |staged: &Staged| is_replaceable(&new) && is_replaceable(staged) && is_alike(staged);
-        if self.edits.iter().any(|staged| gives_way(staged) && staged.phase.is_under_way()) {
+
+        if self.edits.iter().any(|staged| replaces(&new, staged) && staged.phase.is_under_way()) {
             return Err(UNDER_WAY);
         }
-        self.edits.retain(|staged| !gives_way(staged));
+
+        self.edits.retain(|staged| !replaces(&new, staged));
         Ok(self.push(new))
     }
 
@@ -176,41 +169,50 @@ impl Stage {
             .edits
             .iter()
             .find(|staged| !staged.phase.is_under_way() && staged.command == new.command);
-        let Some(id) = same.map(|staged| staged.id) else { return self.put(new).map(|_| true) };
-        self.remove(id);
-        Ok(false)
+
+        if let Some(id) = same.map(|staged| staged.id) {
+            self.remove(id);
+            Ok(false)
+        } else {
+            self.put(new)?;
+            Ok(true)
+        }
     }
 
     pub fn commands(&self) -> impl Iterator<Item = &Command> {
         self.edits.iter().map(|staged| &staged.command)
     }
 
-    /// The edits that name a store, each with the store's place in its command.
-    fn naming(&self, store: &StoreCode) -> impl Iterator<Item = (&Staged, usize)> {
-        let all = self.stores.get_or_init(|| {
-            let edits = self.edits.iter().enumerate();
-            let mut all: Vec<_> = edits
-                .flat_map(|(at, staged)| {
-                    staged.stores().enumerate().map(move |(place, code)| (code.clone(), at, place))
-                })
-                .collect();
-            all.sort();
-            all
-        });
-        let found = all
-            .iter()
-            .skip(all.partition_point(|(code, ..)| code < store))
-            .take_while(move |(code, ..)| code == store);
-        found.filter_map(move |(_, at, place)| Some((self.edits.get(*at)?, *place)))
+    /// The edits that name a store, each with the store's position in its command.
+    fn edits_naming(&self, store: &StoreCode) -> impl Iterator<Item = (&Staged, usize)> {
+        let index = self.store_index.get_or_init(|| self.build_store_index());
+        let first = index.partition_point(|(code, ..)| code < store);
+
+        let found = index.iter().skip(first).take_while(move |(code, ..)| code == store);
+        found.filter_map(move |(_, edit, position)| Some((self.edits.get(*edit)?, *position)))
+    }
+
+    fn build_store_index(&self) -> Vec<(StoreCode, usize, usize)> {
+        let mut index = Vec::new();
+        for (edit, staged) in self.edits.iter().enumerate() {
+            for (position, code) in staged.stores().enumerate() {
+                index.push((code.clone(), edit, position));
+            }
+        }
+        index.sort();
+        index
     }
 
     /// Records an object in the baselines of the edits that are about it.
     fn record(&mut self, object: &Stored) {
         let id = object.id();
         let naming: Vec<StagedId> = match object {
-            Stored::Store(store) => self.naming(&store.code).map(|(staged, _)| staged.id).collect(),
+            Stored::Store(store) => {
+                self.edits_naming(&store.code).map(|(staged, _)| staged.id).collect()
+            }
             _ => Vec::new(),
         };
+
         for staged in &mut self.edits {
             let is_new = staged.cells.as_ref().is_some_and(|cells| cells.bundle.is_new);
             if !is_new && (staged.target.as_ref() == Some(&id) || naming.contains(&staged.id)) {
@@ -222,7 +224,7 @@ impl Stage {
     /// Whether anything is staged that is about an object.
     pub fn touches(&self, id: &ObjectId) -> bool {
         let is_named =
-            matches!(id, ObjectId::Store(_, store) if self.naming(store).next().is_some());
+            matches!(id, ObjectId::Store(_, store) if self.edits_naming(store).next().is_some());
         // A command from a command line has no target.
         is_named
             || self.edits.iter().any(|staged| staged.target.as_ref() == Some(id))
@@ -231,7 +233,7 @@ impl Stage {
 
     /// The zone that a store is to be moved to. The inner none means that it will be in no zone.
     pub fn zone(&self, store: &StoreCode) -> Option<Option<&ZoneCode>> {
-        let rows = self.naming(store).filter_map(|(staged, at)| {
+        let rows = self.edits_naming(store).filter_map(|(staged, at)| {
             if let Command::PutStores { rows, .. } = &staged.command { rows.get(at) } else { None }
         });
         rows.filter(|row| !row.zone.is_keep()).last().map(|row| row.zone.value())
@@ -240,23 +242,15 @@ impl Stage {
     /// Whether an object will be active after the staged edits: true if it is to be resumed, false
     /// if it is to be suspended, none if neither.
     pub fn active(&self, id: &ObjectId) -> Option<bool> {
-        let is_group = |named: &GroupRef| matches!(id, ObjectId::Group(_, group) if *named.0 == *group.as_str());
-        let alone = self.commands().find_map(|command| match command {
-            Command::Suspend { target } if target == id => Some(false),
-            Command::Resume { target } if target == id => Some(true),
-            Command::DeactivateGroup { group, .. } if is_group(group) => Some(false),
-            Command::ReactivateGroup { group, .. } if is_group(group) => Some(true),
+        if let Some(active) = self.commands().find_map(|command| activation(command, id)) {
+            return Some(active);
+        }
+
+        // A store can also be one of many in a command.
+        let ObjectId::Store(_, store) = id else { return None };
+        self.edits_naming(store).find_map(|(staged, _)| match &staged.command {
+            Command::SetStoresActive { active, .. } => Some(*active),
             _ => None,
-        });
-        let ObjectId::Store(_, store) = id else { return alone };
-        alone.or_else(|| {
-            self.naming(store).find_map(|(staged, _)| {
-                if let Command::SetStoresActive { active, .. } = &staged.command {
-                    Some(*active)
-                } else {
-                    None
-                }
-            })
         })
     }
 
@@ -274,28 +268,31 @@ impl Stage {
         bundle: &Bundle,
         change: impl FnOnce(&mut Cells),
     ) -> Result<(), &'static str> {
-        let fresh =
-            Cells { bundle: bundle.clone(), name: None, description: None, cells: BTreeMap::new() };
-        let mut cells = self
-            .cells(&bundle.id)
-            .cloned()
-            .map_or(fresh, |staged| Cells { bundle: bundle.clone(), ..staged });
+        let bundle = bundle.clone();
+        let mut cells = match self.cells(&bundle.id) {
+            Some(staged) => Cells { bundle, ..staged.clone() },
+            None => Cells { bundle, name: None, description: None, cells: BTreeMap::new() },
+        };
         change(&mut cells);
-        let ready = cells.ready().ok_or(
+        let new = cells.ready().ok_or(
             "the name must contain a letter from a to z, because the ID is derived from it",
         )?;
-        match self
+
+        let earlier = self
             .edits
             .iter_mut()
-            .find(|staged| staged.cells.is_some() && staged.target == ready.target)
-        {
+            .find(|staged| staged.cells.is_some() && staged.target == new.target);
+        match earlier {
             Some(staged) if staged.phase.is_under_way() => return Err(UNDER_WAY),
             Some(staged) => {
                 self.latest = Some(staged.id);
-                *staged = ready.succeeding(staged);
+                *staged = new.inheriting_from(staged);
             }
-            None => _ = self.push(ready),
+            None => {
+                self.push(new);
+            }
         }
+
         self.drop_empty();
         Ok(())
     }
@@ -309,57 +306,25 @@ impl Stage {
         observe: bool,
         stores: Vec<StoreCode>,
     ) -> Result<(), &'static str> {
-        let wanted: BTreeSet<StoreCode> = stores.into_iter().collect();
-        let takes_some = |staged: &Staged| {
-            matches!(staged.command, Command::Allocate { .. })
-                && staged.stores().any(|store| wanted.contains(store))
-        };
-        if self.edits.iter().any(|staged| staged.phase.is_under_way() && takes_some(staged)) {
+        let stores: BTreeSet<StoreCode> = stores.into_iter().collect();
+        if self
+            .edits
+            .iter()
+            .any(|staged| staged.phase.is_under_way() && allocates_any(staged, &stores))
+        {
             return Err(UNDER_WAY);
         }
-        let to = group.map(|(id, _)| GroupRef::from(id.clone()));
-        let mut left = wanted.iter().cloned().peekable();
-        // A command line stays as it was entered.
-        for staged in self
-            .edits
-            .iter_mut()
-            .filter(|staged| staged.words.is_none() && !staged.phase.is_under_way())
-        {
-            let Staged {
-                id,
-                title,
-                command: Command::Allocate { stores, group, observe: observes, .. },
-                phase,
-                ..
-            } = staged
-            else {
-                continue;
-            };
-            let before = stores.clone();
-            stores.retain(|store| !wanted.contains(store));
-            // An edit of the same group is filled first, so that ten marks make one change. The
-            // title of a remedy names its store.
-            if title.contains("{}") && (&*group, *observes) == (&to, observe) {
-                self.latest = left.peek().map(|_| *id).or(self.latest);
-                stores.extend(left.by_ref().take(ALLOCATE_STORES_MAX.saturating_sub(stores.len())));
-            }
-            if *stores != before {
-                *phase = Phase::Staged;
-            }
-        }
-        let title = match group {
-            Some((_, name)) => {
-                format!("allocate {name} to {{}}{}", if observe { " in observe mode" } else { "" })
-            }
-            None => "clear the group of {}: inherit the default".to_owned(),
-        };
-        while left.peek().is_some() {
-            let stores = left.by_ref().take(ALLOCATE_STORES_MAX).collect();
+
+        let group_ref = group.map(|(id, _)| GroupRef::from(id.clone()));
+        let remaining = self.merge_allocation(&stores, group_ref.as_ref(), observe);
+
+        let title = allocation_title(group, observe);
+        for batch in remaining.chunks(ALLOCATE_STORES_MAX) {
             let command = Command::Allocate {
                 org: org.clone(),
-                stores,
+                stores: batch.to_vec(),
                 tills: Vec::new(),
-                group: to.clone(),
+                group: group_ref.clone(),
                 observe,
             };
             self.push(Staged {
@@ -367,26 +332,106 @@ impl Stage {
                 ..Staged::new(title.clone(), command)
             });
         }
+
         self.drop_empty();
         Ok(())
+    }
+
+    /// Removes stores from the staged allocations, and adds them to those of the same group and
+    /// mode, so that ten marks make one change. Returns the stores for which these have no room.
+    fn merge_allocation(
+        &mut self,
+        new_stores: &BTreeSet<StoreCode>,
+        new_group: Option<&GroupRef>,
+        new_observe: bool,
+    ) -> Vec<StoreCode> {
+        let mut remaining = new_stores.iter().cloned().peekable();
+        for staged in &mut self.edits {
+            // A command line stays as it was entered.
+            if staged.words.is_some() || staged.phase.is_under_way() {
+                continue;
+            }
+            let Command::Allocate { stores, group, observe, .. } = &mut staged.command else {
+                continue;
+            };
+
+            let before = stores.clone();
+            stores.retain(|store| !new_stores.contains(store));
+
+            // A remedy takes no other stores: its title names its store and has no `{}`.
+            let can_merge = staged.title.contains("{}")
+                && group.as_ref() == new_group
+                && *observe == new_observe;
+            if can_merge && remaining.peek().is_some() {
+                self.latest = Some(staged.id);
+                let room = ALLOCATE_STORES_MAX.saturating_sub(stores.len());
+                stores.extend(remaining.by_ref().take(room));
+            }
+
+            if *stores != before {
+                staged.phase = Phase::Staged;
+            }
+        }
+        remaining.collect()
     }
 
     /// The group that is staged for a store, by id and name, and whether it only observes. The
     /// inner none makes the store inherit.
     pub fn allocation(&self, store: &StoreCode) -> Option<(Option<(&str, &str)>, bool)> {
-        let allocations = self.naming(store).filter_map(|(staged, _)| match &staged.command {
-            Command::Allocate { group, observe, .. } => Some((
-                group.as_ref().map(|id| (&*id.0, staged.group.as_deref().unwrap_or(&id.0))),
-                *observe,
-            )),
-            _ => None,
-        });
+        let allocations =
+            self.edits_naming(store).filter_map(|(staged, _)| match &staged.command {
+                Command::Allocate { group, observe, .. } => Some((
+                    group.as_ref().map(|id| (&*id.0, staged.group.as_deref().unwrap_or(&id.0))),
+                    *observe,
+                )),
+                _ => None,
+            });
         allocations.last()
     }
 
     fn drop_empty(&mut self) {
         self.edits.retain(|staged| staged.phase.is_under_way() || !staged.is_empty());
-        self.stores = OnceLock::new();
+        self.store_index = OnceLock::new();
+    }
+}
+
+/// Whether a new edit replaces a staged one, because it is the same kind of command about the same
+/// object. Command lines are exempt: two assignments to a user are two changes.
+fn replaces(new: &Staged, old: &Staged) -> bool {
+    let is_replaceable = |staged: &Staged| staged.target.is_some() && staged.words.is_none();
+    is_replaceable(new)
+        && is_replaceable(old)
+        && old.target == new.target
+        && discriminant(&old.command) == discriminant(&new.command)
+}
+
+/// True if a command resumes exactly this object, false if it suspends it, and otherwise `None`.
+fn activation(command: &Command, id: &ObjectId) -> Option<bool> {
+    let is_this_group = |named: &GroupRef| match id {
+        ObjectId::Group(_, group) => *named.0 == *group.as_str(),
+        _ => false,
+    };
+
+    match command {
+        Command::Suspend { target } if target == id => Some(false),
+        Command::Resume { target } if target == id => Some(true),
+        Command::DeactivateGroup { group, .. } if is_this_group(group) => Some(false),
+        Command::ReactivateGroup { group, .. } if is_this_group(group) => Some(true),
+        _ => None,
+    }
+}
+
+fn allocates_any(staged: &Staged, stores: &BTreeSet<StoreCode>) -> bool {
+    matches!(staged.command, Command::Allocate { .. })
+        && staged.stores().any(|store| stores.contains(store))
+}
+
+/// The title of an allocation, in which `{}` stands for the number of stores.
+fn allocation_title(group: Option<&GroupLabel>, observe: bool) -> String {
+    match group {
+        Some((_, name)) if observe => format!("allocate {name} to {{}} in observe mode"),
+        Some((_, name)) => format!("allocate {name} to {{}}"),
+        None => "clear the group of {}: inherit the default".to_owned(),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Makes a change of a staged edit: previews it, has it confirmed, sends it, and finds out its
+//! Applies a staged edit: previews it, has it confirmed, sends it, and finds out its
 //! outcome.
 //!
 //! The command that is sent is the one that was previewed, with the objects that the preview read
@@ -7,7 +7,7 @@
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, PutMode};
-use bailiwick_policy::ids::{ObjectId, RequestId, StoreCode, Tick, UserId};
+use bailiwick_policy::ids::{ObjectId, RequestId, Revision, StoreCode, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
@@ -15,12 +15,13 @@ use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::stored::Stored;
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::{
-    OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
+    OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, SubmitReply, SubmitRequest,
 };
+use serde_bytes::ByteBuf;
 
 use super::together::{self, TOGETHER};
 use super::{
-    Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
+    Cells, Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
 };
 use crate::api::{CallError, SubmitOutcome};
 use crate::console::effect::{Effect, Effects, Read, Response};
@@ -33,9 +34,10 @@ use crate::console::{abilities, names, reasons};
 use crate::show::object_of;
 use crate::show::warnings::grouped;
 
-/// Milliseconds before an unknown outcome is asked for the first time, and the longest pause
-/// between later questions.
-const ASK_MS: (u64, u64) = (300, 5_000);
+/// The delay before an unknown outcome is first polled. Each poll adds as much to the delay.
+const POLL_DELAY_MS: u64 = 300;
+/// The longest delay between two polls of an unknown outcome.
+const POLL_DELAY_MAX_MS: u64 = 5_000;
 /// The preview of the edit under the cursor.
 pub const PREVIEW: QueryKey = QueryKey::Data(View::Pending, 0);
 
@@ -48,11 +50,11 @@ pub fn current_mut(model: &mut Model) -> Option<&mut Staged> {
     model.stage.edits.get_mut(at)
 }
 
-/// Changes the staged edits. The cursor stays on its own.
+/// Changes the staged edits. The cursor stays on the edit that it was on.
 pub fn keeping_cursor(model: &mut Model, change: impl FnOnce(&mut Stage)) {
-    let here = current(model).map(|staged| staged.id);
+    let selected = current(model).map(|staged| staged.id);
     change(&mut model.stage);
-    if let Some(at) = model.stage.edits.iter().position(|staged| Some(staged.id) == here) {
+    if let Some(at) = model.stage.edits.iter().position(|staged| Some(staged.id) == selected) {
         model.cursors.entry(View::Pending).or_default().at = at;
     }
 }
@@ -77,15 +79,16 @@ pub fn stage(
         View::Pending => String::new(),
         _ => format!("; press {} to preview", model.keymap.key(None, "pending")),
     };
+
     let mut ids = Vec::new();
-    for (mut ready, at) in steps.zip(1..) {
+    for (mut step, number) in steps.zip(1..) {
         if count > 1 {
-            ready.title.push_str(&format!(" ({at} of {count})"));
+            step.title.push_str(&format!(" ({number} of {count})"));
         }
-        let text = format!("staged: {}{hint}", ready.title());
-        let put = model.stage.put(ready);
-        ids.extend(put.ok());
-        staged(model, put.map(|_| ()), text);
+        let text = format!("staged: {}{hint}", step.title());
+        let result = model.stage.put(step);
+        ids.extend(result.ok());
+        staged(model, result.map(|_| ()), text);
     }
     if let Some(first) = ids.first() {
         model.stage.latest = Some(*first);
@@ -98,6 +101,7 @@ pub fn staged(model: &mut Model, result: Result<(), &'static str>, text: impl In
     if let Err(why) = result {
         return model.notify(Tone::Warn, why);
     }
+
     let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().cloned().filter_map(object_of);
     let shown: Vec<Stored> = rows.chain(model.org_record.clone().map(Stored::Org)).collect();
     for object in &shown {
@@ -119,30 +123,38 @@ pub fn queries(model: &Model) -> Vec<Query> {
         return Vec::new();
     }
 
+    let mut queries = Vec::new();
     let is_confirming = matches!(model.overlay, Some(Overlay::Confirm(_)));
-    let one = current(model).filter(|staged| {
-        !is_confirming && !staged.phase.is_under_way() && !matches!(staged.phase, Phase::Failed(_))
-    });
-    let query = |(key, edits): (QueryKey, Vec<&Staged>)| {
-        let commands = edits.iter().filter_map(|staged| staged.encoded()).collect();
-        let request =
-            PreviewRequest { commands, without_impact: false, at_least: model.receipt.clone() };
-        (!edits.is_empty()).then(|| Query::read(key, Read::Preview(request), Fresh::OnChange))
-    };
-    [(PREVIEW, Vec::from_iter(one)), (TOGETHER, together::edits(model))]
-        .into_iter()
-        .filter_map(query)
-        .collect()
+    if let Some(staged) = current(model)
+        && !is_confirming
+        && !matches!(staged.phase, Phase::Sent { .. } | Phase::Failed(_))
+    {
+        queries.push(preview_query(model, PREVIEW, &[staged]));
+    }
+
+    let edits = together::edits(model);
+    if !edits.is_empty() {
+        queries.push(preview_query(model, TOGETHER, &edits));
+    }
+    queries
+}
+
+fn preview_query(model: &Model, key: QueryKey, edits: &[&Staged]) -> Query {
+    let commands = edits.iter().filter_map(|staged| staged.encoded()).collect();
+    let request =
+        PreviewRequest { commands, without_impact: false, at_least: model.receipt.clone() };
+    Query::read(key, Read::Preview(request), Fresh::OnChange)
 }
 
 /// Has the edit under the cursor previewed again. It becomes a proposal again if the org still
 /// wants that.
 pub fn preview_again(model: &mut Model) {
-    let is_shown = model.view == View::Pending;
-    if let Some(staged) =
-        current_mut(model).filter(|staged| is_shown && !staged.phase.is_under_way())
+    if model.view == View::Pending
+        && let Some(staged) = current_mut(model)
+        && !staged.phase.is_under_way()
     {
-        (staged.phase, staged.propose) = (Phase::Staged, false);
+        staged.phase = Phase::Staged;
+        staged.propose = false;
     }
 }
 
@@ -157,9 +169,10 @@ pub fn gone(model: &Model) -> Vec<StoreCode> {
     if refusal.code != RejectionCode::StoreUnknown.as_str() {
         return Vec::new();
     }
-    let told = refusal.to_string();
+
+    let message = refusal.to_string();
     let is_gone = |code: &&StoreCode| {
-        told.contains(&format!("`{code}`"))
+        message.contains(&format!("`{code}`"))
             || refusal.examples.iter().any(|text| text == code.as_str())
     };
     staged.stores().filter(is_gone).cloned().collect()
@@ -176,6 +189,7 @@ pub fn rebase(model: &mut Model) {
     }
     staged.phase = Phase::Staged;
     keeping_cursor(model, Stage::drop_empty);
+
     if gone.is_empty() {
         return model.notify(Tone::Plain, "your change was rebased on the latest state");
     }
@@ -190,42 +204,62 @@ pub fn on_preview(
     result: Result<Response, CallError>,
 ) {
     let Some(command) = request.commands.first() else { return };
-    let is_busy = model.overlay.is_some();
-    let changes_nothing = abilities::changes_nothing(model);
-    let confirming =
-        if let Some(Overlay::Confirm(confirm)) = &model.overlay { confirm.staged() } else { None };
-    let is_it = |staged: &&mut Staged| {
+    let Some(staged) = find_previewed(model, command) else { return };
+
+    let result = result.map_err(|error| format!("preview failed: {error}"));
+    match (result, &mut staged.phase) {
+        // A conflict stays until the operator resolves it. The preview only shows the other side.
+        (Ok(Response::Preview(_, reply)), Phase::Conflict { theirs, .. }) => {
+            *theirs = Some(Ok(Box::new(reply)));
+        }
+        (Err(error), Phase::Conflict { theirs, .. }) => *theirs = Some(Err(error)),
+        (Err(error), phase) => *phase = Phase::Failed(error),
+        (Ok(Response::Preview(request_id, reply)), _) => {
+            let id = staged.id;
+            apply_preview(model, id, Previewed { id: request_id, command: command.clone(), reply });
+        }
+        (Ok(_), _) => {}
+    }
+}
+
+/// Finds the edit that has this command, unless it has been sent or is being confirmed.
+fn find_previewed<'a>(model: &'a mut Model, command: &ByteBuf) -> Option<&'a mut Staged> {
+    let confirming = match &model.overlay {
+        Some(Overlay::Confirm(confirm)) => confirm.staged(),
+        _ => None,
+    };
+    model.stage.edits.iter_mut().find(|staged| {
         !staged.phase.is_under_way()
             && confirming != Some(staged.id)
             && staged.encoded().as_ref() == Some(command)
-    };
-    let Some(staged) = model.stage.edits.iter_mut().find(is_it) else { return };
-    let result = result.map_err(|error| format!("preview failed: {error}"));
-    let (id, reply) = match (result, &mut staged.phase) {
-        // It waits for the operator.
-        (Ok(Response::Preview(_, reply)), Phase::Conflict { theirs, .. }) => {
-            return *theirs = Some(Ok(Box::new(reply)));
-        }
-        (Err(why), Phase::Conflict { theirs, .. }) => return *theirs = Some(Err(why)),
-        (Err(why), phase) => return *phase = Phase::Failed(why),
-        (Ok(Response::Preview(id, reply)), _) => (id, reply),
-        (Ok(_), _) => return,
-    };
-    // What is being asked may be about the edit.
-    if !is_busy && staged.cells.as_ref().is_some_and(|cells| cells.is_made(&reply)) {
-        let (id, title) = (staged.id, staged.title());
+    })
+}
+
+/// Moves an edit to the phase that its preview calls for, and opens a confirmation that awaits it.
+fn apply_preview(model: &mut Model, id: StagedId, previewed: Previewed) {
+    let has_overlay = model.overlay.is_some();
+    let changes_nothing = abilities::changes_nothing(model);
+    let Some(staged) = model.stage.edits.iter_mut().find(|staged| staged.id == id) else { return };
+    let reply = &previewed.reply;
+
+    // An open dialog may be about the edit, so the edit is not removed while there is one.
+    if !has_overlay && staged.cells.as_ref().is_some_and(|cells| cells.is_made(reply)) {
+        let title = staged.title();
         remove(model, id);
         return model.notify(Tone::Warn, format!("this change has already been made: {title}"));
     }
-    staged.name_target(&reply);
-    let is_behind = staged.rebase(&reply);
-    if !is_behind
-        && let Some((message, earlier)) = staged.baseline.compare(&reply, &model.stage.own)
+
+    staged.name_target(reply);
+    let is_rebased = staged.rebase(reply);
+    if !is_rebased
+        && let Some((message, earlier)) = staged.baseline.compare(reply, &model.stage.own)
     {
-        let sent = Box::new(Previewed { id, command: command.clone(), reply: earlier });
-        staged.phase = Phase::Conflict { message, sent, theirs: Some(Ok(Box::new(reply))) };
+        let sent = Box::new(Previewed { reply: earlier, ..previewed });
+        let theirs = Some(Ok(Box::new(previewed.reply)));
+        staged.phase = Phase::Conflict { message, sent, theirs };
         return;
     }
+
     staged.phase = match &reply.rejected {
         // The edit becomes a proposal, which is previewed next; the same key then sends it.
         Some((_, body))
@@ -235,14 +269,14 @@ pub fn on_preview(
             Phase::Staged
         }
         Some((_, body)) => Phase::Refused(body.clone()),
-        // The command may set all that the bundle grants: it is made again from what others have
-        // left there.
-        None if is_behind => Phase::Staged,
-        None => Phase::Previewed(Box::new(Previewed { id, command: command.clone(), reply })),
+        // Rebasing has rebuilt the command from the latest bundle, so it needs a new preview.
+        None if is_rebased => Phase::Staged,
+        None => Phase::Previewed(Box::new(previewed)),
     };
-    let awaited =
+
+    let is_awaited =
         current(model).is_some_and(|staged| model.confirming == Some(Confirming::One(staged.id)));
-    if awaited && model.view == View::Pending && !is_busy {
+    if is_awaited && model.view == View::Pending && !has_overlay {
         confirm(model);
     }
 }
@@ -267,6 +301,7 @@ fn confirmation(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<Tex
     let theme = &model.theme;
     let blank = || (String::new(), theme.text);
     let mut text = vec![(staged.title(), theme.title), blank()];
+
     text.extend(schedule::lines(theme, staged, model.wall_ms));
     text.extend(summary::outcome(theme, &staged.command, reply));
     if !reply.warnings.is_empty() {
@@ -277,7 +312,7 @@ fn confirmation(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<Tex
 }
 
 /// Sends an edit that the operator has confirmed, exactly as it was previewed.
-pub fn send(model: &mut Model, id: StagedId, fx: &mut Effects) {
+pub fn send(model: &mut Model, id: StagedId, effects: &mut Effects) {
     let Some(staged) = model.stage.get_mut(id) else { return };
     let Phase::Previewed(previewed) = &staged.phase else {
         return model.notify(
@@ -285,7 +320,8 @@ pub fn send(model: &mut Model, id: StagedId, fx: &mut Effects) {
             "the change was not sent because it is out of date: review the new preview",
         );
     };
-    fx.push(write(previewed, staged.reason.clone()));
+
+    effects.push(write_effect(previewed, staged.reason.clone()));
     staged.phase = Phase::Sent {
         sent: previewed.clone(),
         since_ms: model.now_ms,
@@ -296,16 +332,17 @@ pub fn send(model: &mut Model, id: StagedId, fx: &mut Effects) {
 }
 
 /// Sends a write with an unknown outcome again, under its own id, so that it applies only once.
-pub fn resend(model: &mut Model, fx: &mut Effects) {
+pub fn resend(model: &mut Model, effects: &mut Effects) {
     if let Some(Staged { phase: Phase::Sent { sent, unknown, not_applied, .. }, reason, .. }) =
         current_mut(model)
     {
-        (*unknown, *not_applied) = (Some("resent with the same request ID".to_owned()), false);
-        fx.push(write(sent, reason.clone()));
+        *unknown = Some("resent with the same request ID".to_owned());
+        *not_applied = false;
+        effects.push(write_effect(sent, reason.clone()));
     }
 }
 
-fn write(sent: &Previewed, reason: Option<String>) -> Effect {
+fn write_effect(sent: &Previewed, reason: Option<String>) -> Effect {
     let Previewed { id: request_id, command, reply: PreviewReply { reads, digest, .. } } =
         sent.clone();
     let expect = Some(digest).filter(|digest| !digest.is_empty());
@@ -314,22 +351,25 @@ fn write(sent: &Previewed, reason: Option<String>) -> Effect {
 
 /// Removes an edit that is done or discarded.
 fn remove(model: &mut Model, id: StagedId) {
-    let cells = model.stage.get_mut(id).and_then(|staged| staged.cells.as_ref());
-    if let Some(cells) = cells
-        .filter(|cells| cells.bundle.is_new && model.grants.open.as_ref() == Some(&cells.bundle.id))
-    {
-        // The new bundle is discarded or has another id now, so its sheet is closed and Esc leads
-        // to the list.
-        let list = cells.bundle.sheet().view;
-        model.grants = Default::default();
-        model
-            .history
-            .iter_mut()
-            .filter(|view| **view == View::Grants)
-            .for_each(|view| *view = list);
-    }
+    close_sheet_of_new_bundle(model, id);
     keeping_cursor(model, |stage| stage.remove(id));
     leave_if_done(model);
+}
+
+/// Closes the sheet of the bundle that an edit creates, because that bundle is discarded or has
+/// another ID now. Esc then leads to the list of bundles.
+fn close_sheet_of_new_bundle(model: &mut Model, id: StagedId) {
+    let Some(staged) = model.stage.get_mut(id) else { return };
+    let Some(Cells { bundle, .. }) = &staged.cells else { return };
+    if !bundle.is_new || model.grants.open.as_ref() != Some(&bundle.id) {
+        return;
+    }
+
+    let list = bundle.sheet().view;
+    model.grants = Default::default();
+    for view in model.history.iter_mut().filter(|view| **view == View::Grants) {
+        *view = list;
+    }
 }
 
 /// Returns to the screen that Pending was opened from, once nothing is pending any more.
@@ -343,7 +383,8 @@ fn leave_if_done(model: &mut Model) {
 /// Discards the edit under the cursor. One that has been sent stays.
 pub fn discard(model: &mut Model) {
     let Some(staged) = current(model).filter(|staged| !staged.phase.is_under_way()) else { return };
-    let (id, title) = (staged.id, staged.title());
+    let id = staged.id;
+    let title = staged.title();
     remove(model, id);
     model.notify(Tone::Plain, format!("discarded: {title}"));
 }
@@ -357,8 +398,8 @@ pub fn discard_all(model: &mut Model) {
 }
 
 /// Continues confirmed work after any message.
-pub fn settle(model: &mut Model, fx: &mut Effects) {
-    together::advance(model, fx);
+pub fn settle(model: &mut Model, effects: &mut Effects) {
+    together::advance(model, effects);
     remind_of_offline_shops(model);
 }
 
@@ -368,69 +409,30 @@ fn remind_of_offline_shops(model: &mut Model) {
         model.stage.undelivered = None;
     }
 
-    let is_free = model.toast.as_ref().is_none_or(|toast| toast.until_ms <= model.now_ms);
-    if let Some(revision) = model.stage.undelivered.filter(|_| is_free) {
+    let has_no_toast = model.toast.as_ref().is_none_or(|toast| toast.until_ms <= model.now_ms);
+    if let Some(revision) = model.stage.undelivered.filter(|_| has_no_toast) {
         let text = format!("revision {revision} did not reach every shop: see Stores › Offline");
         model.notify(Tone::Warn, text);
     }
 }
 
 /// Handles the outcome of a write, or the news that it isn't known yet.
-pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome, fx: &mut Effects) {
-    let is_limited = abilities::is_limited(model);
+pub fn on_written(
+    model: &mut Model,
+    request: RequestId,
+    outcome: SubmitOutcome,
+    effects: &mut Effects,
+) {
     let Some(staged) = model.stage.sent_mut(request) else { return };
     let Phase::Sent { sent, unknown, asked, .. } = &mut staged.phase else { return };
-    match written {
-        SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
-            // No undo is promised if the preview left some changes out. It can be tried.
-            let (can_undo, is_whole) = (
-                staged.timing.is_none()
-                    && !(is_limited && suspends_user(&staged.command))
-                    && is_undoable(&staged.command, &codec::deltas(&sent.reply.changes)),
-                sent.reply.changes_total <= sent.reply.changes.len() as u64,
-            );
-            let (id, title, proposed) = (staged.id, staged.title(), staged.propose);
-            let due = staged.timing.as_ref().map(|timing| timing.due.clone());
-            let hired = created_user(&staged.command).filter(|_| !proposed && due.is_none());
-            model.secrets.extend(staged.secret.take());
-            remove(model, id);
-            model.forms.remove(&id);
-            if let Some(user) = hired {
-                model.select_when_listed = Some((View::Users, user.to_string(), revision));
-            }
 
-            // The outcome of an earlier change may be known later.
-            let is_last = model.last_commit.as_ref().is_none_or(|(last, _)| *last < revision);
-            if changed && is_last {
-                model.last_commit = (can_undo && !proposed).then(|| (revision, title.clone()));
-            }
-            if changed {
-                model.stage.own.insert(revision);
-            }
-            if let Some(run) = &mut model.stage.run {
-                run.record_commit(id, changed.then_some(revision));
-            }
-            if warnings.iter().any(|warning| warning.contains(UNREACHABLE)) {
-                model.stage.undelivered.get_or_insert(revision);
-            }
-            model.revision = model.revision.max(revision);
-            // What is shown is read back at the receipt, also by a frozen console.
-            model.receipt = Some(receipt);
-            let text = match (changed, proposed) {
-                (false, _) => format!("nothing to change: {title}"),
-                (true, true) => format!("awaiting approval: {title}; see Changes › Proposals"),
-                (true, false) if due.is_some() => format!(
-                    "schedule {revision} is due {}",
-                    due.map(|due| due.describe(Tick(model.wall_ms))).unwrap_or_default()
-                ),
-                (true, false) if can_undo && is_whole => format!(
-                    "revision {revision}: {title}; press {} to undo",
-                    if is_last { "z" } else { "7" }
-                ),
-                (true, false) => format!("revision {revision}: {title}"),
-            };
-            let tone = if warnings.is_empty() { Tone::Good } else { Tone::Warn };
-            model.notify(tone, [vec![text], grouped(&warnings, 1)].concat().join("; "));
+    match outcome {
+        SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
+            on_committed(
+                model,
+                request,
+                Commit { receipt, revision, has_changed: changed, warnings },
+            );
         }
         SubmitOutcome::Rejected(body) if body.code == RejectionCode::Conflict.as_str() => {
             staged.phase =
@@ -445,22 +447,110 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
         // Only the repetition failed. Whether the first attempt arrived is still not known.
         SubmitOutcome::Failed(error) if unknown.is_some() => {
             *unknown = Some(format!("resend failed: {error}"));
-            fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.1 });
+            effects.push(Effect::AskOutcome { id: request, delay_ms: POLL_DELAY_MAX_MS });
         }
         SubmitOutcome::Failed(error) => {
-            let why = format!("the change was not submitted: {error}");
-            staged.phase = Phase::Failed(why.clone());
-            model.notify(Tone::Bad, format!("{why}; it is still pending"));
+            let cause = format!("the change was not submitted: {error}");
+            staged.phase = Phase::Failed(cause.clone());
+            model.notify(Tone::Bad, format!("{cause}; it is still pending"));
         }
         SubmitOutcome::Unknown(message) => {
-            (*unknown, *asked) = (Some(message), 0);
-            fx.push(Effect::AskOutcome { id: request, delay_ms: ASK_MS.0 });
+            *unknown = Some(message);
+            *asked = 0;
+            effects.push(Effect::AskOutcome { id: request, delay_ms: POLL_DELAY_MS });
             model.notify(Tone::Warn, "outcome unknown, checking…");
         }
     }
 }
 
-/// Only an owner can take such a change back.
+/// The cluster's answer to a write that was committed.
+struct Commit {
+    receipt: Receipt,
+    revision: Revision,
+    /// False if the state already was as requested.
+    has_changed: bool,
+    warnings: Vec<String>,
+}
+
+/// Removes a committed edit from the stage, records its revision, and notifies the operator.
+fn on_committed(model: &mut Model, request: RequestId, commit: Commit) {
+    let is_limited = abilities::is_limited(model);
+    // The outcome of an earlier change may arrive after that of a later one.
+    let is_latest = model.last_commit.as_ref().is_none_or(|(last, _)| *last < commit.revision);
+    let Some(staged) = model.stage.sent_mut(request) else { return };
+    let Phase::Sent { sent, .. } = &staged.phase else { return };
+
+    let can_undo = can_be_undone(staged, &sent.reply, is_limited);
+    // No undo is promised if the preview left some changes out, although it can be tried.
+    let is_preview_complete = sent.reply.changes_total <= sent.reply.changes.len() as u64;
+    let undo_key = if is_latest { "z" } else { "7" };
+    let undo_key = (can_undo && is_preview_complete).then_some(undo_key);
+    let text = describe_commit(staged, &commit, undo_key, Tick(model.wall_ms));
+
+    let id = staged.id;
+    let title = staged.title();
+    let new_user = created_user(&staged.command).filter(|_| !staged.is_deferred());
+    model.secrets.extend(staged.secret.take());
+    remove(model, id);
+    model.forms.remove(&id);
+
+    if let Some(user) = new_user {
+        model.select_when_listed = Some((View::Users, user.to_string(), commit.revision));
+    }
+    if commit.has_changed && is_latest {
+        model.last_commit = can_undo.then_some((commit.revision, title));
+    }
+    record_commit(&mut model.stage, id, &commit);
+
+    // The screen is read again at the receipt, even if the console is frozen.
+    model.revision = model.revision.max(commit.revision);
+    model.receipt = Some(commit.receipt);
+
+    let tone = if commit.warnings.is_empty() { Tone::Good } else { Tone::Warn };
+    model.notify(tone, [vec![text], grouped(&commit.warnings, 1)].concat().join("; "));
+}
+
+/// Whether this user can undo an edit once it is committed.
+fn can_be_undone(staged: &Staged, preview: &PreviewReply, is_limited: bool) -> bool {
+    let needs_owner = is_limited && suspends_user(&staged.command);
+    !staged.is_deferred()
+        && !needs_owner
+        && is_undoable(&staged.command, &codec::deltas(&preview.changes))
+}
+
+/// The notification of a commit, without its warnings.
+fn describe_commit(staged: &Staged, commit: &Commit, undo_key: Option<&str>, now: Tick) -> String {
+    let title = staged.title();
+    let revision = commit.revision;
+
+    if !commit.has_changed {
+        format!("nothing to change: {title}")
+    } else if staged.propose {
+        format!("awaiting approval: {title}; see Changes › Proposals")
+    } else if let Some(timing) = &staged.timing {
+        format!("schedule {revision} is due {}", timing.due.describe(now))
+    } else if let Some(key) = undo_key {
+        format!("revision {revision}: {title}; press {key} to undo")
+    } else {
+        format!("revision {revision}: {title}")
+    }
+}
+
+/// Records a commit for conflict detection, for the current run, and for the reminder of offline
+/// shops.
+fn record_commit(stage: &mut Stage, id: StagedId, commit: &Commit) {
+    if commit.has_changed {
+        stage.own.insert(commit.revision);
+    }
+    if let Some(run) = &mut stage.run {
+        run.record_commit(id, commit.has_changed.then_some(commit.revision));
+    }
+    if commit.warnings.iter().any(|warning| warning.contains(UNREACHABLE)) {
+        stage.undelivered.get_or_insert(commit.revision);
+    }
+}
+
+/// Whether a command suspends a user, which only an owner can undo.
 fn suspends_user(command: &Command) -> bool {
     Mutation::from(command).suspended().iter().any(|target| matches!(target, ObjectId::User(..)))
 }
@@ -480,37 +570,43 @@ fn created_user(command: &Command) -> Option<UserId> {
     }
 }
 
-/// Handles the answer to a question for an unknown outcome. Asks again until the outcome is known.
+/// Handles the answer to a poll of an unknown outcome. Polls again until the outcome is known.
 pub fn on_outcome(
     model: &mut Model,
     request: RequestId,
     result: Result<OutcomeReply, CallError>,
-    fx: &mut Effects,
+    effects: &mut Effects,
 ) {
     let Some(staged) = model.stage.sent_mut(request) else { return };
     let Phase::Sent { unknown, asked, not_applied, .. } = &mut staged.phase else { return };
     *asked += 1;
-    let delay_ms = ASK_MS.0.saturating_mul(u64::from(*asked)).min(ASK_MS.1);
-    *unknown = Some(match result {
+
+    let cause = match result {
         Ok(OutcomeReply::Known(
             known @ (SubmitReply::Committed { .. } | SubmitReply::Rejected(_)),
-        )) => return on_written(model, request, known.into(), fx),
+        )) => return on_written(model, request, known.into(), effects),
         Ok(OutcomeReply::Expired) => {
-            let code = RejectionCode::RequestExpired.as_str().to_owned();
-            let message = format!(
-                "the outcome of request {request} has expired: check the current state of the \
-                 objects"
-            );
-            return staged.phase =
-                Phase::Refused(RejectionBody { code, message, ..RejectionBody::default() });
+            staged.phase = Phase::Refused(expired_rejection(request));
+            return;
         }
         Ok(OutcomeReply::Known(SubmitReply::Unknown { message })) => message,
         Ok(OutcomeReply::NotApplied) => {
             *not_applied = true;
-            // The cause may be a conflict, which no node records.
+            // The earlier cause is kept: it may be a conflict, which no node records.
             unknown.take().unwrap_or_default()
         }
         Err(error) => format!("a check of the outcome failed: {error}"),
-    });
-    fx.push(Effect::AskOutcome { id: request, delay_ms });
+    };
+    *unknown = Some(cause);
+
+    let delay_ms = POLL_DELAY_MS.saturating_mul(u64::from(*asked)).min(POLL_DELAY_MAX_MS);
+    effects.push(Effect::AskOutcome { id: request, delay_ms });
+}
+
+fn expired_rejection(request: RequestId) -> RejectionBody {
+    let code = RejectionCode::RequestExpired.as_str().to_owned();
+    let message = format!(
+        "the outcome of request {request} has expired: check the current state of the objects"
+    );
+    RejectionBody { code, message, ..RejectionBody::default() }
 }

@@ -54,10 +54,12 @@ pub fn make(model: &mut Model) {
         return;
     };
 
+    // The user is created now, and only the rest of the change is requested.
     let id = staged.id;
     let reason = staged.reason.clone();
     *staged = Staged { id, reason: reason.clone(), ..Staged::new(describe(&creation), creation) };
     model.forms.remove(&id);
+
     model.stage.push(Staged {
         propose: true,
         reason,

@@ -42,11 +42,14 @@ pub fn can_schedule(model: &Model) -> Result<(), &'static str> {
 
 /// Opens the form with the change's time, or else with that of another staged change.
 pub fn open_form(model: &mut Model, _: &mut Effects) {
-    let timing =
-        current(model).into_iter().chain(&model.stage.edits).find_map(|it| it.timing.as_ref());
+    let timing = current(model)
+        .into_iter()
+        .chain(&model.stage.edits)
+        .find_map(|staged| staged.timing.as_ref());
     let when = timing.map(|timing| timing.text.clone()).unwrap_or_default();
     let zone = timing.and_then(|timing| timing.due.time_zone.as_deref().map(str::to_owned));
     let zone = zone.or_else(default_zone).unwrap_or_default();
+
     let note = "The change runs once, with the rights that you have at that time.";
     let fields = [(WHEN, when.as_str()), (SCHEDULE_ZONE, zone.as_str())];
     Form::new("Schedule the change", note, &fields, submit).reopen(model);
@@ -61,11 +64,12 @@ pub fn lines(theme: &Theme, staged: &Staged, wall_ms: u64) -> Vec<TextLine> {
 }
 
 fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let (text, zone, now) = (form.text(0), form.text(1), Tick(model.wall_ms));
+    let text = form.text(0);
+    let zone = form.text(1);
     let timing = if text.is_empty() {
         None
     } else {
-        Some(Timing { due: parse(text, zone, now)?, text: text.to_owned() })
+        Some(Timing { due: parse_due(text, zone, Tick(model.wall_ms))?, text: text.to_owned() })
     };
 
     let Some(staged) = current_mut(model).filter(|staged| !staged.phase.is_under_way()) else {
@@ -74,15 +78,19 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     let id = staged.id;
     match staged.source.clone() {
         Some((source, _)) => command_line::retime(model, id, source, timing),
-        None => (staged.timing, staged.phase) = (timing, Phase::Staged),
+        None => {
+            staged.timing = timing;
+            staged.phase = Phase::Staged;
+        }
     }
     Ok(())
 }
 
-fn parse(text: &str, zone: &str, now: Tick) -> Result<Due, String> {
+fn parse_due(text: &str, zone: &str, now: Tick) -> Result<Due, String> {
     // The form suggests the machine's zone, so a zone in the time overrides that one.
     let default = default_zone();
     let zone = Some(zone).filter(|zone| !zone.is_empty() && default.as_deref() != Some(*zone));
+
     match Due::parse(text, zone, default.as_deref(), now) {
         Ok(due) if due.at <= now => {
             Err(format!("When: {} has passed: choose a later time", due.describe(now)))

@@ -31,8 +31,10 @@ const SHORT_ROWS: usize = 4;
 const SHORT_RIGHTS: usize = 3;
 /// The further users or stores that a grouped warning names.
 const SHORT_SUBJECTS: usize = 2;
-/// The most lines about changed objects, in the short and in the full form.
-const CHANGE_LINES: (usize, usize) = (16, 200);
+/// The most lines about changed objects in the short form.
+const SHORT_CHANGE_LINES: usize = 16;
+/// The most lines about changed objects in the full form.
+const FULL_CHANGE_LINES: usize = 200;
 
 /// A part of the warning by which a node says that a proposal is a request.
 const IS_REQUEST: &str = "the proposal is a request";
@@ -87,7 +89,7 @@ pub fn combined_outcome(
     reply: &PreviewReply,
 ) -> Vec<TextLine> {
     // A request is not planned, so its empty impact means nothing.
-    if reply.warnings.iter().any(|it| it.contains(IS_REQUEST)) && reply.impact.is_none() {
+    if reply.warnings.iter().any(|warning| warning.contains(IS_REQUEST)) && reply.impact.is_none() {
         return vec![("Its effect is shown to those who can approve it.".to_owned(), theme.dim)];
     }
 
@@ -106,6 +108,7 @@ pub fn combined_outcome(
         let style = change_style(theme, &line);
         lines.push((line, style));
     }
+
     if commands.iter().any(|command| is_irreversible(command, reply)) {
         lines.push(("▲ An undo cannot restore all of this access".to_owned(), theme.warn));
     }
@@ -115,6 +118,7 @@ pub fn combined_outcome(
     lines
 }
 
+/// The warning for a command that creates an operator's credential, or revokes credentials.
 fn credential_line(theme: &Theme, command: &Command, reply: &PreviewReply) -> Option<TextLine> {
     let revokes = reply.changes.iter().any(ends_sign_in);
     let (text, style) = match Mutation::from(command).command() {
@@ -149,60 +153,83 @@ pub fn headline(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
 }
 
 fn losses_and_gains(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
-    let lost = affected(impact, "lose", |row| row.endpoints_lost, |row| row.lost);
-    let gained = affected(impact, "gain", |row| row.endpoints_gained, |row| row.gained);
-    let places = |opens: bool, verb: &str| {
-        let count: u64 =
-            impact.places.iter().filter(|row| row.opens == opens).map(|row| row.places).sum();
-        let ending = if count == 1 { "s" } else { "" };
-        (count > 0).then(|| format!("{} {verb}{ending}", counted(count, "place")))
-    };
-    let join = |parts: [Option<String>; 2]| parts.into_iter().flatten().collect::<Vec<_>>();
-    let (lost, gained) =
-        (join([lost, places(false, "close")]), join([gained, places(true, "open")]));
+    let losses = [
+        describe_affected(impact, "lose", |row| row.endpoints_lost, |row| row.lost),
+        describe_places(impact, false),
+    ];
+    let gains = [
+        describe_affected(impact, "gain", |row| row.endpoints_gained, |row| row.gained),
+        describe_places(impact, true),
+    ];
+
     let mut lines = Vec::new();
-    if !lost.is_empty() {
-        lines.push((format!("✗ {}", lost.join("; ")), theme.bad));
-    }
-    if !gained.is_empty() {
-        lines.push((format!("+ {}", gained.join("; ")), theme.good));
+    for (sign, clauses, style) in [("✗", losses, theme.bad), ("+", gains, theme.good)] {
+        let clauses: Vec<String> = clauses.into_iter().flatten().collect();
+        if !clauses.is_empty() {
+            lines.push((format!("{sign} {}", clauses.join("; ")), style));
+        }
     }
     lines
 }
 
+/// `1 place opens`, or `3 places close`; `None` if none does.
+fn describe_places(impact: &Impact, opens: bool) -> Option<String> {
+    let rows = impact.places.iter().filter(|row| row.opens == opens);
+    let count: u64 = rows.map(|row| row.places).sum();
+
+    let verb = if opens { "open" } else { "close" };
+    let ending = if count == 1 { "s" } else { "" };
+    (count > 0).then(|| format!("{} {verb}{ending}", counted(count, "place")))
+}
+
 /// `2 stores and 6 tills lose access`; `None` if nobody does.
-fn affected(
+fn describe_affected(
     impact: &Impact,
     verb: &str,
     endpoints: fn(&ImpactRow) -> u64,
     rights: fn(&PeopleRow) -> u64,
 ) -> Option<String> {
-    let rows = || impact.rows.iter().filter(|row| endpoints(row) > 0);
-    let (stores, tills) = (rows().map(|row| row.stores).sum(), rows().map(|row| row.tills).sum());
-    let people = || impact.people.iter().filter(|row| rights(row) > 0);
-
-    // Someone whose access changes both now and later is in two rows.
-    let examples = Vec::from_iter(people().flat_map(|row| &row.examples));
-    let distinct = BTreeSet::from_iter(&examples);
-    let repeated = (examples.len() - distinct.len()) as u64;
-    let count = people().map(|row| row.subjects).sum::<u64>().saturating_sub(repeated);
     let mut subjects = Vec::new();
+
+    let rows = || impact.rows.iter().filter(|row| endpoints(row) > 0);
+    let stores = rows().map(|row| row.stores).sum();
+    let tills = rows().map(|row| row.tills).sum();
     if stores + tills > 0 {
         subjects.push(stores_and_tills(stores, tills));
     }
-    if count > 0 {
-        let are_all =
-            |kind| distinct.len() as u64 == count && distinct.iter().all(|id| id.starts_with(kind));
-        subjects.push(if are_all("user:") {
-            counted(count, "user")
-        } else if are_all("application:") {
-            counted(count, "application")
-        } else {
-            format!("{count} users or applications")
-        });
-    }
-    let ending = if stores + tills + count == 1 { "s" } else { "" };
+
+    let (people, description) = count_people(impact, rights);
+    subjects.extend(description);
+
+    let ending = if stores + tills + people == 1 { "s" } else { "" };
     (!subjects.is_empty()).then(|| format!("{} {verb}{ending} access", subjects.join(", ")))
+}
+
+/// Counts the users and applications in the rows that have `rights`. If there are any, also
+/// describes them, as in `3 users`.
+fn count_people(impact: &Impact, rights: fn(&PeopleRow) -> u64) -> (u64, Option<String>) {
+    let rows = || impact.people.iter().filter(|row| rights(row) > 0);
+
+    // Someone whose access changes both now and later is in two rows.
+    let examples = Vec::from_iter(rows().flat_map(|row| &row.examples));
+    let distinct = BTreeSet::from_iter(&examples);
+    let repeated = (examples.len() - distinct.len()) as u64;
+    let count = rows().map(|row| row.subjects).sum::<u64>().saturating_sub(repeated);
+    if count == 0 {
+        return (0, None);
+    }
+
+    // The kind is known only if the examples name everyone.
+    let are_all =
+        |kind| distinct.len() as u64 == count && distinct.iter().all(|id| id.starts_with(kind));
+    let description = if are_all("user:") {
+        counted(count, "user")
+    } else if are_all("application:") {
+        counted(count, "application")
+    } else {
+        format!("{count} users or applications")
+    };
+    (count, Some(description))
 }
 
 /// The warnings in groups, each with its fix if it has a specific one.
@@ -219,41 +246,54 @@ pub fn warnings(theme: &Theme, warnings: &[String]) -> Vec<TextLine> {
 /// What each class of stores and of people gains and loses. The short form has the largest
 /// classes, losses first, and names only some rights.
 pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
-    let most = if is_full { usize::MAX } else { SHORT_ROWS };
+    let limit = if is_full { usize::MAX } else { SHORT_ROWS };
     let mut lines = Vec::new();
-    let mut rows: Vec<&ImpactRow> = impact.rows.iter().collect();
-    rows.sort_by_key(|row| row.endpoints_lost == 0);
-    for row in rows.iter().take(most) {
+
+    let mut stores: Vec<&ImpactRow> = impact.rows.iter().collect();
+    stores.sort_by_key(|row| row.endpoints_lost == 0);
+    for row in stores.iter().take(limit) {
         lines.extend(store_lines(theme, row, is_full));
     }
-    let mut people: Vec<&PeopleRow> = impact.people.iter().collect();
-    people.sort_by_key(|row| row.lost == 0);
-    let people =
-        if is_full { people.into_iter().map(|row| vec![row]).collect() } else { alike(people) };
-    for rows in people.iter().take(most) {
-        let Some((first, others)) = rows.split_first() else { continue };
+
+    let people = group_people(impact, is_full);
+    for group in people.iter().take(limit) {
+        let Some((first, others)) = group.split_first() else { continue };
         lines.extend(people_lines(theme, first, is_full));
-        lines.extend(likewise(others).map(|line| (line, theme.text)));
+        lines.extend(likewise_line(others).map(|line| (line, theme.text)));
     }
-    let rest = rows.iter().skip(most).map(|row| row.stores).sum::<u64>();
-    if rest > 0 {
-        lines.push((format!("and {}", counted(rest, "more store")), theme.dim));
+
+    let omitted_stores = stores.iter().skip(limit).map(|row| row.stores).sum::<u64>();
+    if omitted_stores > 0 {
+        lines.push((format!("and {}", counted(omitted_stores, "more store")), theme.dim));
     }
-    let rest = people.iter().skip(most).flatten().map(|row| row.subjects).sum::<u64>();
-    if rest > 0 {
-        lines.push((format!("and {rest} more among users and applications"), theme.dim));
+    let omitted_people = people.iter().skip(limit).flatten().map(|row| row.subjects).sum::<u64>();
+    if omitted_people > 0 {
+        lines.push((format!("and {omitted_people} more among users and applications"), theme.dim));
     }
+
     for row in &impact.places {
-        let row = PlacesRow { examples: examples(&row.examples, is_full).to_vec(), ..row.clone() };
-        let only = Impact { places: vec![row.clone()], ..Impact::default() };
-        let style = if row.opens { theme.good } else { theme.bad };
-        lines.extend(only.lines().into_iter().map(|line| (line, style)));
+        lines.extend(place_lines(theme, row, is_full));
     }
     lines
 }
 
+fn place_lines(theme: &Theme, row: &PlacesRow, is_full: bool) -> impl Iterator<Item = TextLine> {
+    let style = if row.opens { theme.good } else { theme.bad };
+    let row = PlacesRow { examples: examples(&row.examples, is_full).to_vec(), ..row.clone() };
+    let impact = Impact { places: vec![row], ..Impact::default() };
+    impact.lines().into_iter().map(move |line| (line, style))
+}
+
+/// The rows of people, losses first. In the full form, each row is a group by itself.
+fn group_people(impact: &Impact, is_full: bool) -> Vec<Vec<&PeopleRow>> {
+    let mut rows: Vec<&PeopleRow> = impact.people.iter().collect();
+    rows.sort_by_key(|row| row.lost == 0);
+
+    if is_full { rows.into_iter().map(|row| vec![row]).collect() } else { group_by_rights(rows) }
+}
+
 /// Groups the rows that gain and lose the same rights, at whatever places.
-fn alike(rows: Vec<&PeopleRow>) -> Vec<Vec<&PeopleRow>> {
+fn group_by_rights(rows: Vec<&PeopleRow>) -> Vec<Vec<&PeopleRow>> {
     let mut groups: Vec<Vec<&PeopleRow>> = Vec::new();
     let mut positions = BTreeMap::new();
 
@@ -271,7 +311,7 @@ fn alike(rows: Vec<&PeopleRow>) -> Vec<Vec<&PeopleRow>> {
     groups
 }
 
-fn likewise(rows: &[&PeopleRow]) -> Option<String> {
+fn likewise_line(rows: &[&PeopleRow]) -> Option<String> {
     let examples = Vec::from_iter(rows.iter().flat_map(|row| &row.examples).take(2));
     let count = rows.iter().map(|row| row.subjects).sum();
 
@@ -281,20 +321,23 @@ fn likewise(rows: &[&PeopleRow]) -> Option<String> {
 fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
     // A suspended store keeps its group.
     let mut lines = vec![(row.heading().replace("→ no group:", "→ no access:"), theme.text)];
+
     for (sign, verb, cells, style) in
         [("-", "lose", &row.cells_lost, theme.bad), ("+", "gain", &row.cells_gained, theme.good)]
     {
         for levels in [Levels::all(), Levels::W, Levels::R] {
             let names = cell_names(cells, levels);
             if !names.is_empty() {
-                let list = list(&names, names.len() as u64, is_full);
+                let list = list_names(&names, names.len() as u64, is_full);
                 lines.push((format!("  {sign} {} {levels} on {list}", row.clause(verb)), style));
             }
         }
     }
+
     if !row.examples.is_empty() {
         let stores: Vec<String> = row.examples.iter().map(|code| format!("store:{code}")).collect();
-        let stores = list(examples(&stores, is_full), row.stores.max(stores.len() as u64), is_full);
+        let stores =
+            list_names(examples(&stores, is_full), row.stores.max(stores.len() as u64), is_full);
         lines.push((format!("  affected stores: {stores}"), theme.dim));
     }
     lines
@@ -311,10 +354,11 @@ fn examples<T>(all: &[T], is_full: bool) -> &[T] {
 }
 
 /// The first names out of `count`; in the full form, all that are known.
-fn list(names: &[impl std::fmt::Display], count: u64, is_full: bool) -> String {
+fn list_names(names: &[impl std::fmt::Display], count: u64, is_full: bool) -> String {
     if !is_full {
         return among(names, count);
     }
+
     let all = names.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     match count.saturating_sub(names.len() as u64) {
         0 => all,
@@ -324,38 +368,46 @@ fn list(names: &[impl std::fmt::Display], count: u64, is_full: bool) -> String {
 
 fn people_lines(theme: &Theme, row: &PeopleRow, is_full: bool) -> Vec<TextLine> {
     let listed = if is_full { Listed::All } else { Listed::Relevant(SHORT_RIGHTS) };
-    let reword = |line: String| {
-        row.lost_examples.iter().chain(&row.gained_examples).fold(line, |line, it| match &it.what {
-            What::Permission(permission) => {
-                let words = format!("{} on {}", action_name(permission.action), permission.module);
-                line.replace(&format!("permission {permission}"), &words)
-            }
-            _ => line,
-        })
-    };
-    let line = |line: String| match line.strip_prefix("  ") {
+    let lines = impact::people_lines(row, listed).into_iter();
+    lines.map(|line| style_people_line(theme, reword_permissions(line, row))).collect()
+}
+
+/// Replaces each of the row's permissions in a line with `ACTION on MODULE`.
+fn reword_permissions(mut line: String, row: &PeopleRow) -> String {
+    for right in row.lost_examples.iter().chain(&row.gained_examples) {
+        if let What::Permission(permission) = &right.what {
+            let words = format!("{} on {}", action_name(permission.action), permission.module);
+            line = line.replace(&format!("permission {permission}"), &words);
+        }
+    }
+    line
+}
+
+/// Marks an indented line as a loss or a gain. Any other line is a heading.
+fn style_people_line(theme: &Theme, line: String) -> TextLine {
+    match line.strip_prefix("  ") {
         Some(right) if right.starts_with("lose") => (format!("  - {right}"), theme.bad),
         Some(right) => (format!("  + {right}"), theme.good),
         None => (line, theme.text),
-    };
-    impact::people_lines(row, listed).into_iter().map(reword).map(line).collect()
+    }
 }
 
 /// The changed objects. The short form describes objects with the same differences together.
 pub fn changes(theme: &Theme, reply: &PreviewReply, is_full: bool) -> Vec<TextLine> {
     let lines = if is_full {
-        changes_lines(&reply.changes, reply.changes_total, CHANGE_LINES.1)
+        changes_lines(&reply.changes, reply.changes_total, FULL_CHANGE_LINES)
     } else {
         grouped_changes(reply)
     };
-    let reworded = |line: &String| in_words(line).unwrap_or_else(|| line.clone());
+    let reworded = |line: &String| reword_difference(line).unwrap_or_else(|| line.clone());
     lines.iter().map(|line| (reworded(line), change_style(theme, line))).collect()
 }
 
 /// Rewords a difference such as `sets: + desk`, so that it refers to objects as `type:id`.
-fn in_words(line: &str) -> Option<String> {
+fn reword_difference(line: &str) -> Option<String> {
     let (field, value) = line.strip_prefix("    ")?.split_once(": ")?;
     let item = |kind: &str| value.replacen(' ', &format!(" {kind}:"), 1);
+
     let value = match (field, value.rsplit_once(' ')) {
         ("sets", _) => item("permission-set"),
         ("groups", _) => item("user-group"),
@@ -369,48 +421,58 @@ fn in_words(line: &str) -> Option<String> {
     Some(format!("    {}: {value}", field.replace('_', " ")))
 }
 
+/// The lines of the short form: each group of objects with its differences, up to a limit.
 fn grouped_changes(reply: &PreviewReply) -> Vec<String> {
-    /// Objects with the same sign and the same differences.
-    struct Group {
-        sign: String,
-        objects: Vec<String>,
-        differences: Vec<String>,
+    let mut lines = Vec::new();
+    let mut omitted = reply.changes_total;
+    for ChangeGroup { sign, objects, differences } in group_by_differences(reply) {
+        if lines.len() >= SHORT_CHANGE_LINES {
+            break;
+        }
+        omitted = omitted.saturating_sub(objects.len() as u64);
+        lines.push(format!("{sign} {}", among(examples(&objects, false), objects.len() as u64)));
+        lines.extend(differences);
     }
-    let mut groups: Vec<Group> = Vec::new();
+
+    if omitted > 0 {
+        lines.push(format!("and {omitted} more"));
+    }
+    lines
+}
+
+/// Changed objects with the same sign and the same differences.
+struct ChangeGroup {
+    sign: String,
+    objects: Vec<String>,
+    differences: Vec<String>,
+}
+
+fn group_by_differences(reply: &PreviewReply) -> Vec<ChangeGroup> {
+    let mut groups: Vec<ChangeGroup> = Vec::new();
     let (changes, _) = ChangeRecord::written(&reply.changes, reply.changes_total);
     for change in changes {
         let mut lines = change_lines(change).into_iter();
         let Some(first) = lines.next() else { continue };
         let (sign, object) = first.split_once(' ').unwrap_or(("~", &first));
         let differences: Vec<String> = lines.collect();
-        // A new object's line has all its fields.
-        let is_alike = |group: &&mut Group| {
+
+        // New objects are never grouped, because each one's line has all its fields.
+        let is_alike = |group: &&mut ChangeGroup| {
             sign != "+" && group.sign == sign && group.differences == differences
         };
         match groups.iter_mut().find(is_alike) {
             Some(group) => group.objects.push(object.to_owned()),
-            None => groups.push(Group {
+            None => groups.push(ChangeGroup {
                 sign: sign.to_owned(),
                 objects: vec![object.to_owned()],
                 differences,
             }),
         }
     }
-    let (mut lines, mut rest) = (Vec::new(), reply.changes_total);
-    for Group { sign, objects, differences } in groups {
-        if lines.len() >= CHANGE_LINES.0 {
-            break;
-        }
-        rest = rest.saturating_sub(objects.len() as u64);
-        lines.push(format!("{sign} {}", among(examples(&objects, false), objects.len() as u64)));
-        lines.extend(differences);
-    }
-    if rest > 0 {
-        lines.push(format!("and {rest} more"));
-    }
-    lines
+    groups
 }
 
+/// The style of a line about a change, by the sign of its object or of its field's value.
 fn change_style(theme: &Theme, line: &str) -> Style {
     let value = match line.strip_prefix("    ") {
         Some(difference) => difference.split_once(": ").map_or(difference, |(_, value)| value),

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::{PREVIEW_COMMANDS_MAX, PreviewReply, PreviewRequest};
+use bailiwick_rpc::api::{PREVIEW_COMMANDS_MAX, PreviewReply, PreviewRequest, RejectionBody};
 use serde_bytes::ByteBuf;
 
 use super::{
@@ -61,14 +61,22 @@ enum Step {
 
 impl Run {
     fn new(edits: &[&Staged], digest: String) -> Self {
-        let mut steps = VecDeque::from_iter(edits.iter().map(|it| Step::PreviewAlone(it.id)));
+        let ids = || edits.iter().map(|staged| staged.id);
+        let mut steps = VecDeque::from_iter(ids().map(Step::PreviewAlone));
         steps.push_back(Step::CompareWhole);
-        steps.extend(edits.iter().flat_map(|it| [Step::Send(it.id), Step::AwaitOutcome(it.id)]));
+        steps.extend(ids().flat_map(|id| [Step::Send(id), Step::AwaitOutcome(id)]));
 
         Self {
-            commands: edits.iter().filter_map(|it| Some((it.id, it.encoded()?))).collect(),
+            commands: edits
+                .iter()
+                .filter_map(|staged| Some((staged.id, staged.encoded()?)))
+                .collect(),
             digest,
-            deferred: edits.iter().filter(|it| is_deferred(it)).map(|it| it.id).collect(),
+            deferred: edits
+                .iter()
+                .filter(|staged| staged.is_deferred())
+                .map(|staged| staged.id)
+                .collect(),
             steps,
             initial_digests: BTreeMap::new(),
             undisturbed: None,
@@ -100,10 +108,6 @@ impl Run {
     }
 }
 
-fn is_deferred(staged: &Staged) -> bool {
-    staged.propose || staged.timing.is_some()
-}
-
 /// The edits that are previewed and applied together; none if there is only one.
 pub fn edits(model: &Model) -> Vec<&Staged> {
     let edits = Vec::from_iter(pipeline::unsent(model).take(PREVIEW_COMMANDS_MAX));
@@ -131,20 +135,26 @@ pub fn confirm(model: &mut Model) {
         return;
     };
 
-    let edits = edits(model);
-    let Some((position, rejection)) = &reply.rejected else {
-        let text = confirmation(model, &edits, reply);
-        let risk = edits.iter().map(|staged| Risk::assess(&staged.command, reply)).max();
-        let act = Act::SendAll(Box::new(Run::new(&edits, reply.digest.clone())));
-        return Confirm::open_styled(model, text, risk.unwrap_or(Risk::Loss), act);
-    };
+    if let Some((position, rejection)) = reply.rejected.clone() {
+        return on_rejected(model, position, &rejection);
+    }
 
-    let Some(id) = edits.get(*position).map(|staged| staged.id) else { return };
-    let follows_deferred = edits.iter().take(*position).any(|staged| is_deferred(staged));
-    let rejection = rejection.clone();
+    let edits = edits(model);
+    let text = confirmation(model, &edits, reply);
+    let risk = edits.iter().map(|staged| Risk::assess(&staged.command, reply)).max();
+    let act = Act::SendAll(Box::new(Run::new(&edits, reply.digest.clone())));
+    Confirm::open_styled(model, text, risk.unwrap_or(Risk::Loss), act);
+}
+
+/// Handles the rejection of the edit at `position` in the combined preview. The edit becomes a
+/// proposal if that is implied. Otherwise it is selected, and the rejection is shown.
+fn on_rejected(model: &mut Model, position: usize, rejection: &RejectionBody) {
+    let edits = edits(model);
+    let Some(id) = edits.get(position).map(|staged| staged.id) else { return };
+    let follows_deferred = edits.iter().take(position).any(|staged| staged.is_deferred());
     let changes_nothing = abilities::changes_nothing(model);
     let Some(staged) = model.stage.get_mut(id) else { return };
-    if !staged.propose && request::is_implied(&rejection, staged, changes_nothing) {
+    if !staged.propose && request::is_implied(rejection, staged, changes_nothing) {
         staged.propose = true;
         staged.phase = Phase::Staged;
         model.confirming = Some(Confirming::All);
@@ -155,7 +165,7 @@ pub fn confirm(model: &mut Model) {
         } else {
             "would be rejected"
         };
-        let refusal = reasons::refusal(&rejection);
+        let refusal = reasons::refusal(rejection);
         model.notify(Tone::Bad, format!("the selected change {problem}: {refusal}"));
     }
 }
@@ -172,9 +182,9 @@ fn confirmation(model: &Model, edits: &[&Staged], reply: &PreviewReply) -> Vec<T
     text.extend(summary::warnings(theme, &reply.warnings));
     text.push(blank());
 
-    for alike in edits.chunk_by(|a, b| are_batches(a, b)) {
-        let Some(first) = alike.first() else { continue };
-        let stores = alike.iter().flat_map(|staged| staged.stores()).count() as u64;
+    for batches in edits.chunk_by(|a, b| are_batches(a, b)) {
+        let Some(first) = batches.first() else { continue };
+        let stores = batches.iter().flat_map(|staged| staged.stores()).count() as u64;
         text.push((format!("· {}", first.title_for(stores)), theme.text));
         text.extend(schedule::lines(theme, first, model.wall_ms));
     }
@@ -200,21 +210,23 @@ pub fn query(model: &Model) -> Option<Query> {
 }
 
 /// Opens an awaited confirmation, or takes the next step of a run if its answer has arrived.
-pub(super) fn advance(model: &mut Model, fx: &mut Effects) {
+pub(super) fn advance(model: &mut Model, effects: &mut Effects) {
     if model.confirming == Some(Confirming::All) && model.overlay.is_none() {
         confirm(model);
     }
 
     // A console that is ending performs no more effects.
     let Some(mut run) = model.stage.run.take().filter(|_| !model.quit) else { return };
-    match take_step(model, &mut run, fx) {
+    match take_step(model, &mut run, effects) {
         Ok(()) if !run.steps.is_empty() => model.stage.run = Some(run),
         result => finish(model, &run, result),
     }
 }
 
-fn take_step(model: &mut Model, run: &mut Run, fx: &mut Effects) -> Result<(), String> {
+fn take_step(model: &mut Model, run: &mut Run, effects: &mut Effects) -> Result<(), String> {
     let Some(&step) = run.steps.front() else { return Ok(()) };
+
+    // Every step but `AwaitOutcome` waits for a preview.
     match (step, take_reply(model)?) {
         (Step::AwaitOutcome(id), _) => return check_under_way(model, id),
         (_, None) => return Ok(()),
@@ -237,7 +249,7 @@ fn take_step(model: &mut Model, run: &mut Run, fx: &mut Effects) -> Result<(), S
                 staged.phase =
                     Phase::Previewed(Box::new(Previewed { id: request, command, reply }));
             }
-            pipeline::send(model, id, fx);
+            pipeline::send(model, id, effects);
         }
     }
 
@@ -280,8 +292,10 @@ fn check_confirmed(run: &Run, id: StagedId, reply: &PreviewReply) -> Result<(), 
         return Err(rejection.to_string());
     }
 
-    let overtakes = !run.deferred.contains(&id) && run.deferred.first().is_some_and(|it| *it < id);
-    if overtakes && reply.impact.takes_access() {
+    // The confirmed impact counted the deferred edits, which may hide this edit's loss of access.
+    let overtakes_deferred =
+        !run.deferred.contains(&id) && run.deferred.first().is_some_and(|first| *first < id);
+    if overtakes_deferred && reply.impact.takes_access() {
         return Err("it takes access away at once, so confirm it by itself".to_owned());
     }
 
@@ -315,6 +329,7 @@ fn finish(model: &mut Model, run: &Run, result: Result<(), String>) {
     {
         model.stage.latest = Some(*id);
     }
+
     let remaining = counted(model.stage.edits.len() as u64, "change");
     let text = format!("{}, {remaining} still pending: {cause}", run.progress());
     model.stage.stopped = Some(text.clone());
