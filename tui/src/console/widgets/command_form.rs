@@ -93,15 +93,17 @@ impl Form {
             match field.argument {
                 Argument::Positional => positional.extend(values),
                 Argument::Flag(flag) => {
-                    words.extend(values.iter().map(|it| format!("{flag}={it}")))
+                    words.extend(values.iter().map(|value| format!("{flag}={value}")))
                 }
                 Argument::Switch(flag) => {
-                    let is_on = values.iter().any(|it| parse_switch(it).is_ok_and(|is_on| is_on));
+                    let is_on =
+                        values.iter().any(|value| parse_switch(value).is_ok_and(|is_on| is_on));
                     words.extend(is_on.then(|| flag.to_owned()));
                 }
             }
         }
 
+        // A value that starts with a hyphen would be taken for a flag.
         if positional.iter().any(|text| text.starts_with('-')) {
             words.push("--".to_owned());
         }
@@ -126,7 +128,7 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<Option<T>, String> {
-        self.text.as_deref().map(|text| self.checked(parse(text))).transpose()
+        self.text.as_deref().map(|text| self.label_error(parse(text))).transpose()
     }
 
     /// Parses a line that must not be empty.
@@ -142,10 +144,10 @@ impl Entry {
         &self,
         parse: impl Fn(&str) -> Result<T, E>,
     ) -> Result<Vec<T>, String> {
-        self.list().iter().map(|part| self.checked(parse(part))).collect()
+        self.list().iter().map(|part| self.label_error(parse(part))).collect()
     }
 
-    /// The values of the line in the equivalent command line. `initial` is its text at first.
+    /// The values of the line in the equivalent command line. `initial` is its initial text.
     fn shown_values(&self, initial: &str) -> Vec<String> {
         match (self.field.kind, self.text.as_deref()) {
             (Kind::Labels, text) => {
@@ -159,7 +161,8 @@ impl Entry {
         }
     }
 
-    fn checked<T, E: Display>(&self, parsed: Result<T, E>) -> Result<T, String> {
+    /// Prefixes a parse error with the field's label, by which the form finds the field.
+    fn label_error<T, E: Display>(&self, parsed: Result<T, E>) -> Result<T, String> {
         parsed.map_err(|error| format!("{}: {error}", self.field.label))
     }
 }
@@ -178,6 +181,8 @@ pub fn one_of<T: Clone, const N: usize>(
 
 fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     let Some(Builder(build)) = &form.builder else { return Ok(()) };
+
+    // Replacing a whole list would undo what others have changed in it since the form was opened.
     let replaces_list = form.only_changed
         && form.entries().any(|entry| entry.text.is_some() && entry.field.is_replacing);
     if replaces_list && form.about.as_ref().is_some_and(|record| is_outdated(model, record)) {
@@ -187,6 +192,7 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
             .to_owned(),
         );
     }
+
     let command = Invocation { words: form.shown_words(), ..build(form)? };
     let about = form.about.as_ref().and_then(records::id);
     command_line::ask(model, command, about, Some(Box::new(form.clone())));

@@ -46,7 +46,7 @@ pub struct Form {
     pub note: &'static str,
     /// The start of the equivalent command line, if the form runs a subcommand.
     pub words: Vec<String>,
-    /// The field of each line, and the text that it had at first.
+    /// The field of each line, and its initial text.
     pub lines: Vec<(FormField, String)>,
     pub inputs: Vec<TextInput>,
     pub focus: usize,
@@ -61,14 +61,14 @@ pub struct Form {
     /// Whether lines that weren't changed are left out of the command line. A line that was emptied
     /// is kept.
     pub only_changed: bool,
-    /// The staged edit that it replaces.
+    /// The staged edit that the form replaces.
     pub corrects: Option<StagedId>,
 }
 
 impl Form {
-    /// Where the form is kept that was left last. No edit has this id.
+    /// The key in `Model::forms` of the form that was last closed unsubmitted. No edit has this ID.
     const KEPT: StagedId = StagedId(0);
-    /// The same for the form of the import, or of the change of members, that was tried last.
+    /// The key in `Model::forms` of the form of the last import or membership change attempted.
     pub const TRIED: StagedId = StagedId(u64::MAX);
 
     /// A form with these lines, filled in as given.
@@ -100,36 +100,32 @@ impl Form {
 
     /// Keeps the texts that were typed, for when the same form is opened again.
     pub fn keep(self, model: &mut Model) {
-        if self.lines.iter().zip(&self.inputs).any(|((_, first), input)| input.value() != first) {
+        let mut lines = self.lines.iter().zip(&self.inputs);
+        let is_edited = lines.any(|((_, initial), input)| input.value() != initial);
+        if is_edited {
             model.forms.insert(self.corrects.unwrap_or(Self::KEPT), Box::new(self));
         }
     }
 
-    /// Opens the form. If it was left, or if the edit that it made last was refused or discarded,
-    /// it has the texts of then.
+    /// Opens the form. The earlier input is restored if the same form was closed unsubmitted, or if
+    /// its last edit was refused or discarded.
     pub fn open(mut self, model: &mut Model) {
-        let is_refused = |id: StagedId| {
-            model
-                .stage
-                .edits
-                .iter()
-                .find(|staged| staged.id == id)
-                .is_none_or(|staged| matches!(staged.phase, Phase::Refused(_)))
-        };
-        let is_like = |form: &Self| {
-            (&form.title, &form.words, &form.lines) == (&self.title, &self.words, &self.lines)
-        };
-        if let Some(id) = model
+        let saved = model
             .forms
             .iter()
-            .find(|(id, form)| is_like(form) && is_refused(**id))
-            .map(|(id, _)| *id)
-        {
+            .find(|(id, form)| self.is_same_form(form) && is_refused_or_absent(model, **id));
+
+        if let Some((&id, _)) = saved {
             let typed = model.forms.remove(&id).into_iter().flat_map(|form| form.inputs);
             self.inputs = typed.map(|input| TextInput::new(input.value())).collect();
             self.corrects = Some(id);
         }
         self.reopen(model);
+    }
+
+    /// Whether both forms were opened for the same purpose, whatever was typed into them since.
+    fn is_same_form(&self, other: &Self) -> bool {
+        self.title == other.title && self.words == other.words && self.lines == other.lines
     }
 
     /// Opens the form with the texts that it has.
@@ -187,14 +183,31 @@ impl Form {
         if let Some(input) = self.inputs.get_mut(self.focus) {
             *input = TextInput { selected: false, ..TextInput::new(text) };
         }
-        (self.highlighted, self.error) = (None, None);
+        self.clear_feedback();
     }
 
     /// Inserts a pasted text. Returns false if the field has no room for it.
     pub(super) fn paste(&mut self, text: &str) -> bool {
-        (self.highlighted, self.error) = (None, None);
+        self.clear_feedback();
         self.inputs.get_mut(self.focus).is_none_or(|input| input.insert(text))
     }
+
+    /// Removes the highlight and the error, which were about the text before an edit.
+    fn clear_feedback(&mut self) {
+        self.highlighted = None;
+        self.error = None;
+    }
+}
+
+/// An error, and the index of the field that it is about.
+struct FieldError {
+    field: usize,
+    message: String,
+}
+
+fn is_refused_or_absent(model: &Model, id: StagedId) -> bool {
+    let staged = model.stage.edits.iter().find(|staged| staged.id == id);
+    staged.is_none_or(|staged| matches!(staged.phase, Phase::Refused(_)))
 }
 
 pub(super) fn queries(model: &Model, form: &Form) -> Vec<Query> {
@@ -205,6 +218,7 @@ pub(super) fn hints(model: &Model, form: &Form) -> Vec<(&'static str, &'static s
     if form.highlighted.is_some() {
         return vec![("enter", "Select"), ("up/down", "Move"), ("esc", "Cancel")];
     }
+
     let suggestions = suggest::suggestions(model, form);
     let mut hints = vec![("enter", if form.enter_advances() { "Next" } else { "Submit" })];
     if completion(model, form, &suggestions).is_some() {
@@ -229,8 +243,9 @@ pub fn focus_field(model: &mut Model, at: usize) {
 /// Accepts a suggestion of the open form.
 pub fn accept_suggestion(model: &mut Model, at: usize) {
     let Some(Overlay::Form(form)) = &model.overlay else { return };
-    let suggestion = suggest::suggestions(model, form).into_iter().nth(at);
-    if let (Some(Overlay::Form(form)), Some(suggestion)) = (&mut model.overlay, suggestion) {
+    let Some(suggestion) = suggest::suggestions(model, form).into_iter().nth(at) else { return };
+
+    if let Some(Overlay::Form(form)) = &mut model.overlay {
         form.accept(&suggestion);
     }
 }
@@ -240,13 +255,17 @@ pub(super) fn on_key(
     model: &mut Model,
     mut form: Box<Form>,
     key: &KeyEvent,
-    fx: &mut Effects,
+    effects: &mut Effects,
 ) -> Option<Overlay> {
     let count = form.lines.len().max(1);
-    let (next, previous) = ((form.focus + 1) % count, (form.focus + count - 1) % count);
+    let next = (form.focus + 1) % count;
+    let previous = (form.focus + count - 1) % count;
     let suggestions = suggest::suggestions(model, &form);
     let highlighted = form.highlighted.and_then(|at| suggestions.get(at));
     let below = form.highlighted.map_or(0, |at| at + 1);
+    let above = form.highlighted.and_then(|at| at.checked_sub(1));
+
+    // A key acts on the suggestions if it can, and otherwise on the fields.
     match (key.code, highlighted) {
         (KeyCode::Enter | KeyCode::Tab, Some(suggestion)) => form.accept(suggestion),
         (KeyCode::Tab, None) => match completion(model, &form, &suggestions) {
@@ -255,19 +274,19 @@ pub(super) fn on_key(
         },
         (KeyCode::Down, _) if below < suggestions.len() => form.highlighted = Some(below),
         (KeyCode::Down, _) => form.move_focus(next),
-        (KeyCode::Up, Some(_)) => form.highlighted = below.checked_sub(2),
+        (KeyCode::Up, Some(_)) => form.highlighted = above,
         (KeyCode::Up | KeyCode::BackTab, _) => form.move_focus(previous),
         (KeyCode::Enter, None) if form.enter_advances() => form.move_focus(next),
-        (KeyCode::Enter, None) => match submit(model, &form, fx) {
+        (KeyCode::Enter, None) => match submit(model, &form, effects) {
             Ok(()) => return None,
-            Err((at, error)) => {
-                form.move_focus(at);
-                form.error = Some(error);
+            Err(FieldError { field, message }) => {
+                form.move_focus(field);
+                form.error = Some(message);
             }
         },
         _ => {
             if form.inputs.get_mut(form.focus).is_some_and(|input| input.edit(key)) {
-                (form.highlighted, form.error) = (None, None);
+                form.clear_feedback();
             }
         }
     }
@@ -281,27 +300,35 @@ fn completion<'a>(
     form: &Form,
     suggestions: &'a [Suggestion],
 ) -> Option<&'a Suggestion> {
-    let (typed, best) = (form.typed(), suggestions.first()?);
-    let is_open = match form.field(form.focus).kind {
+    let typed = form.typed();
+    let best = suggestions.first()?;
+    let may_be_new = match form.field(form.focus).kind {
         Kind::File { must_exist: false } => !best.value.ends_with('/'),
         Kind::Resource | Kind::Choice(_) => {
             !best.value.to_lowercase().contains(&typed.to_lowercase())
         }
         _ => false,
     };
-    let is_complete = typed.is_empty() || suggestions.iter().any(|one| one.is(typed));
-    (!is_open && !is_complete && suggest::is_complete(model, form)).then_some(best)
+    let is_complete =
+        typed.is_empty() || suggestions.iter().any(|suggestion| suggestion.has_value(typed));
+    (!may_be_new && !is_complete && suggest::is_loaded(model, form)).then_some(best)
 }
 
 /// Calls the form's handler. An error comes with the field that it is about, or the focused one.
-fn submit(model: &mut Model, form: &Form, fx: &mut Effects) -> Result<(), (usize, String)> {
-    let resolved = resolve::resolved(model, form)
-        .map_err(|(at, error)| (at, format!("{}: {error}", form.field(at).label)))?;
-    (form.submit.0)(model, &resolved, fx).map_err(|error| {
-        let is_about = |at: &usize| {
-            let rest = error.strip_prefix(form.field(*at).label);
-            rest.is_some_and(|rest| rest.starts_with(':') || rest == " is required")
-        };
-        ((0..form.lines.len()).find(is_about).unwrap_or(form.focus), error)
+fn submit(model: &mut Model, form: &Form, effects: &mut Effects) -> Result<(), FieldError> {
+    let resolved = resolve::resolve(model, form)?;
+
+    let Submit(handler) = &form.submit;
+    handler(model, &resolved, effects).map_err(|message| {
+        let field = field_named_in(form, &message).unwrap_or(form.focus);
+        FieldError { field, message }
+    })
+}
+
+/// The field that a handler's error names, as in `Until: …` or `Name is required`.
+fn field_named_in(form: &Form, message: &str) -> Option<usize> {
+    (0..form.lines.len()).find(|at| {
+        let rest = message.strip_prefix(form.field(*at).label);
+        rest.is_some_and(|rest| rest.starts_with(':') || rest == " is required")
     })
 }

@@ -3,8 +3,8 @@
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::list::Anchor;
 
-use super::field::{Day, Kind};
-use super::{Form, suggest};
+use super::field::{Choices, Day, Kind};
+use super::{FieldError, Form, suggest};
 use crate::console::abilities;
 use crate::console::model::Model;
 use crate::console::query::{Query, QueryKey};
@@ -29,6 +29,7 @@ fn values(form: &Form, at: usize) -> Vec<&str> {
     parts.into_iter().filter(|part| !part.is_empty()).collect()
 }
 
+/// Whether a value is a bare ID, such as `north-7` for `store:north-7`.
 fn lacks_kind(kind: &Kind, value: &str) -> bool {
     match kind {
         Kind::Place => !value.contains(':') && !value.eq_ignore_ascii_case("org"),
@@ -37,29 +38,35 @@ fn lacks_kind(kind: &Kind, value: &str) -> bool {
     }
 }
 
+/// The searches that find the kinds of the form's bare IDs.
 fn lookups<'a>(model: &Model, form: &'a Form) -> Vec<Lookup<'a>> {
     if model.org.is_none() {
         return Vec::new();
     }
+
     let mut ids = Vec::new();
     for at in 0..form.lines.len() {
         let kind = form.field(at).kind;
         let bare = values(form, at).into_iter().filter(|value| lacks_kind(&kind, value));
         ids.extend(bare.map(|id| (id, suggest::lists(&kind))));
     }
+
+    // The lower keys are those of the suggestions.
+    let keys = 2 * suggest::LISTS_MAX..;
     let searches = ids
         .into_iter()
         .take(LOOKUPS_MAX)
         .flat_map(|(id, lists)| lists.into_iter().map(move |(prefix, list)| (id, prefix, list)));
-    // The lower keys are those of the suggestions.
-    let lookup = |((id, prefix, list), key): ((&'a str, _, _), u8)| {
+
+    let mut lookups = Vec::new();
+    for ((id, prefix, list), key) in searches.zip(keys) {
         let query = Query::rows(model, QueryKey::Suggest(key), list, "").with(|query| {
             query.anchor = Anchor::From(id.to_owned());
             query.limit = 1;
         });
-        Lookup { id, prefix, query }
-    };
-    searches.zip(2 * suggest::LISTS_MAX..).map(lookup).collect()
+        lookups.push(Lookup { id, prefix, query });
+    }
+    lookups
 }
 
 pub fn queries(model: &Model, form: &Form) -> Vec<Query> {
@@ -75,10 +82,10 @@ pub fn is_loading(model: &Model, form: &Form) -> bool {
 
 /// Adds the kind to an ID, if exactly one kind of object has it.
 fn with_kind(model: &Model, form: &Form, kind: &Kind, id: &str) -> Result<String, String> {
-    let prefixes: Vec<&str> = suggest::lists(kind).iter().map(|(prefix, _)| *prefix).collect();
-    let (lookups, mut found) = (lookups(model, form), Vec::new());
-    for prefix in &prefixes {
-        let lookup = lookups.iter().find(|lookup| lookup.id == id && lookup.prefix == *prefix);
+    let lookups = lookups(model, form);
+    let mut found = Vec::new();
+    for (prefix, _) in suggest::lists(kind) {
+        let lookup = lookups.iter().find(|lookup| lookup.id == id && lookup.prefix == prefix);
         let Some(rows) = lookup.and_then(|lookup| suggest::rows(model, &lookup.query)) else {
             return Err(format!("cannot look up `{id}`: add its kind, as in `store:{id}`"));
         };
@@ -86,6 +93,7 @@ fn with_kind(model: &Model, form: &Form, kind: &Kind, id: &str) -> Result<String
             found.push(format!("{prefix}{id}"));
         }
     }
+
     match found.as_slice() {
         [only] => Ok(only.clone()),
         [] if matches!(kind, Kind::Place) => {
@@ -97,26 +105,37 @@ fn with_kind(model: &Model, form: &Form, kind: &Kind, id: &str) -> Result<String
 }
 
 /// The text of a field as its command takes it.
-pub fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String> {
+fn canonical(model: &Model, form: &Form, at: usize) -> Result<String, String> {
+    let values: Result<Vec<String>, String> =
+        values(form, at).into_iter().map(|value| canonical_value(model, form, at, value)).collect();
+    Ok(values?.join(","))
+}
+
+/// One value of the field `at`, as its command takes it.
+fn canonical_value(model: &Model, form: &Form, at: usize, value: &str) -> Result<String, String> {
     let kind = form.field(at).kind;
     let initial = form.lines.get(at).map_or("", |(_, text)| text);
-    let value = |value: &str| match &kind {
-        // A stored date may have passed.
+
+    match kind {
+        // A stored date may have passed, so it is not validated.
         Kind::Day(_) if value == initial => Ok(value.to_owned()),
-        _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
-        Kind::Day(Day::Last) => check_order(model, form, value).and(day(model, value, true)),
-        Kind::Day(meaning) => day(model, value, *meaning == Day::First),
-        Kind::Choice(choices) => {
-            let mut names = choices.iter().map(|(name, _)| *name);
-            // `DELETE` and `delete` are different actions.
-            let exact = names.clone().find(|name| *name == value);
-            let found = exact.or_else(|| names.find(|name| name.eq_ignore_ascii_case(value)));
-            Ok(found.unwrap_or(value).to_owned())
+        Kind::Day(day) => {
+            if day == Day::Last {
+                check_order(model, form, value)?;
+            }
+            canonical_day(model, value, day)
         }
+        Kind::Choice(choices) => Ok(find_choice(choices, value).unwrap_or(value).to_owned()),
+        _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
         _ => Ok(value.to_owned()),
-    };
-    let values: Result<Vec<String>, String> = values(form, at).into_iter().map(value).collect();
-    Ok(values?.join(","))
+    }
+}
+
+/// Finds a choice in any case. An exact match wins: `DELETE` and `delete` are different actions.
+fn find_choice(choices: Choices, value: &str) -> Option<&'static str> {
+    let names = || choices.iter().map(|(name, _)| *name);
+    let exact = names().find(|name| *name == value);
+    exact.or_else(|| names().find(|name| name.eq_ignore_ascii_case(value)))
 }
 
 /// Refuses a last day that is not after the form's first day.
@@ -125,7 +144,7 @@ fn check_order(model: &Model, form: &Form, last: &str) -> Result<(), String> {
     let is_first = |at: &usize| matches!(form.field(*at).kind, Kind::Day(Day::First));
     let first = (0..form.lines.len()).find(is_first).map_or("", |at| form.text(at));
 
-    let start = parse_ahead(without_local(first)).ok().and_then(|it| it.in_utc(now).ok());
+    let start = parse_ahead(without_local(first)).ok().and_then(|start| start.in_utc(now).ok());
     let end = parse_until(without_local(last))?.in_utc(now).ok();
     match start.zip(end) {
         Some((start, end)) if end <= start => {
@@ -135,22 +154,28 @@ fn check_order(model: &Model, form: &Form, last: &str) -> Result<(), String> {
     }
 }
 
-/// Access starts and ends by the store's clock, unless the text names a time zone.
-fn day(model: &Model, text: &str, limits_access: bool) -> Result<String, String> {
+/// Refuses a day in the past. Access starts and ends by the store's clock, unless the text names a
+/// time zone.
+fn canonical_day(model: &Model, text: &str, day: Day) -> Result<String, String> {
     let end = parse_until(text)?;
     if end.has_passed(Tick(model.wall_ms)) {
         return Err(format!("{text} is in the past"));
     }
+
     // A user who administers nothing cannot read a store's time zone.
+    let limits_access = matches!(day, Day::First | Day::Last);
     let is_local = limits_access && !abilities::is_staff(model);
     Ok(if is_local && end.lacks_zone() { format!("{text} {LOCAL}") } else { text.to_owned() })
 }
 
 /// A copy of the form with canonical texts, or the first invalid field and its error.
-pub fn resolved(model: &Model, form: &Form) -> Result<Form, (usize, String)> {
+pub fn resolve(model: &Model, form: &Form) -> Result<Form, FieldError> {
     let mut resolved = form.clone();
     for (at, input) in resolved.inputs.iter_mut().enumerate() {
-        let text = canonical(model, form, at).map_err(|error| (at, error))?;
+        let text = canonical(model, form, at).map_err(|error| FieldError {
+            field: at,
+            message: format!("{}: {error}", form.field(at).label),
+        })?;
         if text != input.value() {
             *input = TextInput { selected: false, ..TextInput::new(text) };
         }
@@ -160,21 +185,30 @@ pub fn resolved(model: &Model, form: &Form) -> Result<Form, (usize, String)> {
 
 /// What is wrong with each field, as far as that is known without submitting the form.
 pub fn problems(model: &Model, form: &Form) -> Vec<Option<String>> {
-    let rejected = resolved(model, form).ok().and_then(|form| form.build_error());
-    let problem = |at: usize| {
-        let (field, text) = (form.field(at), form.text(at));
-        match (canonical(model, form, at), field.kind) {
-            _ if text.is_empty() => None,
-            (Err(_), Kind::Place | Kind::Subject) if is_loading(model, form) => None,
-            (Err(error), _) => Some(error),
-            (Ok(_), Kind::Checked(check)) => check(text).err(),
-            (Ok(_), _) => {
-                let error = rejected.as_deref()?.strip_prefix(&format!("{}: ", field.label))?;
-                Some(error.to_owned())
-            }
-        }
-    };
-    (0..form.lines.len()).map(problem).collect()
+    let build_error = resolve(model, form).ok().and_then(|form| form.build_error());
+    (0..form.lines.len()).map(|at| field_problem(model, form, at, build_error.as_deref())).collect()
+}
+
+/// What is wrong with one field. `build_error` counts only if it starts with the field's label.
+fn field_problem(
+    model: &Model,
+    form: &Form,
+    at: usize,
+    build_error: Option<&str>,
+) -> Option<String> {
+    let field = form.field(at);
+    let text = form.text(at);
+    if text.is_empty() {
+        return None;
+    }
+
+    match (canonical(model, form, at), field.kind) {
+        // The lookup may still find the ID.
+        (Err(_), Kind::Place | Kind::Subject) if is_loading(model, form) => None,
+        (Err(error), _) => Some(error),
+        (Ok(_), Kind::Checked(check)) => check(text).err(),
+        (Ok(_), _) => build_error?.strip_prefix(&format!("{}: ", field.label)).map(str::to_owned),
+    }
 }
 
 /// How the text of a field is understood, if that isn't obvious.
@@ -193,9 +227,10 @@ fn describe_limit(text: &str, is_start: bool, now: Tick) -> Option<String> {
     } else {
         format!("until {}", describe_end(parse_until(day).ok()?.in_utc(now).ok()?, now))
     };
-    Some(if day == text {
-        limit
-    } else {
-        format!("{}, store time", limit.trim_end_matches(" UTC"))
-    })
+
+    let is_store_time = day != text;
+    if is_store_time {
+        return Some(format!("{}, store time", limit.trim_end_matches(" UTC")));
+    }
+    Some(limit)
 }

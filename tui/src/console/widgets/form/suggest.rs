@@ -18,8 +18,12 @@ use crate::console::widgets::table::natural;
 
 /// The number of suggestions that are shown.
 pub const SHOWN: usize = 5;
-/// The rows that are loaded from the start of a list, and those that a search returns.
-const ROWS: (usize, usize) = (200, 20);
+/// The rows that are loaded from the start of a list.
+const FIRST_ROWS: usize = 200;
+/// The most rows that a search returns.
+const SEARCH_ROWS: usize = 20;
+/// The interval at which a directory is listed again.
+const DIRECTORY_REFRESH_MS: u64 = 2_000;
 /// The most lists that one field draws on. Each has two query keys.
 pub const LISTS_MAX: u8 = 4;
 
@@ -37,7 +41,7 @@ impl Suggestion {
     }
 
     /// Whether a typed text is this value already, with or without its kind.
-    pub fn is(&self, typed: &str) -> bool {
+    pub fn has_value(&self, typed: &str) -> bool {
         [self.value.as_str(), self.key()].iter().any(|text| text.eq_ignore_ascii_case(typed))
     }
 
@@ -68,7 +72,7 @@ pub fn lists(kind: &Kind) -> Vec<(&'static str, List)> {
 
 /// The query for the start of a list, in the slot of one of a field's lists.
 pub fn first_rows(model: &Model, slot: u8, list: List) -> Query {
-    Query::rows(model, QueryKey::Suggest(2 * slot), list, "").with(|query| query.limit = ROWS.0)
+    Query::rows(model, QueryKey::Suggest(2 * slot), list, "").with(|query| query.limit = FIRST_ROWS)
 }
 
 /// The queries for the suggestions of the focused field, each with the prefix of its values.
@@ -77,10 +81,11 @@ fn sources(model: &Model, form: &Form) -> Vec<(&'static str, Query)> {
     let mut sources = Vec::new();
     for (slot, (prefix, list)) in (0..LISTS_MAX).zip(lists(&form.field(form.focus).kind)) {
         sources.push((prefix, first_rows(model, slot, list.clone())));
+
         let text = typed.strip_prefix(prefix).unwrap_or(typed);
         if !text.is_empty() {
             let search = Query::rows(model, QueryKey::Suggest(2 * slot + 1), list, text);
-            sources.push((prefix, search.with(|query| query.limit = ROWS.1)));
+            sources.push((prefix, search.with(|query| query.limit = SEARCH_ROWS)));
         }
     }
     sources
@@ -90,7 +95,7 @@ pub fn queries(model: &Model, form: &Form) -> Vec<Query> {
     match form.field(form.focus).kind {
         Kind::File { .. } => {
             let read = Read::Directory(split_path(form.typed()).0.to_owned());
-            vec![Query::read(QueryKey::Suggest(0), read, Fresh::Every(2_000))]
+            vec![Query::read(QueryKey::Suggest(0), read, Fresh::Every(DIRECTORY_REFRESH_MS))]
         }
         _ if model.org.is_none() => Vec::new(),
         _ => sources(model, form).into_iter().map(|(_, query)| query).collect(),
@@ -98,7 +103,7 @@ pub fn queries(model: &Model, form: &Form) -> Vec<Query> {
 }
 
 /// Whether all queries for the suggestions have been answered.
-pub fn is_complete(model: &Model, form: &Form) -> bool {
+pub fn is_loaded(model: &Model, form: &Form) -> bool {
     queries(model, form).iter().all(|query| reply(model, query).is_some())
 }
 
@@ -124,34 +129,46 @@ pub fn loaded(model: &Model) -> impl Iterator<Item = &Item> {
 /// The best suggestions for the focused field.
 pub fn suggestions(model: &Model, form: &Form) -> Vec<Suggestion> {
     let field = form.field(form.focus);
-    let typed = form.typed();
     let (candidates, is_ordered) = match field.kind {
         Kind::File { .. } => return files(model, form),
         // Only owners appoint admins and owners.
         Kind::Choice(choices) if choices == USER_TYPES && abilities::is_limited(model) => {
-            (described(choices.get(..1).unwrap_or_default()), true)
+            (from_choices(choices.get(..1).unwrap_or_default()), true)
         }
-        Kind::Choice(choices) => (described(choices), true),
-        Kind::Held => (held(form.about.as_ref()), true),
+        Kind::Choice(choices) => (from_choices(choices), true),
+        Kind::Held => (assigned_bundles(form.about.as_ref()), true),
         Kind::GroupSet => (group_sets(model, form), true),
-        _ => (records(model, form, &field.kind), typed.is_empty()),
+        _ => (records(model, form, &field.kind), form.typed().is_empty()),
     };
+    best_matches(form, candidates, is_ordered)
+}
+
+/// Picks the candidates that best match the typed value and are not in the field yet. Equally good
+/// ones keep their order if `is_ordered`; otherwise the shortest ID comes first.
+fn best_matches(form: &Form, candidates: Vec<Suggestion>, is_ordered: bool) -> Vec<Suggestion> {
+    let typed = form.typed();
     let earlier: Vec<&str> = form.earlier_values().split(',').map(str::trim).collect();
+
     let mut ranked = Vec::new();
     for candidate in candidates {
         // The descriptions of choices aren't names.
         let name = if is_ordered { "" } else { &candidate.note };
         let is_repeated = ranked.iter().any(|(_, other)| *other == candidate)
-            || earlier.iter().any(|value| candidate.is(value));
-        if let Some(rank) = rank(typed, &candidate.value, name).filter(|_| !is_repeated) {
+            || earlier.iter().any(|value| candidate.has_value(value));
+        if !is_repeated && let Some(rank) = rank(typed, &candidate.value, name) {
             ranked.push((rank, candidate));
         }
+
+        // All candidates match an empty text equally well.
         if typed.is_empty() && ranked.len() == SHOWN {
             break;
         }
     }
+
     if !is_ordered {
-        ranked.sort_by_cached_key(|(_, one)| (one.key().len(), natural(&one.value)));
+        ranked.sort_by_cached_key(|(_, candidate)| {
+            (candidate.key().len(), natural(&candidate.value))
+        });
     }
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().take(SHOWN).map(|(_, suggestion)| suggestion).collect()
@@ -160,13 +177,12 @@ pub fn suggestions(model: &Model, form: &Form) -> Vec<Suggestion> {
 /// How well a record matches a typed text, the best first: the same ID, a prefix, all typed words,
 /// or the typed letters in their order. `None` if it doesn't match.
 pub fn rank(typed: &str, value: &str, name: &str) -> Option<u8> {
-    let (typed, value, name) = (fold(typed), fold(value), fold(name));
+    let typed = fold(typed);
+    let value = fold(value);
+    let name = fold(name);
     let key = value.split_once(':').map_or(&*value, |(_, key)| key);
     let texts = [&*value, key, &*name];
-    let abbreviates = |text: &&str| {
-        let mut letters = text.chars();
-        typed.chars().filter(|c| *c != ' ').all(|c| letters.any(|letter| letter == c))
-    };
+
     if typed.is_empty() || texts.contains(&&*typed) {
         Some(0)
     } else if texts.iter().any(|text| text.starts_with(&*typed)) {
@@ -174,11 +190,17 @@ pub fn rank(typed: &str, value: &str, name: &str) -> Option<u8> {
     } else if typed.split_whitespace().all(|word| texts.iter().any(|text| text.contains(word))) {
         Some(2)
     } else {
-        texts.iter().any(abbreviates).then_some(3)
+        texts.iter().any(|text| is_subsequence(&typed, text)).then_some(3)
     }
 }
 
-fn described(choices: &[(&str, &str)]) -> Vec<Suggestion> {
+/// Whether a text has the typed characters, other than spaces, in their order.
+fn is_subsequence(typed: &str, text: &str) -> bool {
+    let mut letters = text.chars();
+    typed.chars().filter(|c| *c != ' ').all(|c| letters.any(|letter| letter == c))
+}
+
+fn from_choices(choices: &[(&str, &str)]) -> Vec<Suggestion> {
     choices.iter().map(|(value, note)| Suggestion::new(*value, *note)).collect()
 }
 
@@ -187,13 +209,14 @@ fn records(model: &Model, form: &Form, kind: &Kind) -> Vec<Suggestion> {
     if matches!(kind, Kind::Place) && model.sees_all() {
         found.push(Suggestion::new("org", "the whole organisation"));
     }
+
     for (prefix, query) in sources(model, form) {
         // The rows of the previous search stay until those of this one arrive.
-        let Some((Read::List(asked, _), Response::List(list))) = model.requests.reply(query.key)
+        let Some((Read::List(answered, _), Response::List(list))) = model.requests.reply(query.key)
         else {
             continue;
         };
-        if matches!(&query.read, Read::List(wanted, _) if wanted.list == asked.list) {
+        if matches!(&query.read, Read::List(wanted, _) if wanted.list == answered.list) {
             let is_offered = |item: &&Item| {
                 matches!(item, Item::User { .. }) || abilities::may_assign(model, item)
             };
@@ -232,7 +255,7 @@ pub fn name(item: &Item) -> String {
 }
 
 /// The sets of a user, the controls of a user group, or the roles of an application.
-fn held(record: Option<&Item>) -> Vec<Suggestion> {
+fn assigned_bundles(record: Option<&Item>) -> Vec<Suggestion> {
     let plain = |id: &str| Suggestion::new(id, "");
     match record {
         Some(Item::User { user }) => {
@@ -267,14 +290,17 @@ fn files(model: &Model, form: &Form) -> Vec<Suggestion> {
     else {
         return Vec::new();
     };
+
     let takes_files = matches!(form.field(form.focus).kind, Kind::File { must_exist: true });
-    let is_wanted = |name: &&String| {
-        name.starts_with(start)
-            && (!start.is_empty() || !name.starts_with('.'))
-            && (takes_files || name.ends_with('/'))
-    };
-    let paths = names.iter().filter(is_wanted).take(SHOWN);
-    paths.map(|name| Suggestion::new(format!("{directory}{name}"), "")).collect()
+    let names = names.iter().filter(|name| is_suggested_file(name, start, takes_files));
+    names.take(SHOWN).map(|name| Suggestion::new(format!("{directory}{name}"), "")).collect()
+}
+
+/// Whether a directory entry completes `start`. Hidden entries appear once their dot is typed.
+fn is_suggested_file(name: &str, start: &str, takes_files: bool) -> bool {
+    let is_hidden = start.is_empty() && name.starts_with('.');
+    let is_directory = name.ends_with('/');
+    name.starts_with(start) && !is_hidden && (takes_files || is_directory)
 }
 
 #[cfg(test)]
