@@ -17,16 +17,15 @@ use crate::console::theme::Theme;
 
 pub type TextLine = (String, Style);
 
-/// What is drawn on.
+/// The buffer of one frame, and what drawing it finds out about the cursor, scrolling and clicks.
 pub struct Canvas<'a> {
     pub buffer: &'a mut Buffer,
     pub theme: &'a Theme,
     /// Where the terminal's cursor stands, if something is being typed.
     pub cursor: Option<Position>,
-    /// The last line from which a text that was drawn can start.
+    /// The largest scroll offset of the scrollable text that was drawn.
     pub scroll_end: usize,
-    /// The first and the last line from which that text can start so that the line chosen in it is
-    /// seen.
+    /// The smallest and the largest scroll offset at which the selected line of a text is visible.
     pub scroll_chosen: (usize, usize),
     /// The clickable areas, in the order in which they were drawn.
     pub targets: Vec<(Rect, Target)>,
@@ -54,14 +53,13 @@ impl<'a> Canvas<'a> {
         if width == 0 || !self.buffer.area.contains(at.into()) {
             return;
         }
-        // U+FE0F asks for a character's coloured form. Terminals disagree on the width of that, so
-        // that what follows would be out of its place.
-        let is_unsafe = |c: char| c.is_control() || is_bidirectional_control(c) || c == '\u{fe0f}';
+
         let text: Cow<'_, str> = if text.chars().any(is_unsafe) {
             text.chars().filter(|c| !is_unsafe(*c)).collect()
         } else {
             text.into()
         };
+
         let width = usize::from(width);
         let is_cut = text.len() > width && Span::raw(&*text).width() > width;
         let (end, _) =
@@ -71,7 +69,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Lines of text from the top, as many as there is room for.
+    /// Draws as many lines as fit, from the top of the area.
     pub fn lines(&mut self, area: Rect, lines: &[TextLine]) {
         for (y, (text, style)) in (area.top()..area.bottom()).zip(lines) {
             self.text((area.x, y), area.width, text, *style);
@@ -88,6 +86,7 @@ impl<'a> Canvas<'a> {
     /// Draws a text like `scrolled`. If there is more below, the last line says so.
     pub fn paged(&mut self, area: Rect, lines: &[TextLine], top: usize) {
         self.scrolled(area, lines, top);
+
         let more = self.scroll_end.saturating_sub(top);
         if more > 0 {
             let line = format!("… {} (pgdn to scroll)", counted(more as u64 + 1, "more line"));
@@ -103,29 +102,26 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws a rule with a title, and a note on its right. Returns the area below it.
-    pub fn titled(&mut self, area: Rect, title: &str, note: &str, focused: bool) -> Rect {
+    pub fn titled(&mut self, area: Rect, title: &str, note: &str, is_focused: bool) -> Rect {
         if area.height == 0 || area.width < 4 {
             return area;
         }
         let theme = self.theme;
+
         let rule = "─".repeat(usize::from(area.width));
-        self.text(
-            (area.x, area.y),
-            area.width,
-            &rule,
-            if focused { theme.frame_on } else { theme.frame },
-        );
+        let rule_style = if is_focused { theme.frame_on } else { theme.frame };
+        self.text((area.x, area.y), area.width, &rule, rule_style);
+
         let title = format!(" {title} ");
-        self.text(
-            (area.x + 1, area.y),
-            area.width - 2,
-            &title,
-            if focused { theme.title } else { theme.heading },
-        );
-        let (named, noted) = (width(&title), width(note) + 2);
-        if !note.is_empty() && named + noted + 3 < area.width {
-            self.text((area.right() - noted - 1, area.y), noted, &format!(" {note} "), theme.dim);
+        let title_style = if is_focused { theme.title } else { theme.heading };
+        self.text((area.x + 1, area.y), area.width - 2, &title, title_style);
+
+        let note_width = width(note) + 2;
+        if !note.is_empty() && width(&title) + note_width + 3 < area.width {
+            let x = area.right() - note_width - 1;
+            self.text((x, area.y), note_width, &format!(" {note} "), theme.dim);
         }
+
         Rect { y: area.y + 1, height: area.height - 1, ..area }
     }
 
@@ -137,13 +133,14 @@ impl<'a> Canvas<'a> {
         Rect { x: area.x + 2, width: area.width.saturating_sub(2), ..area }
     }
 
-    /// A sentence in the middle of an area, with a second one below.
+    /// Draws a sentence in the middle of an area, with a second one below.
     pub fn centered(&mut self, area: Rect, text: &str, style: Style, below: &str) {
         let top = area.y + area.height.saturating_sub(2) / 2;
         let columns = usize::from(area.width.saturating_sub(2)).max(1);
         let lines = wrap(text, columns).into_iter().map(|line| (line, style));
         let lines =
             lines.chain(wrap(below, columns).into_iter().map(|line| (line, self.theme.dim)));
+
         for (y, (line, style)) in (top..area.bottom()).zip(lines) {
             let indent = area.width.saturating_sub(width(&line)) / 2;
             self.text((area.x + indent, y), area.width - indent, &line, style);
@@ -151,15 +148,21 @@ impl<'a> Canvas<'a> {
     }
 
     /// Highlights the row under the cursor.
-    pub fn select(&mut self, row: Rect, focused: bool) {
+    pub fn select(&mut self, row: Rect, is_focused: bool) {
         let theme = self.theme;
-        self.buffer.set_style(row, if focused { theme.cursor } else { theme.cursor_off });
-        let mark = if focused { theme.accent.patch(theme.cursor) } else { theme.dim };
+        self.buffer.set_style(row, if is_focused { theme.cursor } else { theme.cursor_off });
+        let mark = if is_focused { theme.accent.patch(theme.cursor) } else { theme.dim };
         self.text((row.x, row.y), 1, "▸", mark);
     }
 }
 
-/// The shape and the style of a tone.
+/// Whether a character could displace the text around it. U+FE0F selects a character's coloured
+/// form, and terminals disagree on the width of that.
+fn is_unsafe(c: char) -> bool {
+    c.is_control() || is_bidirectional_control(c) || c == '\u{fe0f}'
+}
+
+/// The symbol and the style of a tone.
 pub fn tone(theme: &Theme, tone: Tone) -> (&'static str, Style) {
     match tone {
         Tone::Good => ("✓", theme.good),
@@ -169,22 +172,26 @@ pub fn tone(theme: &Theme, tone: Tone) -> (&'static str, Style) {
     }
 }
 
-/// Columns that a text takes.
+/// The number of terminal columns that a text takes.
 pub fn width(text: &str) -> u16 {
     u16::try_from(Span::raw(text).width()).unwrap_or(u16::MAX)
 }
 
-/// Wraps lines to this width. What has no room in a line stands below it, indented further.
+/// Wraps lines to a width. Continuation lines are indented by two more columns.
 pub fn folded(lines: impl IntoIterator<Item = TextLine>, columns: usize) -> Vec<TextLine> {
-    let wrapped = |(line, style): TextLine| {
+    let mut wrapped = Vec::new();
+    for (line, style) in lines {
         let body = line.trim_start();
-        let indent = line.len() - body.len();
-        let parts = wrap(body, columns.saturating_sub(indent + 2).max(1)).into_iter().enumerate();
-        parts.map(move |(at, part)| {
-            (format!("{}{part}", " ".repeat(if at == 0 { indent } else { indent + 2 })), style)
-        })
-    };
-    lines.into_iter().flat_map(wrapped).collect()
+        let first_indent = line.len() - body.len();
+        let hanging_indent = first_indent + 2;
+
+        let parts = wrap(body, columns.saturating_sub(hanging_indent).max(1));
+        for (at, part) in parts.into_iter().enumerate() {
+            let indent = if at == 0 { first_indent } else { hanging_indent };
+            wrapped.push((format!("{}{part}", " ".repeat(indent)), style));
+        }
+    }
+    wrapped
 }
 
 #[cfg(test)]
@@ -194,20 +201,22 @@ mod tests {
 
     #[test]
     fn a_name_in_wide_characters_is_cut_with_an_ellipsis() {
-        let (mut buffer, theme) = (Buffer::empty(Rect::new(0, 0, 8, 1)), Theme::default());
+        let mut buffer = Buffer::empty(Rect::new(0, 0, 8, 1));
+        let theme = Theme::default();
         Canvas::new(&mut buffer, &theme).text((0, 0), 6, "東京駅前店", Style::new());
         assert_eq!(text_of(&buffer), "東京…\n");
     }
 
     #[test]
     fn what_follows_an_emoji_stays_in_its_place() {
-        let (mut buffer, theme) = (Buffer::empty(Rect::new(0, 0, 8, 1)), Theme::default());
+        let mut buffer = Buffer::empty(Rect::new(0, 0, 8, 1));
+        let theme = Theme::default();
         Canvas::new(&mut buffer, &theme).text((0, 0), 8, "❤\u{fe0f} shop", Style::new());
         assert_eq!(text_of(&buffer), "❤ shop\n");
     }
 
     #[test]
-    fn words_are_folded() {
+    fn long_lines_wrap_with_a_hanging_indent() {
         assert_eq!(wrap("one two three", 7), ["one two", "three"]);
         let line = |text: &str| (text.to_owned(), Style::new());
         assert_eq!(folded([line("  one two three")], 11), [line("  one two"), line("    three")]);

@@ -14,6 +14,14 @@ const CURRENT_INTERVALS: usize = 5;
 
 /// From this height, the charts are stacked and not side by side.
 const STACKED_MIN_ROWS: u16 = 18;
+/// From this size of a dashboard, its panels are boxed.
+const BOXED_MIN_COLUMNS: u16 = 110;
+const BOXED_MIN_ROWS: u16 = 30;
+/// From this size, a chart has labelled axes.
+const AXES_MIN_COLUMNS: u16 = 30;
+const AXES_MIN_ROWS: u16 = 4;
+/// From this width, a chart's summary includes the total.
+const TOTAL_MIN_COLUMNS: u16 = 44;
 
 /// How a panel is framed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +35,11 @@ pub enum Frame {
 impl Frame {
     /// The frame that a dashboard of this size has room for.
     pub fn fitting(area: Rect) -> Self {
-        if area.width >= 110 && area.height >= 30 { Self::Boxed } else { Self::Rule }
+        if area.width >= BOXED_MIN_COLUMNS && area.height >= BOXED_MIN_ROWS {
+            Self::Boxed
+        } else {
+            Self::Rule
+        }
     }
 
     /// The rows that the frame takes.
@@ -52,23 +64,27 @@ impl Frame {
         canvas: &mut Canvas<'_>,
         area: Rect,
         (title, note): (&str, &str),
-        focused: bool,
+        is_focused: bool,
     ) -> Rect {
         if area.height < self.rows() || area.width < 6 {
             return Rect { width: 0, height: 0, ..area };
         }
         if self == Self::Rule {
-            return canvas.titled(area, title, note, focused);
+            return canvas.titled(area, title, note, is_focused);
         }
+
         let inner = Rect { x: area.x + 1, width: area.width - 2, ..area };
-        let inner = Rect { height: area.height - 2, ..canvas.titled(inner, title, note, focused) };
-        let style = if focused { canvas.theme.frame_on } else { canvas.theme.frame };
+        let inner =
+            Rect { height: area.height - 2, ..canvas.titled(inner, title, note, is_focused) };
+
+        let style = if is_focused { canvas.theme.frame_on } else { canvas.theme.frame };
         for (x, corner) in [(area.x, "╭"), (area.right() - 1, "╮")] {
             canvas.text((x, area.y), 1, corner, style);
             for y in inner.top()..inner.bottom() {
                 canvas.text((x, y), 1, "│", style);
             }
         }
+
         let bottom = format!("╰{}╯", "─".repeat(usize::from(inner.width)));
         canvas.text((area.x, inner.bottom()), area.width, &bottom, style);
         inner
@@ -82,7 +98,7 @@ fn scale(value: u64, max: u64, full: u64) -> u64 {
 }
 
 /// Reversed blocks would show the complement of a value.
-fn solid(style: Style) -> Style {
+fn without_reverse(style: Style) -> Style {
     style.remove_modifier(Modifier::REVERSED)
 }
 
@@ -96,7 +112,7 @@ pub fn bar(
 ) {
     let filled = u16::try_from(scale(value, max, columns.into())).unwrap_or(columns);
     canvas.text(at, columns, &"·".repeat(columns.into()), canvas.theme.frame);
-    canvas.text(at, filled, &"▇".repeat(filled.into()), solid(style));
+    canvas.text(at, filled, &"▇".repeat(filled.into()), without_reverse(style));
 }
 
 /// Draws the charts of checks and of denials. Without `traffic`, they show `remark`
@@ -108,31 +124,38 @@ pub fn traffic_charts(
     traffic: Option<&Traffic>,
     remark: &str,
 ) {
-    let shares = if frame == Frame::Boxed { [3, 2] } else { [1, 1] };
+    let weights = if frame == Frame::Boxed { [3, 2] } else { [1, 1] };
     let [first, second] = if area.height >= STACKED_MIN_ROWS {
-        Layout::vertical(shares.map(Constraint::Fill)).areas(area)
+        Layout::vertical(weights.map(Constraint::Fill)).areas(area)
     } else {
-        Layout::horizontal(shares.map(Constraint::Fill)).spacing(frame.gap()).areas(area)
+        Layout::horizontal(weights.map(Constraint::Fill)).spacing(frame.gap()).areas(area)
     };
+
     let theme = canvas.theme;
     let charts = [
         ("Checks", first, traffic.map(|traffic| &traffic.checks), theme.good),
         ("Denials", second, traffic.map(|traffic| &traffic.denied), theme.bad),
     ];
+
     for (title, area, values, style) in charts {
-        let (Some(values), Some(traffic)) = (values, traffic) else {
+        let Some((values, traffic)) = values.zip(traffic) else {
             let inner = frame.draw(canvas, area, (title, ""), false);
             canvas.centered(inner, remark, theme.dim, "");
             continue;
         };
+
         let series = Series { values, interval_s: traffic.interval_s.max(1) };
-        let note = if remark.is_empty() { series.summary(area.width >= 44) } else { remark.into() };
+        let note = if remark.is_empty() {
+            series.summary(area.width >= TOTAL_MIN_COLUMNS)
+        } else {
+            remark.into()
+        };
         let inner = frame.draw(canvas, area, (title, &note), false);
         if values.iter().all(|value| *value == 0) {
             let text = format!("No recent {}", title.to_lowercase());
             canvas.centered(inner, &text, theme.dim, "");
         } else {
-            series.draw(canvas, inner, solid(style));
+            series.draw(canvas, inner, without_reverse(style));
         }
     }
 }
@@ -175,9 +198,10 @@ impl Series<'_> {
     fn draw(&self, canvas: &mut Canvas<'_>, area: Rect, style: Style) {
         let max = self.values.iter().copied().max().unwrap_or(0);
         let mut plot = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-        if plot.height >= 4 && plot.width >= 30 {
+        if plot.height >= AXES_MIN_ROWS && plot.width >= AXES_MIN_COLUMNS {
             plot = self.draw_axes(canvas, plot, max);
         }
+
         for (column, x) in (plot.left()..plot.right()).enumerate() {
             let value = self.value_at(column, plot.width.into());
             let mut eighths = scale(value, max, 8 * u64::from(plot.height));
@@ -191,18 +215,21 @@ impl Series<'_> {
 
     /// Labels the scale and the period. Returns the area that is left for the columns.
     fn draw_axes(&self, canvas: &mut Canvas<'_>, area: Rect, max: u64) -> Rect {
-        let (dim, top) = (canvas.theme.dim, rate(max, self.interval_s));
-        let indent = (width(&top).max(5) + 1).min(area.width / 2);
+        let dim = canvas.theme.dim;
+        let peak_rate = rate(max, self.interval_s);
+        let indent = (width(&peak_rate).max(5) + 1).min(area.width / 2);
         let plot = Rect {
             x: area.x + indent,
             width: area.width - indent,
             height: area.height - 1,
             ..area
         };
-        for (y, label) in [(plot.y, top.as_str()), (plot.bottom() - 1, "0")] {
+
+        for (y, label) in [(plot.y, peak_rate.as_str()), (plot.bottom() - 1, "0")] {
             let label = format!("{label:>0$}", usize::from(indent - 1));
             canvas.text((area.x, y), indent - 1, &label, dim);
         }
+
         canvas.text((plot.x, plot.bottom()), plot.width, &format!("{} ago", self.period()), dim);
         canvas.text((plot.right() - 3, plot.bottom()), 3, "now", dim);
         plot
@@ -218,7 +245,8 @@ mod tests {
     use crate::console::theme::Theme;
 
     fn drawn(columns: u16, rows: u16, draw: impl FnOnce(&mut Canvas<'_>, Rect)) -> String {
-        let (area, theme) = (Rect::new(0, 0, columns, rows), Theme::default());
+        let area = Rect::new(0, 0, columns, rows);
+        let theme = Theme::default();
         let mut buffer = Buffer::empty(area);
         draw(&mut Canvas::new(&mut buffer, &theme), area);
         text_of(&buffer)

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_read_as_people_write_them() {
+    fn figures_are_formatted_with_separators_and_units() {
         assert_eq!(
             (count(0), count(999), count(4_640), count(1_000_000)),
             ("0".into(), "999".into(), "4,640".into(), "1,000,000".into())

@@ -25,6 +25,16 @@ const NAME_WIDTH_MAX: u16 = 14;
 const CELL_MARGIN: u16 = 4;
 /// The columns of the terminal before a row's name: the cursor, a fold marker and a space.
 const ROW_INDENT: u16 = 3;
+/// The further indent of a row that belongs to a group.
+const MEMBER_INDENT: u16 = 2;
+/// The width of the row headers, even if their names are shorter.
+const ROW_HEADER_WIDTH_MIN: u16 = 20;
+/// From this height of the grid, a column's name may take three lines.
+const TALL_HEIGHT_MIN: u16 = 14;
+/// From this height of the grid, the notes of the columns are shown.
+const NOTES_HEIGHT_MIN: u16 = 10;
+/// The columns of the bottom rule that are reserved for the number of rows below the screen.
+const INDICATOR_WIDTH: u16 = 18;
 
 /// A value for each axis: a cell's position, or a size.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -103,13 +113,17 @@ impl Extent {
     /// Fits all headers of a grid that is loaded in full.
     pub fn of_headers(source: &impl Source, total: Point) -> Self {
         let mut extent = Self::default();
-        (0..total.row).filter_map(|at| source.row(at)).for_each(|it| extent.fit_row(&it));
-        (0..total.column).filter_map(|at| source.column(at)).for_each(|it| extent.fit_column(&it));
+        for header in (0..total.row).filter_map(|at| source.row(at)) {
+            extent.fit_row(&header);
+        }
+        for header in (0..total.column).filter_map(|at| source.column(at)) {
+            extent.fit_column(&header);
+        }
         extent
     }
 
     pub fn fit_row(&mut self, header: &RowHeader) {
-        let indent = if header.kind == RowKind::Member { 2 } else { 0 };
+        let indent = if header.kind == RowKind::Member { MEMBER_INDENT } else { 0 };
         let note = if header.note.is_empty() { 0 } else { width(&header.note).saturating_add(2) };
         let needed = width(&header.name).saturating_add(ROW_INDENT + indent + 1);
         self.row_header = self.row_header.max(needed.saturating_add(note));
@@ -121,6 +135,7 @@ impl Extent {
                 .find(|columns| heading::fits(&header.name, *columns, lines))
                 .unwrap_or(COLUMN_WIDTH_MAX);
         }
+
         self.name = self.name.max(width(&header.name));
         self.note = self.note.max(width(&header.note));
     }
@@ -147,25 +162,31 @@ pub struct Geometry {
 impl Geometry {
     pub fn new(area: Rect, total: Point, extent: Extent) -> Self {
         let columns = u16::try_from(total.column).unwrap_or(u16::MAX).max(1);
-        let [in_two, in_three] = extent.name_in_lines;
-        let is_tall = area.height >= 14;
-        let name = NAME_WIDTH_MAX.min(if is_tall { in_three } else { in_two });
+        let [width_in_two_lines, width_in_three_lines] = extent.name_in_lines;
+        let is_tall = area.height >= TALL_HEIGHT_MIN;
+        let name =
+            NAME_WIDTH_MAX.min(if is_tall { width_in_three_lines } else { width_in_two_lines });
         let narrowest = (extent.value + CELL_MARGIN).max(name.max(extent.note) + 1);
+
         // Row names get what the columns leave, and at least two fifths of the width.
         let spare = area.width.saturating_sub(narrowest.saturating_mul(columns).saturating_add(2));
-        let row_header = extent.row_header.max(20).min(spare.max(area.width / 5 * 2));
+        let row_header =
+            extent.row_header.max(ROW_HEADER_WIDTH_MIN).min(spare.max(area.width / 5 * 2));
+
         // A rule follows the row headers, and the last column of the area is the scroll bar.
         let room = area.width.saturating_sub(row_header + 2);
-        let fitting = (room / narrowest).clamp(1, columns);
-        let column = (room / fitting).clamp(1, COLUMN_WIDTH_MAX.max(narrowest));
+        let visible_columns = (room / narrowest).clamp(1, columns);
+        let column = (room / visible_columns).clamp(1, COLUMN_WIDTH_MAX.max(narrowest));
+
         let name_lines = match column - 1 {
             text if extent.name <= text => 1,
-            text if in_two <= text || !is_tall => 2,
+            text if width_in_two_lines <= text || !is_tall => 2,
             _ => 3,
         };
-        let has_notes = extent.note > 0 && area.height >= 10;
+        let has_notes = extent.note > 0 && area.height >= NOTES_HEIGHT_MIN;
+
         let rows = area.height.saturating_sub(name_lines + u16::from(has_notes) + 2);
-        let page = Point { row: usize::from(rows).max(1), column: usize::from(fitting) };
+        let page = Point { row: usize::from(rows).max(1), column: usize::from(visible_columns) };
         Self { area, total, page, row_header, column, name_lines, has_notes }
     }
 
@@ -235,106 +256,138 @@ impl Grid<'_> {
         if self.geometry.body().is_empty() {
             return;
         }
-        self.highlight(canvas);
-        self.column_headers(canvas);
+
+        self.highlight_cursor(canvas);
+        self.draw_column_headers(canvas);
+
         let body = self.geometry.body();
         for (row, y) in self.geometry.rows(self.viewport).zip(body.top()..body.bottom()) {
-            self.row_header(canvas, row, y);
+            self.draw_row_header(canvas, row, y);
             for (column, x) in self.geometry.column_edges(self.viewport) {
                 let area = Rect { x, y, width: self.geometry.column, height: 1 };
-                self.cell(canvas, Point { row, column }, area);
+                self.draw_cell(canvas, Point { row, column }, area);
             }
         }
-        self.rules(canvas);
-        self.scroll_bar(canvas);
+
+        self.draw_rules(canvas);
+        self.draw_scroll_indicators(canvas);
+        self.draw_cursor_position(canvas);
+        self.draw_scroll_bar(canvas);
     }
 
     /// Shades the row and the column of the cursor.
-    fn highlight(&self, canvas: &mut Canvas<'_>) {
+    fn highlight_cursor(&self, canvas: &mut Canvas<'_>) {
         let Viewport { cursor, first } = self.viewport;
-        let (area, body) = (self.geometry.area, self.geometry.body());
+        let area = self.geometry.area;
+        let body = self.geometry.body();
         let shade = Style { bg: canvas.theme.header.bg, ..Style::new() };
-        let y = body.y + lines(cursor.row.saturating_sub(first.row));
+
+        let y = body.y + saturating_u16(cursor.row.saturating_sub(first.row));
         canvas.buffer.set_style(Rect { y, height: 1, width: body.width - 1, ..body }, shade);
+
         let mut edges = self.geometry.column_edges(self.viewport);
         if let Some((_, x)) = edges.find(|(column, _)| *column == cursor.column) {
-            let height = body.y - area.y + lines(self.geometry.rows(self.viewport).len());
+            let height = body.y - area.y + saturating_u16(self.geometry.rows(self.viewport).len());
             canvas.buffer.set_style(Rect { x, width: self.geometry.column, height, ..area }, shade);
         }
     }
 
-    fn column_headers(&self, canvas: &mut Canvas<'_>) {
-        let (theme, geometry) = (canvas.theme, &self.geometry);
-        let (area, height) = (geometry.area, geometry.header_height());
-        let corner = (area.x + ROW_INDENT, area.y + height - 1);
-        canvas.text(corner, geometry.row_header - ROW_INDENT, self.corner, theme.heading);
-        let unit = width(self.unit);
-        if geometry.has_notes && ROW_INDENT + width(self.corner) + unit + 2 <= geometry.row_header {
+    fn draw_column_headers(&self, canvas: &mut Canvas<'_>) {
+        self.draw_corner(canvas);
+
+        let geometry = &self.geometry;
+        let height = geometry.header_height();
+        for (column, x) in geometry.column_edges(self.viewport) {
+            let area = Rect { x, width: geometry.column, height, ..geometry.area };
+            self.draw_column_header(canvas, column, area);
+        }
+    }
+
+    /// Draws the heading of the row headers and, if there is room, the unit of the column notes.
+    fn draw_corner(&self, canvas: &mut Canvas<'_>) {
+        let theme = canvas.theme;
+        let Geometry { area, row_header, has_notes, .. } = self.geometry;
+        let y = area.y + self.geometry.header_height() - 1;
+        canvas.text((area.x + ROW_INDENT, y), row_header - ROW_INDENT, self.corner, theme.heading);
+
+        let unit_width = width(self.unit);
+        if has_notes && ROW_INDENT + width(self.corner) + unit_width + 2 <= row_header {
             canvas.text(
-                (area.x + geometry.row_header - unit - 1, corner.1),
-                unit,
+                (area.x + row_header - unit_width - 1, y),
+                unit_width,
                 self.unit,
                 theme.dim,
             );
         }
-        for (column, x) in geometry.column_edges(self.viewport) {
-            let whole = Rect { x, width: geometry.column, height, ..area };
-            canvas.target(whole, self.target(Point { column, ..self.viewport.cursor }));
-            let Some(header) = self.source.column(column) else { continue };
-            let is_current = column == self.viewport.cursor.column;
-            let style = if is_current { header.style.patch(theme.accent) } else { header.style };
-            let name = heading::wrap(&header.name, geometry.column - 1, geometry.name_lines);
-            // Names end on the same line.
-            let top = area.y + geometry.name_lines - lines(name.len());
-            for (line, y) in name.iter().zip(top..) {
-                centre(canvas, Rect { y, ..whole }, line, style);
+    }
 
-                // A single space would join the name to that of the next column.
-                if width(line) + 1 == geometry.column && column + 1 < geometry.total.column {
-                    canvas.text((whole.right() - 1, y), 1, "╎", theme.dim);
-                }
+    fn draw_column_header(&self, canvas: &mut Canvas<'_>, column: usize, area: Rect) {
+        let theme = canvas.theme;
+        let geometry = &self.geometry;
+        canvas.target(area, self.target(Point { column, ..self.viewport.cursor }));
+        let Some(header) = self.source.column(column) else { return };
+
+        let is_current = column == self.viewport.cursor.column;
+        let style = if is_current { header.style.patch(theme.accent) } else { header.style };
+        let name = heading::wrap(&header.name, geometry.column - 1, geometry.name_lines);
+
+        // All names end on the same line.
+        let top = area.y + geometry.name_lines - saturating_u16(name.len());
+        for (line, y) in name.iter().zip(top..) {
+            draw_centred(canvas, Rect { y, ..area }, line, style);
+
+            // A single space would join the name to that of the next column.
+            if width(line) + 1 == geometry.column && column + 1 < geometry.total.column {
+                canvas.text((area.right() - 1, y), 1, "╎", theme.dim);
             }
-            if geometry.has_notes {
-                centre(canvas, Rect { y: whole.bottom() - 1, ..whole }, &header.note, theme.dim);
-            }
+        }
+
+        if geometry.has_notes {
+            draw_centred(canvas, Rect { y: area.bottom() - 1, ..area }, &header.note, theme.dim);
         }
     }
 
-    fn row_header(&self, canvas: &mut Canvas<'_>, row: usize, y: u16) {
+    fn draw_row_header(&self, canvas: &mut Canvas<'_>, row: usize, y: u16) {
         let theme = canvas.theme;
         let area = Rect { y, width: self.geometry.row_header, height: 1, ..self.geometry.area };
         canvas.target(area, self.target(Point { row, ..self.viewport.cursor }));
+
         let is_current = row == self.viewport.cursor.row;
         if is_current {
             canvas.text((area.x, y), 1, "┃", theme.accent);
         }
+
         let Some(header) = self.source.row(row) else {
             return canvas.text((area.x + ROW_INDENT, y), 1, "…", theme.dim);
         };
         if let RowKind::Group { folded } = header.kind {
             canvas.text((area.x + 1, y), 1, if folded { "▸" } else { "▾" }, theme.key);
         }
-        let indent = ROW_INDENT + if header.kind == RowKind::Member { 2 } else { 0 };
+
+        let indent = ROW_INDENT + if header.kind == RowKind::Member { MEMBER_INDENT } else { 0 };
         let room = area.width.saturating_sub(indent + 1);
         let style = if is_current { header.style.patch(theme.accent) } else { header.style };
         canvas.text((area.x + indent, y), room, &shorten(&header.name, room), style);
+
         let note = width(&header.note);
         if width(&header.name).saturating_add(note).saturating_add(2) <= room {
             canvas.text((area.right() - note - 1, y), note, &header.note, theme.dim);
         }
     }
 
-    fn cell(&self, canvas: &mut Canvas<'_>, at: Point, area: Rect) {
+    fn draw_cell(&self, canvas: &mut Canvas<'_>, at: Point, area: Rect) {
         let theme = canvas.theme;
         canvas.target(area, self.target(at));
-        let cell = self.source.cell(at).unwrap_or_default();
-        let value = lines(cell.value.iter().map(Span::width).sum()).min(area.width);
-        let x = area.x + (area.width - value) / 2;
         let is_cursor = at == self.viewport.cursor;
         if is_cursor {
             canvas.buffer.set_style(area, theme.cursor);
         }
-        canvas.spans(Rect { x, width: value, ..area }, cell.value);
+
+        let cell = self.source.cell(at).unwrap_or_default();
+        let value_width = saturating_u16(cell.value.iter().map(Span::width).sum()).min(area.width);
+        let x = area.x + (area.width - value_width) / 2;
+        canvas.spans(Rect { x, width: value_width, ..area }, cell.value);
+
         let (open, close) = match (is_cursor, cell.is_selected) {
             (true, _) => (Some(Span::raw("[")), Some(Span::raw("]"))),
             (false, true) => {
@@ -342,13 +395,13 @@ impl Grid<'_> {
             }
             (false, false) => (None, None),
         };
-        let sides = [
+        let marks = [
             (x.checked_sub(2), open),
             (x.checked_sub(1), cell.before),
-            (Some(x + value), cell.after),
-            (Some(x + value + 1), close),
+            (Some(x + value_width), cell.after),
+            (Some(x + value_width + 1), close),
         ];
-        for (x, mark) in sides {
+        for (x, mark) in marks {
             if let (Some(x), Some(mark)) = (x, mark)
                 && (area.left()..area.right()).contains(&x)
             {
@@ -357,59 +410,82 @@ impl Grid<'_> {
         }
     }
 
-    /// Draws the rules around the rows, with the numbers of rows and columns that are off screen.
-    fn rules(&self, canvas: &mut Canvas<'_>) {
-        let (theme, geometry) = (canvas.theme, &self.geometry);
-        let (area, body) = (geometry.area, geometry.body());
-        let (divider, top, bottom) = (area.x + geometry.row_header, body.y - 1, body.bottom());
-        for y in area.top()..bottom {
-            canvas.text((divider, y), 1, "│", theme.frame);
+    /// Draws the rules above and below the rows, and the one after the row headers.
+    fn draw_rules(&self, canvas: &mut Canvas<'_>) {
+        let style = canvas.theme.frame;
+        let area = self.geometry.area;
+        let body = self.geometry.body();
+
+        let divider = area.x + self.geometry.row_header;
+        for y in area.top()..body.bottom() {
+            canvas.text((divider, y), 1, "│", style);
         }
+
         let rule = "─".repeat(usize::from(area.width));
-        for (y, crossing) in [(top, "┼"), (bottom, "┴")] {
-            canvas.text((area.x, y), area.width, &rule, theme.frame);
-            canvas.text((divider, y), 1, crossing, theme.frame);
-        }
-        let (rows, columns) = (geometry.rows(self.viewport), geometry.columns(self.viewport));
-        let (total, page) = (geometry.total, geometry.page);
-        let more = |hidden: usize| format!("{} more", count(hidden as u64));
-        let mut indicator = |(x, y): (u16, u16), text: &str, rows: isize, columns: isize| {
-            canvas.text((x, y), width(text), text, theme.key);
-            canvas.target(Rect::new(x, y, width(text), 1), Target::Cursor { rows, columns });
-        };
-        let (down, right) = (page.row.cast_signed(), page.column.cast_signed());
-        if rows.start > 0 {
-            indicator((area.x + 2, top), &format!(" ↑ {} ", more(rows.start)), -down, 0);
-        }
-        if rows.end < total.row {
-            let text = format!(" ↓ {} ", more(total.row - rows.end));
-            indicator((area.x + 2, bottom), &text, down, 0);
-        }
-        if columns.start > 0 {
-            indicator((divider + 2, top), &format!(" ← {} ", more(columns.start)), 0, -right);
-        }
-        if columns.end < total.column {
-            let text = format!(" {} → ", more(total.column - columns.end));
-            indicator((area.right().saturating_sub(width(&text) + 1), top), &text, 0, right);
-        }
-        let of = |at: usize, total: usize| {
-            format!("{} of {}", count(at as u64 + 1), count(total as u64))
-        };
-        let Point { row, column } = self.viewport.cursor;
-        let place = format!(" row {} · column {} ", of(row, total.row), of(column, total.column));
-        let x = area.right().saturating_sub(width(&place) + 1);
-        // The indicator of the rows below comes first.
-        if x > area.x + 18 {
-            canvas.text((x, bottom), width(&place), &place, theme.dim);
+        for (y, crossing) in [(body.y - 1, "┼"), (body.bottom(), "┴")] {
+            canvas.text((area.x, y), area.width, &rule, style);
+            canvas.text((divider, y), 1, crossing, style);
         }
     }
 
-    fn scroll_bar(&self, canvas: &mut Canvas<'_>) {
+    /// Writes on the rules how many rows and columns are off screen. A click moves by a page.
+    fn draw_scroll_indicators(&self, canvas: &mut Canvas<'_>) {
+        let Geometry { area, total, page, row_header, .. } = self.geometry;
         let body = self.geometry.body();
-        let (total, page) = (self.geometry.total.row, usize::from(body.height));
+        let top = body.y - 1;
+        let more = |hidden: usize| format!("{} more", count(hidden as u64));
+
+        let rows = self.geometry.rows(self.viewport);
+        let page_rows = page.row.cast_signed();
+        if rows.start > 0 {
+            let text = format!(" ↑ {} ", more(rows.start));
+            draw_indicator(canvas, (area.x + 2, top), &text, -page_rows, 0);
+        }
+        if rows.end < total.row {
+            let text = format!(" ↓ {} ", more(total.row - rows.end));
+            draw_indicator(canvas, (area.x + 2, body.bottom()), &text, page_rows, 0);
+        }
+
+        let columns = self.geometry.columns(self.viewport);
+        let page_columns = page.column.cast_signed();
+        if columns.start > 0 {
+            let text = format!(" ← {} ", more(columns.start));
+            draw_indicator(canvas, (area.x + row_header + 2, top), &text, 0, -page_columns);
+        }
+        if columns.end < total.column {
+            let text = format!(" {} → ", more(total.column - columns.end));
+            let x = area.right().saturating_sub(width(&text) + 1);
+            draw_indicator(canvas, (x, top), &text, 0, page_columns);
+        }
+    }
+
+    /// Writes the cursor's row and column on the bottom rule, unless that would hide an indicator.
+    fn draw_cursor_position(&self, canvas: &mut Canvas<'_>) {
+        let Geometry { area, total, .. } = self.geometry;
+        let Point { row, column } = self.viewport.cursor;
+        let position = |at: usize, total: usize| {
+            format!("{} of {}", count(at as u64 + 1), count(total as u64))
+        };
+        let text = format!(
+            " row {} · column {} ",
+            position(row, total.row),
+            position(column, total.column)
+        );
+
+        let x = area.right().saturating_sub(width(&text) + 1);
+        if x > area.x + INDICATOR_WIDTH {
+            canvas.text((x, self.geometry.body().bottom()), width(&text), &text, canvas.theme.dim);
+        }
+    }
+
+    fn draw_scroll_bar(&self, canvas: &mut Canvas<'_>) {
+        let body = self.geometry.body();
+        let total = self.geometry.total.row;
+        let page = usize::from(body.height);
         if total <= page {
             return;
         }
+
         let length = (page * page / total).max(1);
         let start = self.viewport.first.row * (page - length) / (total - page);
         for (line, y) in (body.top()..body.bottom()).enumerate() {
@@ -432,13 +508,23 @@ impl Grid<'_> {
     }
 }
 
-/// Converts a number of lines or columns of the screen.
-fn lines(number: usize) -> u16 {
+/// Draws a text that moves the cursor by `rows` and `columns` when it is clicked.
+fn draw_indicator(
+    canvas: &mut Canvas<'_>,
+    (x, y): (u16, u16),
+    text: &str,
+    rows: isize,
+    columns: isize,
+) {
+    canvas.text((x, y), width(text), text, canvas.theme.key);
+    canvas.target(Rect::new(x, y, width(text), 1), Target::Cursor { rows, columns });
+}
+fn saturating_u16(number: usize) -> u16 {
     u16::try_from(number).unwrap_or(u16::MAX)
 }
 
 /// Writes a text in the middle of the first line of a column, and leaves a gap to the next column.
-fn centre(canvas: &mut Canvas<'_>, area: Rect, text: &str, style: Style) {
+fn draw_centred(canvas: &mut Canvas<'_>, area: Rect, text: &str, style: Style) {
     let shown = width(text).min(area.width.saturating_sub(1));
     canvas.text((area.x + (area.width - shown) / 2, area.y), shown, text, style);
 }

@@ -15,9 +15,11 @@ use crate::console::mouse::Target;
 use crate::console::query::{Load, QueryKey};
 use crate::console::theme::Theme;
 
-/// Rows beside the visible ones that count for the widths of the columns. These change at most once
-/// while so many rows are scrolled.
+/// The number of off-screen rows that are measured too. The widths of the columns change at most
+/// once while this many rows are scrolled.
 const MEASURED_ROWS: usize = 16;
+/// The columns of the terminal between two columns of the table.
+const GAP: u16 = 2;
 
 /// A column with a fixed title.
 pub type Column = ColumnOf<'static>;
@@ -25,8 +27,8 @@ pub type Column = ColumnOf<'static>;
 #[derive(Clone, Copy, Debug)]
 pub struct ColumnOf<'a> {
     pub title: &'a str,
-    /// The smallest width, in columns of the terminal. It is less where its own texts leave room
-    /// that those of other columns need.
+    /// The smallest width, in columns of the terminal. A column with short texts gets less if other
+    /// columns need the room.
     pub min: u16,
     /// The largest width, if there is room.
     pub max: u16,
@@ -87,8 +89,8 @@ impl Cell {
     }
 }
 
-/// Whether a text is empty, its characters ignoring case, and the text. A number counts as one
-/// character, with its length and its digits.
+/// A sort key: whether the text is empty, its lower-case characters, and the text itself. A number
+/// counts as one character, with its length and its digits.
 pub type Natural = (bool, Vec<(char, usize, String)>, String);
 
 /// What a text is sorted by in natural order: `north-2` comes before `north-10`, and `17` before
@@ -99,6 +101,8 @@ pub fn natural(text: &str) -> Natural {
         if !rest.peek()?.is_ascii_digit() {
             return Some((rest.next()?, 0, String::new()));
         }
+
+        // Without separators and leading zeros, a longer number is a larger one.
         let digits = std::iter::from_fn(|| rest.next_if(|c| c.is_ascii_digit() || *c == ','));
         let number: String = digits.filter(|c| *c != ',').skip_while(|c| *c == '0').collect();
         Some(('0', number.len(), number))
@@ -130,11 +134,11 @@ impl From<Vec<Cell>> for Row {
 /// How a table is drawn.
 pub struct Table<'a> {
     pub title: &'a str,
-    /// What stands on the right of the title.
+    /// The text on the right of the title.
     pub note: String,
     pub focused: bool,
     pub columns: &'a [ColumnOf<'a>],
-    /// The column that it is sorted by, and whether backwards.
+    /// The column that the table is sorted by, and whether the order is descending.
     pub order: Option<(usize, bool)>,
 }
 
@@ -144,8 +148,8 @@ impl<'a> Table<'a> {
         Self { title, note: String::new(), focused, columns, order: None }
     }
 
-    /// Draws the visible ones of `all` rows; without a cursor, from the first. Returns the area
-    /// below them.
+    /// Draws the visible part of `all`, which starts at the first row if there is no cursor.
+    /// Returns the area below the rows.
     pub fn rows<T>(
         &self,
         canvas: &mut Canvas<'_>,
@@ -159,10 +163,9 @@ impl<'a> Table<'a> {
         let gutter = if cursor.is_some() { 3 } else { 1 };
         let table =
             Rect { x: inner.x + gutter, width: inner.width.saturating_sub(gutter), ..inner };
-        let headings = u16::from(
-            inner.height > 0 && self.columns.iter().any(|column| !column.title.is_empty()),
-        );
-        let height = usize::from(inner.height - headings);
+        let has_headings =
+            inner.height > 0 && self.columns.iter().any(|column| !column.title.is_empty());
+        let height = usize::from(inner.height - u16::from(has_headings));
 
         // Rows near the visible ones are measured too, so that scrolling seldom resizes a column.
         let top = cursor.map_or(0, |cursor| first_shown(cursor.top, cursor.at, all.len(), height));
@@ -172,45 +175,51 @@ impl<'a> Table<'a> {
             .enumerate()
             .skip(top - above)
             .take(height + MEASURED_ROWS)
-            .map(|(at, of)| (at, row(at, of)))
+            .map(|(at, item)| (at, row(at, item)))
             .collect();
 
         let titles = self.titles(canvas.theme);
-        let places = fit(self.columns, &wanted(self.columns, &titles, &rows), table.width);
-        if headings > 0 {
-            self.cells(canvas, (table.x, inner.y), &places, &titles);
+        let slots = fit(self.columns, &wanted_widths(self.columns, &titles, &rows), table.width);
+        if has_headings {
+            self.draw_cells(canvas, (table.x, inner.y), &slots, &titles);
         }
 
-        let mut y = inner.y + headings;
-        for (at, Row { cells, marked, changed }) in rows.into_iter().skip(above).take(height) {
-            match cells.as_slice() {
+        let mut y = inner.y + u16::from(has_headings);
+        for (at, row) in rows.iter().skip(above).take(height) {
+            match row.cells.as_slice() {
                 [cell] if self.columns.len() > 1 => {
                     canvas.text((table.x, y), table.width, &cell.text, cell.style)
                 }
-                cells => self.cells(canvas, (table.x, y), &places, cells),
+                cells => self.draw_cells(canvas, (table.x, y), &slots, cells),
             }
-
             if let Some(cursor) = cursor {
-                let target = if self.focused {
-                    Target::Cursor { rows: at as isize - cursor.at as isize, columns: 0 }
-                } else {
-                    Target::Sideways { right: area.x > 2 }
-                };
-                canvas.target(Rect { y, height: 1, ..inner }, target);
+                self.draw_cursor_and_target(canvas, Rect { y, height: 1, ..inner }, *at, cursor);
             }
-            if cursor.is_some_and(|cursor| cursor.at == at) {
-                canvas.select(Rect { y, height: 1, ..inner }, self.focused);
-            }
-
-            let (sign, style) = if marked {
-                ("●", canvas.theme.marked)
-            } else {
-                (if changed { "±" } else { "" }, canvas.theme.changed)
-            };
-            canvas.text((inner.x + 1, y), 1, sign, style);
+            draw_mark(canvas, (inner.x + 1, y), row);
             y += 1;
         }
         Rect { y, height: inner.bottom().saturating_sub(y), ..inner }
+    }
+
+    /// Makes the row `at` clickable, and highlights it if it is under the cursor.
+    fn draw_cursor_and_target(
+        &self,
+        canvas: &mut Canvas<'_>,
+        line: Rect,
+        at: usize,
+        cursor: Cursor,
+    ) {
+        // A click on a table without the focus moves the focus to that side of the screen.
+        let target = if self.focused {
+            Target::Cursor { rows: at as isize - cursor.at as isize, columns: 0 }
+        } else {
+            Target::Sideways { right: line.x > 2 }
+        };
+        canvas.target(line, target);
+
+        if cursor.at == at {
+            canvas.select(line, self.focused);
+        }
     }
 
     /// Draws a list from the cluster. `empty` is the message for a list without rows, and a hint
@@ -224,70 +233,84 @@ impl<'a> Table<'a> {
         empty: (&str, &str),
         row: impl Fn(usize, &Item) -> Row,
     ) {
-        let (list, load) = (model.lists.get(&key), model.load(key));
-        let has_selector = list.is_some_and(|list| list.query.list.as_selection().is_some());
-        let load = match load {
-            Load::Failed(error) if has_selector && error.code() == ApiError::BAD_REQUEST => {
-                Load::Refused(error.to_string())
-            }
-            other => other,
-        };
-        self.note = list.map(place).unwrap_or_default();
-        // Of a list that is loaded window by window, only some rows would be sorted.
-        self.order = list
-            .filter(|list| list.is_whole())
-            .map(|list| list.order)
-            .filter(|order| *order != (0, false));
+        let list = model.lists.get(&key);
+        let load = load_state(model, key);
+        self.note = list.map(describe_position).unwrap_or_default();
+        self.order = list.and_then(shown_order);
+
         let Some(list) = list.filter(|list| !list.rows.is_empty()) else {
             let inner = canvas.titled(area, self.title, &self.note, self.focused);
-            return absent(
-                canvas,
-                inner,
-                &load,
-                list.is_some_and(|list| !list.query.text.is_empty()),
-                empty,
-            );
+            let is_filtered = list.is_some_and(|list| !list.query.text.is_empty());
+            return absent(canvas, inner, &load, is_filtered, empty);
         };
+
         let cursor = Cursor { at: list.cursor, top: list.top, scroll: 0 };
         self.rows(canvas, area, &list.rows, Some(cursor), row);
+
         if let Load::Failed(error) = load {
-            let y = area.bottom().saturating_sub(1);
             let text = format!("▲ refresh failed: {error}");
-            canvas.text(
-                (area.x, y),
-                area.width,
-                &format!("{text:<width$}", width = usize::from(area.width)),
-                canvas.theme.warn,
-            );
+            let padded = format!("{text:<width$}", width = usize::from(area.width));
+            let y = area.bottom().saturating_sub(1);
+            canvas.text((area.x, y), area.width, &padded, canvas.theme.warn);
         }
     }
 
+    /// The headings, with an arrow on the column that the table is sorted by.
     fn titles(&self, theme: &Theme) -> Vec<Cell> {
         let title = |(at, column): (usize, &ColumnOf<'_>)| match self.order {
-            Some((by, backwards)) if by == at => Cell::new(
-                format!("{}{}", column.title, if backwards { "↓" } else { "↑" }),
-                theme.accent,
-            ),
+            Some((sorted_column, is_descending)) if sorted_column == at => {
+                let arrow = if is_descending { "↓" } else { "↑" };
+                Cell::new(format!("{}{arrow}", column.title), theme.accent)
+            }
             _ => Cell::new(column.title, theme.heading),
         };
         self.columns.iter().enumerate().map(title).collect()
     }
 
-    fn cells(
+    fn draw_cells(
         &self,
         canvas: &mut Canvas<'_>,
-        at: (u16, u16),
-        places: &[(usize, u16, u16)],
-        row: &[Cell],
+        (x, y): (u16, u16),
+        slots: &[Slot],
+        cells: &[Cell],
     ) {
-        for (place, left, wide) in places {
-            let (Some(column), Some(cell)) = (self.columns.get(*place), row.get(*place)) else {
-                continue;
-            };
-            let indent = if column.right { wide.saturating_sub(width(&cell.text)) } else { 0 };
-            canvas.text((at.0 + left + indent, at.1), wide - indent, &cell.text, cell.style);
+        for &(index, left, slot_width) in slots {
+            let Some(column) = self.columns.get(index) else { continue };
+            let Some(cell) = cells.get(index) else { continue };
+
+            let indent =
+                if column.right { slot_width.saturating_sub(width(&cell.text)) } else { 0 };
+            canvas.text((x + left + indent, y), slot_width - indent, &cell.text, cell.style);
         }
     }
+}
+
+/// Draws the sign of a row that is marked or has a staged change.
+fn draw_mark(canvas: &mut Canvas<'_>, at: (u16, u16), row: &Row) {
+    if row.marked {
+        canvas.text(at, 1, "●", canvas.theme.marked);
+    } else if row.changed {
+        canvas.text(at, 1, "±", canvas.theme.changed);
+    }
+}
+
+/// The state of a list's query. A selector that the node rejects counts as an invalid filter.
+fn load_state(model: &Model, key: QueryKey) -> Load {
+    let list = model.lists.get(&key);
+    let has_selector = list.is_some_and(|list| list.query.list.as_selection().is_some());
+    match model.load(key) {
+        Load::Failed(error) if has_selector && error.code() == ApiError::BAD_REQUEST => {
+            Load::Refused(error.to_string())
+        }
+        other => other,
+    }
+}
+
+/// The sort order that the headings show. The default order is not shown, and a list that is loaded
+/// window by window cannot be sorted.
+fn shown_order(list: &Listing) -> Option<(usize, bool)> {
+    let is_default = list.order == (0, false);
+    (list.is_whole() && !is_default).then_some(list.order)
 }
 
 /// Draws the message for a list without rows.
@@ -295,13 +318,13 @@ pub fn absent(
     canvas: &mut Canvas<'_>,
     area: Rect,
     load: &Load,
-    filtered: bool,
+    is_filtered: bool,
     empty: (&str, &str),
 ) {
     let theme = canvas.theme;
     match load {
         Load::Loading => canvas.centered(area, "Loading…", theme.dim, ""),
-        Load::Ready if filtered => canvas.centered(
+        Load::Ready if is_filtered => canvas.centered(
             area,
             "No rows match the filter",
             theme.text,
@@ -312,18 +335,18 @@ pub fn absent(
             canvas.centered(area, &format!("✗ {why}"), theme.bad, "Press esc to clear the filter.")
         }
         Load::Failed(error) => {
-            let again = if error.is_temporary() {
+            let retry_hint = if error.is_temporary() {
                 "Retrying automatically. Press R to retry now."
             } else {
                 "Press R to retry."
             };
-            canvas.centered(area, &format!("✗ {error}"), theme.bad, again);
+            canvas.centered(area, &format!("✗ {error}"), theme.bad, retry_hint);
         }
     }
 }
 
 /// `17 of 4,640`.
-fn place(list: &Listing) -> String {
+fn describe_position(list: &Listing) -> String {
     match (list.position(), list.total) {
         (Some(at), Some(total)) => format!("{} of {}", count(at), count(total)),
         (Some(at), None) => format!("{} of many", count(at)),
@@ -339,63 +362,96 @@ pub fn first_shown(top: usize, cursor: usize, len: usize, height: usize) -> usiz
     top.min(cursor).max((cursor + 1).saturating_sub(height))
 }
 
-/// Columns of the terminal that the heading and the widest cell of each column need. Figures and
-/// times need the column's smallest width at least: they change by themselves, and mustn't move the
-/// columns behind them.
-fn wanted(columns: &[ColumnOf<'_>], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16> {
-    let rows = || {
-        rows.iter()
-            .map(|(_, row)| row.cells.as_slice())
-            .filter(|cells| cells.len() > 1)
-            .chain([titles])
-    };
-    let needs = |column: &ColumnOf<'_>, cell: &Cell| {
-        width(&cell.text).max(if column.right || cell.value.is_some() { column.min } else { 0 })
-    };
+/// The width that the heading and the widest cell of each column need. A row with a single cell
+/// spans the table, and is not measured.
+fn wanted_widths(columns: &[ColumnOf<'_>], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16> {
+    let rows = rows.iter().map(|(_, row)| row.cells.as_slice());
+    let measured = rows.filter(|cells| cells.len() > 1).chain([titles]);
+
     let widest = |(at, column): (usize, &ColumnOf<'_>)| {
-        rows().filter_map(|cells| cells.get(at)).map(|cell| needs(column, cell)).max().unwrap_or(0)
+        let cells = measured.clone().filter_map(|cells| cells.get(at));
+        cells.map(|cell| cell_width(column, cell)).max().unwrap_or(0)
     };
     columns.iter().enumerate().map(widest).collect()
 }
 
-/// The columns that fit: their index, left edge and width. Each one gets the width that it wants
-/// before any gets more.
-fn fit(columns: &[ColumnOf<'_>], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)> {
-    const GAP: u16 = 2;
-    let mut shown: Vec<(usize, &ColumnOf<'_>, u16)> =
-        columns.iter().enumerate().map(|(at, column)| (at, column, column.min)).collect();
-    let taken = |shown: &[(usize, &ColumnOf<'_>, u16)]| {
-        shown.iter().map(|(.., wide)| wide + GAP).sum::<u16>().saturating_sub(GAP)
-    };
-    while taken(&shown) > width {
-        let worst =
-            shown.iter().enumerate().map(|(place, (_, column, _))| (column.priority, place)).max();
-        let Some((1.., place)) = worst else { break };
-        shown.remove(place);
+/// The width that a cell needs. Figures and times get at least the column's minimum: they change by
+/// themselves, and must not move the columns after them.
+fn cell_width(column: &ColumnOf<'_>, cell: &Cell) -> u16 {
+    let is_figure_or_time = column.right || cell.value.is_some();
+    let min = if is_figure_or_time { column.min } else { 0 };
+    width(&cell.text).max(min)
+}
+
+/// Where a column is drawn: its index, its left edge and its width.
+type Slot = (usize, u16, u16);
+
+/// A visible column while the widths are computed.
+struct ShownColumn<'a> {
+    index: usize,
+    column: &'a ColumnOf<'a>,
+    /// The width that the column's texts need.
+    wanted: u16,
+    width: u16,
+}
+
+/// Lays out the columns that fit in `width`. Each one gets its wanted width before any gets more.
+fn fit(columns: &[ColumnOf<'_>], wanted: &[u16], width: u16) -> Vec<Slot> {
+    let mut shown = Vec::with_capacity(columns.len());
+    for (index, column) in columns.iter().enumerate() {
+        let wanted = wanted.get(index).copied().unwrap_or(0);
+        shown.push(ShownColumn { index, column, wanted, width: column.min });
     }
-    let wanted = |at: usize| wanted.get(at).copied().unwrap_or(0);
-    shown.iter_mut().for_each(|(at, _, wide)| *wide = wanted(*at).min(*wide));
-    let mut spare = width.saturating_sub(taken(&shown));
-    // The remaining width is handed out in turn to the columns that can still grow.
-    let limits: [fn(u16, &ColumnOf<'_>) -> u16; 3] =
-        [|wanted, _| wanted, |_, column| column.min, |_, column| column.max];
-    for limit in limits {
-        for _ in 0..width {
-            for (at, column, wide) in &mut shown {
-                if spare > 0 && *wide < limit(wanted(*at), column) {
-                    *wide += 1;
-                    spare -= 1;
-                }
+    hide_columns(&mut shown, width);
+
+    for column in &mut shown {
+        column.width = column.width.min(column.wanted);
+    }
+    grow_columns(&mut shown, width, |shown| shown.wanted);
+    grow_columns(&mut shown, width, |shown| shown.column.min);
+    grow_columns(&mut shown, width, |shown| shown.column.max);
+
+    // Columns that are never hidden may still be too wide, and are cut at the right edge.
+    let mut slots = Vec::with_capacity(shown.len());
+    let mut left = 0;
+    for column in shown {
+        let slot_width = column.width.min(width.saturating_sub(left));
+        slots.push((column.index, left, slot_width));
+        left = width.min(left + slot_width + GAP);
+    }
+    slots
+}
+
+/// Hides columns by priority, the rightmost first among equals, until the rest fit in `width`.
+fn hide_columns(shown: &mut Vec<ShownColumn<'_>>, width: u16) {
+    while total_width(shown) > width {
+        let next = shown.iter().enumerate().map(|(at, shown)| (shown.column.priority, at)).max();
+        match next {
+            Some((priority, at)) if priority > 0 => shown.remove(at),
+            _ => break,
+        };
+    }
+}
+
+/// Hands out what is left of `width` in turn to the columns that are narrower than their `limit`.
+fn grow_columns(
+    shown: &mut [ShownColumn<'_>],
+    width: u16,
+    limit: impl Fn(&ShownColumn<'_>) -> u16,
+) {
+    let mut spare = width.saturating_sub(total_width(shown));
+    for _ in 0..width {
+        for column in shown.iter_mut() {
+            if spare > 0 && column.width < limit(column) {
+                column.width += 1;
+                spare -= 1;
             }
         }
     }
-    let mut left = 0;
-    let place = |(at, _, wide): (usize, &ColumnOf<'_>, u16)| {
-        let (start, wide) = (left, wide.min(width.saturating_sub(left)));
-        left = width.min(left + wide + GAP);
-        (at, start, wide)
-    };
-    shown.into_iter().map(place).collect()
+}
+
+fn total_width(shown: &[ShownColumn<'_>]) -> u16 {
+    shown.iter().map(|column| column.width + GAP).sum::<u16>().saturating_sub(GAP)
 }
 
 #[cfg(test)]
@@ -423,7 +479,8 @@ mod tests {
     #[test]
     fn columns_stay_in_their_places_while_a_page_is_scrolled() {
         let columns = [text("code", 12, 20, 0), text("name", 10, 60, 0), text("status", 9, 9, 0)];
-        let (theme, area) = (Theme::default(), Rect::new(0, 0, 40, 8));
+        let theme = Theme::default();
+        let area = Rect::new(0, 0, 40, 8);
         // Six rows are visible, and one name is long.
         let names: Vec<String> =
             (0..40).map(|at| "x".repeat(if at == 12 { 20 } else { 5 })).collect();
@@ -446,7 +503,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_sorted_as_people_count() {
+    fn numbers_in_texts_are_sorted_by_value() {
         let mut names =
             ["north-10", "north-2", "North-3", "east-011", "east-11", "1,204", "17", "", "north"];
         names.sort_by_key(|name| natural(name));
@@ -457,7 +514,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_move_only_at_an_edge() {
+    fn rows_scroll_only_when_the_cursor_reaches_an_edge() {
         assert_eq!(first_shown(5, 7, 100, 10), 5);
         assert_eq!(first_shown(5, 3, 100, 10), 3);
         assert_eq!(first_shown(5, 15, 100, 10), 6);

@@ -6,15 +6,18 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 /// Whether a name fits in `lines` lines without breaking a word.
 pub fn fits(name: &str, columns: u16, lines: usize) -> bool {
     let columns = usize::from(columns);
-    words(name).iter().all(|word| word.trim_end().width() <= columns)
-        && fill(words(name), columns).len() <= lines
+    split_words(name).iter().all(|word| word.trim_end().width() <= columns)
+        && fill_lines(split_words(name), columns).len() <= lines
 }
 
 /// Wraps a name over at most `lines` lines.
 pub fn wrap(name: &str, columns: u16, lines: u16) -> Vec<String> {
-    let (limit, lines) = (usize::from(columns).max(1), usize::from(lines).max(1));
-    let pieces = words(name).into_iter().flat_map(|word| split(word, limit));
-    let mut all = fill(pieces, limit);
+    let limit = usize::from(columns).max(1);
+    let lines = usize::from(lines).max(1);
+    let pieces = split_words(name).into_iter().flat_map(|word| split_long_word(word, limit));
+    let mut all = fill_lines(pieces, limit);
+
+    // If the name is too long, its last line shows the end of the name.
     if all.len() > lines {
         let rest = all.split_off(lines - 1).concat();
         all.push(format!("…{}", tail(&rest, limit - 1).trim_start()));
@@ -32,12 +35,12 @@ pub fn shorten(name: &str, columns: u16) -> String {
     // The last part of a privilege tells it apart, as in `endpoint.ccadmin.getExportProcess`.
     let kept = columns.saturating_sub(1);
     if let Some((_, last)) = name.rsplit_once('.').filter(|_| name.starts_with("endpoint.")) {
-        return format!("…{}", without_middle(last, kept));
+        return format!("…{}", elide_middle(last, kept));
     }
-    without_middle(name, columns)
+    elide_middle(name, columns)
 }
 
-fn without_middle(name: &str, columns: usize) -> String {
+fn elide_middle(name: &str, columns: usize) -> String {
     if name.width() <= columns {
         return name.to_owned();
     }
@@ -46,14 +49,12 @@ fn without_middle(name: &str, columns: usize) -> String {
 }
 
 /// Splits a name after spaces and punctuation, and before the capitals of `CamelCase`.
-fn words(name: &str) -> Vec<&str> {
-    let (mut words, mut rest) = (Vec::new(), name);
+fn split_words(name: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut rest = name;
     while !rest.is_empty() {
         let mut pairs = rest.chars().zip(rest.char_indices().skip(1));
-        let boundary = pairs.find(|(last, (_, next))| {
-            let is_separator = matches!(last, ' ' | '_' | '-' | '.' | '/' | ':');
-            is_separator && *next != ' ' || last.is_lowercase() && next.is_uppercase()
-        });
+        let boundary = pairs.find(|(previous, (_, next))| is_word_boundary(*previous, *next));
         let (word, after) = rest.split_at(boundary.map_or(rest.len(), |(_, (at, _))| at));
         words.push(word);
         rest = after;
@@ -61,8 +62,13 @@ fn words(name: &str) -> Vec<&str> {
     words
 }
 
+fn is_word_boundary(previous: char, next: char) -> bool {
+    let is_separator = matches!(previous, ' ' | '_' | '-' | '.' | '/' | ':');
+    (is_separator && next != ' ') || (previous.is_lowercase() && next.is_uppercase())
+}
+
 /// Splits a word that is wider than a line.
-fn split(mut word: &str, columns: usize) -> Vec<&str> {
+fn split_long_word(mut word: &str, columns: usize) -> Vec<&str> {
     let mut pieces = Vec::new();
     while word.trim_end().width() > columns && !head(word, columns).is_empty() {
         let (piece, rest) = word.split_at(head(word, columns).len());
@@ -74,7 +80,7 @@ fn split(mut word: &str, columns: usize) -> Vec<&str> {
 }
 
 /// Puts as many words on each line as fit.
-fn fill<'a>(words: impl IntoIterator<Item = &'a str>, columns: usize) -> Vec<String> {
+fn fill_lines<'a>(words: impl IntoIterator<Item = &'a str>, columns: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in words {
         match lines.last_mut() {
@@ -87,17 +93,17 @@ fn fill<'a>(words: impl IntoIterator<Item = &'a str>, columns: usize) -> Vec<Str
 
 /// The longest start of a text that fits in `columns`.
 fn head(text: &str, columns: usize) -> &str {
-    let bytes: usize = fitting(text.chars(), columns).map(char::len_utf8).sum();
+    let bytes: usize = take_fitting(text.chars(), columns).map(char::len_utf8).sum();
     text.split_at(bytes).0
 }
 
 /// The longest end of a text that fits in `columns`.
 fn tail(text: &str, columns: usize) -> &str {
-    let bytes: usize = fitting(text.chars().rev(), columns).map(char::len_utf8).sum();
+    let bytes: usize = take_fitting(text.chars().rev(), columns).map(char::len_utf8).sum();
     text.split_at(text.len() - bytes).1
 }
 
-fn fitting(text: impl Iterator<Item = char>, columns: usize) -> impl Iterator<Item = char> {
+fn take_fitting(text: impl Iterator<Item = char>, columns: usize) -> impl Iterator<Item = char> {
     let mut used = 0;
     text.take_while(move |character| {
         used += character.width().unwrap_or(0);
