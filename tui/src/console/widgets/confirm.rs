@@ -15,6 +15,10 @@ use crate::console::stage::{Risk, StagedId, pipeline, together};
 use crate::console::text_input::TextInput;
 
 const WIDTH: u16 = 76;
+/// The lines that Page Up and Page Down scroll.
+const PAGE_LINES: isize = 5;
+/// The columns that the prompt must leave for typing the name.
+const INPUT_WIDTH_MIN: u16 = 12;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Act {
@@ -32,7 +36,7 @@ pub struct Confirm {
     text: Vec<TextLine>,
     pub risk: Risk,
     /// Whether the confirming button has the focus.
-    on_yes: bool,
+    is_yes_focused: bool,
     input: TextInput,
     /// The first visible line of a text that doesn't fit.
     scroll: usize,
@@ -53,8 +57,9 @@ impl Confirm {
 
     /// Opens the dialog with a text that states any loss itself.
     pub fn open_styled(model: &mut Model, text: Vec<TextLine>, risk: Risk, act: Act) {
-        let on_yes = risk == Risk::Plain && !matches!(act, Act::Quit | Act::DiscardAll);
-        let confirm = Self { text, risk, on_yes, input: TextInput::default(), scroll: 0, act };
+        let is_yes_focused = risk == Risk::Plain && !matches!(act, Act::Quit | Act::DiscardAll);
+        let confirm =
+            Self { text, risk, is_yes_focused, input: TextInput::default(), scroll: 0, act };
         model.overlay = Some(Overlay::Confirm(Box::new(confirm)));
     }
 
@@ -97,10 +102,10 @@ impl Confirm {
         (text, rows)
     }
 
-    fn scroll_by(&mut self, area: Rect, by: isize) {
+    fn scroll_by(&mut self, area: Rect, lines: isize) {
         let (text, rows) = self.layout(area);
         let end = text.len().saturating_sub(usize::from(rows));
-        self.scroll = self.scroll.saturating_add_signed(by).min(end);
+        self.scroll = self.scroll.saturating_add_signed(lines).min(end);
     }
 }
 
@@ -111,6 +116,7 @@ pub fn asks_to_quit(model: &Model) -> bool {
 
 /// Quits, or asks first if anything would be lost.
 pub fn ask_to_quit(model: &mut Model, _: &mut Effects) {
+    // The first attempt only warns of an open secret, or closes an open form.
     if let Some(Overlay::Secret { warned: warned @ false }) = &mut model.overlay {
         *warned = true;
         return;
@@ -121,6 +127,7 @@ pub fn ask_to_quit(model: &mut Model, _: &mut Effects) {
         form.keep(model);
         return model.notify(Tone::Plain, "form closed; press ctrl-c again to quit");
     }
+
     let text = lost_by_quitting(model);
     model.quit = text.is_empty() || asks_to_quit(model);
     if !model.quit {
@@ -131,6 +138,7 @@ pub fn ask_to_quit(model: &mut Model, _: &mut Effects) {
 fn lost_by_quitting(model: &Model) -> Vec<String> {
     let under_way = model.stage.under_way();
     let staged = model.stage.edits.len() - under_way;
+
     let mut text = Vec::new();
     if staged > 0 {
         text.push(format!("{} will be discarded.", counted(staged as u64, "pending change")));
@@ -142,14 +150,16 @@ fn lost_by_quitting(model: &Model) -> Vec<String> {
             counted(under_way as u64, "change")
         ));
     }
+
     if model.jobs.is_running {
-        text.push(String::from(if model.jobs.is_import() {
+        let consequence = if model.jobs.is_import() {
             "The running import will stop. Run `bailiwick import jobs` to see how to resume it."
         } else if model.jobs.is_upgrade() {
             "The running upgrade may continue. Check it with `bailiwick cluster status`."
         } else {
             "The running membership change may continue. Check it with `bailiwick cluster status`."
-        }));
+        };
+        text.push(consequence.to_owned());
     }
     text
 }
@@ -159,15 +169,19 @@ pub(super) fn on_key(
     model: &mut Model,
     mut confirm: Box<Confirm>,
     key: &KeyEvent,
-    fx: &mut Effects,
+    effects: &mut Effects,
 ) -> Option<Overlay> {
     let is_control = key.modifiers.contains(KeyModifiers::CONTROL);
+
+    // The arms for a typed name precede the shortcuts, because the name may contain their letters.
     match (&confirm.risk, key.code) {
         (_, KeyCode::Up) => confirm.scroll_by(model.body(), -1),
         (_, KeyCode::Down) => confirm.scroll_by(model.body(), 1),
-        (_, KeyCode::PageUp) => confirm.scroll_by(model.body(), -5),
-        (_, KeyCode::PageDown) => confirm.scroll_by(model.body(), 5),
-        (_, KeyCode::Enter) if confirm.on_yes => return perform(model, confirm.act, fx),
+        (_, KeyCode::PageUp) => confirm.scroll_by(model.body(), -PAGE_LINES),
+        (_, KeyCode::PageDown) => confirm.scroll_by(model.body(), PAGE_LINES),
+        (_, KeyCode::Enter) if confirm.is_yes_focused => {
+            return perform(model, confirm.act, effects);
+        }
         (Risk::Typed(name), KeyCode::Enter) => {
             let text = format!("type `{name}` exactly to confirm, or press esc to cancel");
             model.notify(Tone::Warn, text);
@@ -175,29 +189,30 @@ pub(super) fn on_key(
         }
         (Risk::Typed(name), _) => {
             confirm.input.edit(key);
-            confirm.on_yes = confirm.input.value() == name;
+            confirm.is_yes_focused = confirm.input.value() == name;
         }
         _ if is_control => {}
-        (_, KeyCode::Char('y' | 'Y')) => return perform(model, confirm.act, fx),
+        (_, KeyCode::Char('y' | 'Y')) => return perform(model, confirm.act, effects),
         (_, KeyCode::Enter | KeyCode::Char('n' | 'N')) => return None,
-        (_, KeyCode::Tab | KeyCode::BackTab) => confirm.on_yes = !confirm.on_yes,
-        (_, KeyCode::Left | KeyCode::Char('h')) => confirm.on_yes = false,
-        (_, KeyCode::Right | KeyCode::Char('l')) => confirm.on_yes = true,
+        (_, KeyCode::Tab | KeyCode::BackTab) => confirm.is_yes_focused = !confirm.is_yes_focused,
+        (_, KeyCode::Left | KeyCode::Char('h')) => confirm.is_yes_focused = false,
+        (_, KeyCode::Right | KeyCode::Char('l')) => confirm.is_yes_focused = true,
         _ => {}
     }
     Some(Overlay::Confirm(confirm))
 }
 
-fn perform(model: &mut Model, act: Act, fx: &mut Effects) -> Option<Overlay> {
+fn perform(model: &mut Model, act: Act, effects: &mut Effects) -> Option<Overlay> {
     match act {
         Act::Quit => model.quit = true,
         Act::DiscardAll => pipeline::discard_all(model),
+        // The remaining actions write to the cluster.
         _ if model.read_only => {
             model.notify(Tone::Warn, "cannot apply the change: the console is read-only")
         }
-        Act::Send(staged) => pipeline::send(model, staged, fx),
+        Act::Send(staged) => pipeline::send(model, staged, effects),
         Act::SendAll(run) => model.stage.run = Some(*run),
-        Act::Run(command, tried) => answers::run(model, command, tried, fx),
+        Act::Run(command, tried) => answers::run(model, command, tried, effects),
     }
     None
 }
@@ -207,26 +222,32 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, area: Rect, confirm: &Confirm) {
     let title = if confirm.act == Act::Quit { "Quit?" } else { "Confirm change" };
     let inner = boxed(canvas, area, (WIDTH, rows + 2 + confirm.footer_rows()), title);
     canvas.paged(Rect { height: rows, ..inner }, &text, confirm.scroll);
-    let last = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
+
+    let last_row = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
+    if let Risk::Typed(name) = &confirm.risk {
+        let line = Rect { y: last_row.y.saturating_sub(1), ..last_row };
+        draw_name_input(canvas, line, name, &confirm.input);
+    }
+
     let yes = confirm.yes_label();
-    let row = match &confirm.risk {
-        Risk::Typed(name) => {
-            let line = Rect { y: last.y.saturating_sub(1), ..last };
-            let prompt = format!("Type {name} to confirm:");
-            // A long name must leave room for the input.
-            let (prompt, line) = if width(&prompt) + 12 > line.width {
-                let above = line.y.saturating_sub(1);
-                canvas.text((line.x, above), line.width, &prompt, canvas.theme.accent);
-                ("›".to_owned(), line)
-            } else {
-                (prompt, line)
-            };
-            field(canvas, line, &prompt, &confirm.input, true);
+    let labels = match confirm.risk {
+        Risk::Typed(_) => {
             [("Cancel (esc)".to_owned(), KeyCode::Esc), (format!("{yes} (enter)"), KeyCode::Enter)]
         }
         Risk::Plain | Risk::Loss => {
             [("Cancel (n)".to_owned(), KeyCode::Esc), (format!("{yes} (y)"), KeyCode::Char('y'))]
         }
     };
-    buttons(canvas, last, &row, Some(usize::from(confirm.on_yes)));
+    buttons(canvas, last_row, &labels, Some(usize::from(confirm.is_yes_focused)));
+}
+
+/// Draws the input for the confirming name. A long prompt moves to the line above it.
+fn draw_name_input(canvas: &mut Canvas<'_>, line: Rect, name: &str, input: &TextInput) {
+    let prompt = format!("Type {name} to confirm:");
+    if width(&prompt) + INPUT_WIDTH_MIN > line.width {
+        canvas.text((line.x, line.y.saturating_sub(1)), line.width, &prompt, canvas.theme.accent);
+        field(canvas, line, "›", input, true);
+    } else {
+        field(canvas, line, &prompt, input, true);
+    }
 }

@@ -49,24 +49,27 @@ pub fn queries(model: &Model) -> Vec<Query> {
 
 /// Handles a key for the overlay. The overlay is taken out of the model meanwhile, and put back
 /// unless it closes.
-pub fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
+pub fn on_key(model: &mut Model, key: &KeyEvent, effects: &mut Effects) {
     let Some(overlay) = model.overlay.take() else { return };
-    let stays = match overlay {
-        Overlay::Secret { warned } => secret::on_key(model, warned, key, fx),
+
+    // Esc closes every overlay, but a secret asks twice and a form saves its input.
+    let still_open = match overlay {
+        Overlay::Secret { warned } => secret::on_key(model, warned, key, effects),
         Overlay::Form(form) if key.code == KeyCode::Esc => {
             form.keep(model);
             None
         }
         _ if key.code == KeyCode::Esc => None,
-        Overlay::Help { scroll } => help::on_key(model, scroll, key, fx),
-        Overlay::Palette { input, cursor } => palette::on_key(model, input, cursor, key, fx),
+        Overlay::Help { scroll } => help::on_key(model, scroll, key, effects),
+        Overlay::Palette { input, cursor } => palette::on_key(model, input, cursor, key, effects),
         Overlay::Picker(picker) => picker::on_key(model, picker, key),
-        Overlay::Form(form) => form::on_key(model, form, key, fx),
-        Overlay::Confirm(confirm) => confirm::on_key(model, confirm, key, fx),
+        Overlay::Form(form) => form::on_key(model, form, key, effects),
+        Overlay::Confirm(confirm) => confirm::on_key(model, confirm, key, effects),
     };
+
     // The key may have opened another overlay.
-    if stays.is_some() {
-        model.overlay = stays;
+    if still_open.is_some() {
+        model.overlay = still_open;
     }
 }
 
@@ -126,6 +129,7 @@ pub(super) fn buttons(
         } else {
             (format!("  {label}  "), canvas.theme.key)
         };
+
         let place = Rect { x, width: width(&text), ..area }.intersection(area);
         canvas.text((x, area.y), place.width, &text, style);
         canvas.target(place, Target::Key(*key));
@@ -135,13 +139,15 @@ pub(super) fn buttons(
 
 /// Draws a box in the middle of an area. Returns the area inside it.
 pub fn boxed(canvas: &mut Canvas<'_>, area: Rect, size: (u16, u16), title: &str) -> Rect {
-    let (wide, high) = (size.0.min(area.width), size.1.min(area.height));
+    let box_width = size.0.min(area.width);
+    let box_height = size.1.min(area.height);
     let outer = Rect {
-        x: area.x + (area.width - wide) / 2,
-        y: area.y + (area.height - high) / 2,
-        width: wide,
-        height: high,
+        x: area.x + (area.width - box_width) / 2,
+        y: area.y + (area.height - box_height) / 2,
+        width: box_width,
+        height: box_height,
     };
+
     Clear.render(outer, canvas.buffer);
     Block::bordered()
         .border_type(BorderType::Rounded)
@@ -149,40 +155,60 @@ pub fn boxed(canvas: &mut Canvas<'_>, area: Rect, size: (u16, u16), title: &str)
         .render(outer, canvas.buffer);
     canvas.text(
         (outer.x + 2, outer.y),
-        wide.saturating_sub(4),
+        box_width.saturating_sub(4),
         &format!(" {title} "),
         canvas.theme.accent,
     );
+
     outer.inner(Margin::new(2, 1))
 }
 
 /// Draws a line of input with its label. The terminal's cursor is in the line if it has the focus.
-pub fn field(canvas: &mut Canvas<'_>, area: Rect, label: &str, input: &TextInput, focused: bool) {
+pub fn field(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    label: &str,
+    input: &TextInput,
+    is_focused: bool,
+) {
     let theme = canvas.theme;
-    let head = width(label) + 1;
-    canvas.text((area.x, area.y), head, label, if focused { theme.accent } else { theme.dim });
-    let style = if focused && input.selected { theme.cursor } else { theme.text };
+    let label_width = width(label) + 1;
+    canvas.text(
+        (area.x, area.y),
+        label_width,
+        label,
+        if is_focused { theme.accent } else { theme.dim },
+    );
+
+    let style = if is_focused && input.selected { theme.cursor } else { theme.text };
     let room = Rect {
-        x: area.x + head,
-        width: area.width.saturating_sub(head),
+        x: area.x + label_width,
+        width: area.width.saturating_sub(label_width),
         height: area.height.min(1),
         ..area
     };
-    typed(canvas, room, input, style, focused);
+    typed(canvas, room, input, style, is_focused);
 }
 
 /// Draws the text of an input line as far as there is room, with the terminal's cursor.
-pub fn typed(canvas: &mut Canvas<'_>, area: Rect, input: &TextInput, style: Style, focused: bool) {
+pub fn typed(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    input: &TextInput,
+    style: Style,
+    is_focused: bool,
+) {
     let scroll = input.input.visual_scroll(usize::from(area.width.saturating_sub(1)));
     // A wide character takes two columns.
-    let mut passed = 0;
+    let mut skipped_width = 0;
     let is_hidden = |character: &char| {
-        passed += UnicodeWidthChar::width(*character).unwrap_or(0);
-        passed <= scroll
+        skipped_width += UnicodeWidthChar::width(*character).unwrap_or(0);
+        skipped_width <= scroll
     };
     let shown: String = input.value().chars().skip_while(is_hidden).collect();
     canvas.text((area.x, area.y), area.width, &shown, style);
-    if focused && area.height > 0 {
+
+    if is_focused && area.height > 0 {
         let at = u16::try_from(input.input.visual_cursor().saturating_sub(scroll)).unwrap_or(0);
         canvas.cursor =
             Some(Position::new((area.x + at).min(area.right().saturating_sub(1)), area.y));

@@ -5,78 +5,97 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::canvas::{Canvas, tone, width};
-
 use super::figures::span_of;
 use crate::console::model::{Model, WAIT_CANCEL_MS, WAIT_MARK_MS};
 use crate::console::query::QueryKey;
 use crate::console::screens::home::is_operator;
 use crate::console::{health, signed_out};
 
+/// The columns that the status leaves for the organisation's name.
+const NAME_WIDTH_MIN: u16 = 12;
+/// From this age, the header says how old the data on the screen is.
+const OLD_DATA_MS: u64 = 5_000;
+
 /// Draws the header: the org, the environment, the node that answers, and the cluster's health.
 pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     canvas.buffer.set_style(area, theme.header);
-    let narrow = model.is_narrow();
-    let environment = model.environment.to_uppercase();
-    let is_production =
-        environment.split(|c: char| !c.is_alphanumeric()).any(|word| word.starts_with("PROD"));
-    let badges = [
-        (
-            !environment.is_empty(),
-            environment.as_str(),
-            if is_production { theme.production } else { theme.environment },
-        ),
-        (
-            model.org_record.as_ref().is_some_and(|org| !org.active),
-            "SUSPENDED",
-            theme.header.patch(theme.bad),
-        ),
-        (model.read_only, "READ-ONLY", theme.header.patch(theme.warn)),
-    ];
-    let badges: Vec<Span<'_>> = badges
-        .into_iter()
-        .filter(|(is_so, ..)| *is_so)
-        .map(|(_, text, style)| Span::styled(format!(" {text} "), style))
-        .collect();
-    let head = if narrow { " " } else { " bailiwick  " };
-    let fixed = width(head) + badges.iter().map(|badge| width(&badge.content)).sum::<u16>();
-    // The last parts matter most. The name keeps 12 columns or more.
-    let room = area.width.saturating_sub(fixed + 12);
-    let rule = Span::styled(" │ ", theme.header.patch(theme.frame));
-    let (mut parts, mut used) = (Vec::new(), 0);
-    for (text, style) in right_parts(model).into_iter().rev() {
-        let wide = width(&text) + 3;
-        if used + wide <= room {
-            used += wide;
-            parts.extend([Span::styled(text, theme.header.patch(style)), rule.clone()]);
-        }
-    }
-    // There is no rule before the first part.
-    parts.pop();
-    parts.reverse();
-    let name = model.org_record.as_ref().map(|org| org.name.to_string());
-    let name = name
-        .or_else(|| model.org.as_ref().map(ToString::to_string))
-        .unwrap_or_else(|| "no organisation".to_owned());
-    // A long name is cut, so that the badges behind it are seen.
-    let name = format!("{name} ");
-    let wide = width(&name).min(area.width.saturating_sub(used + fixed));
-    let left = area.x + width(head);
-    canvas.text((area.x, area.y), width(head), head, theme.header);
-    canvas.text((left, area.y), wide, &name, theme.header.patch(theme.accent));
-    canvas.spans(
-        Rect {
-            x: left + wide,
-            width: area.width.saturating_sub(used + width(head) + wide),
-            ..area
-        },
-        badges,
-    );
-    let start = area.right().saturating_sub(used.saturating_sub(2));
-    canvas.spans(Rect { x: start, width: area.right().saturating_sub(start), ..area }, parts);
+
+    let brand = if model.is_narrow() { " " } else { " bailiwick  " };
+    let badges = badges(model);
+    let fixed_width = width(brand) + badges.iter().map(|badge| width(&badge.content)).sum::<u16>();
+    let (status, status_width) =
+        fit_status(model, area.width.saturating_sub(fixed_width + NAME_WIDTH_MIN));
+
+    // A long name is cut, so that the badges after it are visible.
+    let name = format!("{} ", org_name(model));
+    let name_width = width(&name).min(area.width.saturating_sub(status_width + fixed_width));
+    let name_x = area.x + width(brand);
+    canvas.text((area.x, area.y), width(brand), brand, theme.header);
+    canvas.text((name_x, area.y), name_width, &name, theme.header.patch(theme.accent));
+
+    let badges_width = area.width.saturating_sub(status_width + width(brand) + name_width);
+    canvas.spans(Rect { x: name_x + name_width, width: badges_width, ..area }, badges);
+
+    let status_x = area.right().saturating_sub(status_width.saturating_sub(2));
+    canvas
+        .spans(Rect { x: status_x, width: area.right().saturating_sub(status_x), ..area }, status);
 }
 
-fn right_parts(model: &Model) -> Vec<(String, Style)> {
+fn org_name(model: &Model) -> String {
+    match (&model.org_record, &model.org) {
+        (Some(record), _) => record.name.to_string(),
+        (None, Some(code)) => code.to_string(),
+        (None, None) => "no organisation".to_owned(),
+    }
+}
+
+/// The labels after the organisation's name: the environment, `SUSPENDED` and `READ-ONLY`.
+fn badges(model: &Model) -> Vec<Span<'static>> {
+    let theme = &model.theme;
+    let mut badges = Vec::new();
+
+    let environment = model.environment.to_uppercase();
+    if !environment.is_empty() {
+        let mut words = environment.split(|c: char| !c.is_alphanumeric());
+        let is_production = words.any(|word| word.starts_with("PROD"));
+        let style = if is_production { theme.production } else { theme.environment };
+        badges.push(Span::styled(format!(" {environment} "), style));
+    }
+
+    if model.org_record.as_ref().is_some_and(|org| !org.active) {
+        badges.push(Span::styled(" SUSPENDED ", theme.header.patch(theme.bad)));
+    }
+    if model.read_only {
+        badges.push(Span::styled(" READ-ONLY ", theme.header.patch(theme.warn)));
+    }
+    badges
+}
+
+/// Joins the parts of the status that fit in `room` columns. Also returns their width, which counts
+/// a separator for each part.
+fn fit_status(model: &Model, room: u16) -> (Vec<Span<'static>>, u16) {
+    let theme = &model.theme;
+    let separator = Span::styled(" │ ", theme.header.patch(theme.frame));
+
+    // The last parts matter most, so they get their room first.
+    let mut spans = Vec::new();
+    let mut used = 0;
+    for (text, style) in status_parts(model).into_iter().rev() {
+        let part_width = width(&text) + width(&separator.content);
+        if used + part_width <= room {
+            used += part_width;
+            spans.extend([Span::styled(text, theme.header.patch(style)), separator.clone()]);
+        }
+    }
+
+    // The first part has no separator before it.
+    spans.pop();
+    spans.reverse();
+    (spans, used)
+}
+
+fn status_parts(model: &Model) -> Vec<(String, Style)> {
     let theme = &model.theme;
     let under_way = model.stage.under_way();
     let staged = model.stage.edits.len() - under_way;
@@ -87,18 +106,18 @@ fn right_parts(model: &Model) -> Vec<(String, Style)> {
 
     let parts = [
         Some((format!("r{}", model.revision), theme.header)),
-        link(model),
+        connection_status(model),
         (under_way > 0).then(|| (format!("◌ {under_way} in flight"), theme.warn)),
         (staged > 0).then(|| (format!("± {staged} pending"), theme.changed)),
         model.frozen.then(|| ("FROZEN".to_owned(), theme.warn)),
-        age(model),
+        data_age(model),
         health,
     ];
     parts.into_iter().flatten().collect()
 }
 
 /// The state of the connection. In an outage, a connection and a last known leader would mislead.
-fn link(model: &Model) -> Option<(String, Style)> {
+fn connection_status(model: &Model) -> Option<(String, Style)> {
     let theme = &model.theme;
     let health = &model.health;
     let is_starting = model.who.is_none() && model.requests.error(QueryKey::WhoAmI).is_none();
@@ -122,10 +141,12 @@ fn link(model: &Model) -> Option<(String, Style)> {
 }
 
 /// How old the data on the screen can be, unless it is current.
-fn age(model: &Model) -> Option<(String, Style)> {
+fn data_age(model: &Model) -> Option<(String, Style)> {
     let theme = &model.theme;
     let answered = model.view.age_query().and_then(|key| model.requests.answered(key));
-    let age_ms = answered.map(|told_ms| model.now_ms.saturating_sub(told_ms));
+    let age_ms = answered.map(|answered_ms| model.now_ms.saturating_sub(answered_ms));
+
+    // A slow request matters more than the age of the data, so its arms come first.
     Some(match (model.waiting_ms(), age_ms) {
         (Some(waiting), _) if waiting >= WAIT_CANCEL_MS => {
             (format!("◌ waiting {}, esc cancels", span_of(waiting)), theme.warn)
@@ -134,21 +155,18 @@ fn age(model: &Model) -> Option<(String, Style)> {
             (format!("◌ stale {}", span_of(age)), theme.warn)
         }
         (Some(_), None) => ("◌ loading".to_owned(), theme.dim),
-        (_, Some(age)) if age >= 5_000 => (format!("{} old", span_of(age)), theme.warn),
+        (_, Some(age)) if age >= OLD_DATA_MS => (format!("{} old", span_of(age)), theme.warn),
         (_, Some(_current)) => return None,
         (None, None) if model.view.age_query().is_none() => return None,
         (None, None) => ("no data yet".to_owned(), theme.dim),
     })
 }
 
+/// Draws the last notification until it expires.
 pub fn toast(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if let Some(toast) = model.toast.as_ref().filter(|toast| toast.until_ms > model.now_ms) {
         let (glyph, style) = tone(&model.theme, toast.tone);
-        canvas.text(
-            (area.x + 1, area.y),
-            area.width.saturating_sub(2),
-            &format!("{glyph} {}", toast.text),
-            style,
-        );
+        let text = format!("{glyph} {}", toast.text);
+        canvas.text((area.x + 1, area.y), area.width.saturating_sub(2), &text, style);
     }
 }

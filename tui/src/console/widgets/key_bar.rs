@@ -37,40 +37,54 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let keys = [("enter", "Apply"), ("esc", "Clear"), ("up/down", "Move")];
             (keys.into_iter().map(plain).collect(), Vec::new())
         }
-        None => available(model, area.width),
+        None => available_hints(model, area.width),
     };
-    let right = pinned.iter().map(Hint::width).sum::<u16>().min(area.width);
-    let left = area.width.saturating_sub(right + 1);
-    row(canvas, Rect { x: area.x + 1, width: left, ..area }, &own);
-    row(canvas, Rect { x: area.right() - right + 1, width: right, ..area }, &pinned);
+
+    let pinned_width = pinned.iter().map(Hint::width).sum::<u16>().min(area.width);
+    let own_width = area.width.saturating_sub(pinned_width + 1);
+    draw_hints(canvas, Rect { x: area.x + 1, width: own_width, ..area }, &own);
+    draw_hints(
+        canvas,
+        Rect { x: area.right() - pinned_width + 1, width: pinned_width, ..area },
+        &pinned,
+    );
 }
 
 /// The screen's available actions, and the pinned ones.
-fn available(model: &Model, columns: u16) -> (Vec<Hint<'_>>, Vec<Hint<'_>>) {
-    let (mut own, mut pinned) = (Vec::new(), Vec::new());
+fn available_hints(model: &Model, columns: u16) -> (Vec<Hint<'_>>, Vec<Hint<'_>>) {
+    let mut own = Vec::new();
+    let mut pinned = Vec::new();
     for (_, binding, keys) in model.keymap.pressed_in(model.view) {
         let Some(key) = keys.split_whitespace().next() else { continue };
-        let is_idle = match binding.name {
-            "pending" => model.stage.edits.is_empty(),
-            _ => acts_on_hidden_screen(model, binding),
-        };
-        if is_idle || binding.label.is_empty() || binding.availability(model).is_err() {
+        if !is_shown(model, binding) {
             continue;
         }
+
         let hint = Hint { key, label: binding.label, action: Some(binding) };
         match PINNED.iter().position(|name| *name == binding.name) {
             Some(rank) => pinned.push((rank, hint)),
             None => own.push(hint),
         }
     }
+
     pinned.sort_by_key(|(rank, _)| *rank);
     let mut pinned: Vec<Hint<'_>> = pinned.into_iter().map(|(_, hint)| hint).collect();
+
     // On a narrow terminal, the screen's own actions take precedence over the palette.
     let needed = own.iter().chain(&pinned).map(Hint::width).fold(1, u16::saturating_add);
     if model.is_narrow() && needed > columns {
         pinned.retain(|hint| hint.action.is_none_or(|action| action.name != "palette"));
     }
     (own, pinned)
+}
+
+/// Whether an action has a label, is available, and would have a visible effect.
+fn is_shown(model: &Model, binding: &Binding) -> bool {
+    let has_effect = match binding.name {
+        "pending" => !model.stage.edits.is_empty(),
+        _ => !acts_on_hidden_screen(model, binding),
+    };
+    has_effect && !binding.label.is_empty() && binding.availability(model).is_ok()
 }
 
 /// Whether an action belongs to a screen that isn't drawn, because no organisation is visible.
@@ -83,13 +97,14 @@ fn acts_on_hidden_screen(model: &Model, binding: &Binding) -> bool {
 }
 
 /// Draws the hints that fit.
-fn row(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint<'_>]) {
+fn draw_hints(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint<'_>]) {
     let theme = canvas.theme;
     let mut x = area.x;
     for hint in hints {
         if x + hint.width() > area.right() {
             continue;
         }
+
         let place = Rect { x, width: hint.width() - GAP, ..area };
         let label = Span::styled(format!(" {}", hint.label), theme.text);
         canvas.spans(place, vec![Span::styled(hint.key, theme.key), label]);

@@ -1,7 +1,6 @@
 //! The palette: finds every screen, every action of any screen, and objects by name or ID.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::name::{has_words, search_form};
@@ -50,13 +49,15 @@ const SYNONYMS: [(&str, View); 4] = [
 ];
 /// Maximum number of rows that are found in each list.
 const FOUND_MAX: usize = 8;
+/// The width and the height of the dialog.
+const SIZE: (u16, u16) = (96, 22);
 
 /// What an entry does.
 type Run = Box<dyn FnOnce(&mut Model, &mut Effects)>;
 
 struct Entry {
     label: String,
-    /// Its key, what kind it is, or why it isn't available.
+    /// The entry's key, its kind, or the reason why it is unavailable.
     note: String,
     is_available: bool,
     run: Run,
@@ -72,13 +73,32 @@ impl Entry {
     }
 
     /// Where a word of the label starts with the typed text; `None` if none does.
-    fn place(&self, text: &str) -> Option<usize> {
-        let (label, text) = (self.label.to_lowercase(), text.to_lowercase());
+    fn match_position(&self, text: &str) -> Option<usize> {
+        let label = self.label.to_lowercase();
+        let text = text.to_lowercase();
+
         let starts_a_word = |at: &usize| {
             let before = label.get(..*at).unwrap_or_default();
             !before.ends_with(char::is_alphanumeric) || !text.starts_with(char::is_alphanumeric)
         };
         label.match_indices(&text).map(|(at, _)| at).find(starts_a_word)
+    }
+}
+
+/// The entries that match the typed text, by the quality of the match.
+#[derive(Default)]
+struct Matches {
+    exact: Vec<Entry>,
+    loose: Vec<Entry>,
+}
+
+impl Matches {
+    fn push(&mut self, entry: Entry, is_exact: bool) {
+        if is_exact {
+            self.exact.push(entry);
+        } else {
+            self.loose.push(entry);
+        }
     }
 }
 
@@ -92,6 +112,7 @@ pub fn queries(model: &Model, text: &str) -> Vec<Query> {
     if text.is_empty() || model.org.is_none() {
         return Vec::new();
     }
+
     searched()
         .filter(|(_, view, _)| may_open(model, *view))
         .filter_map(|(key, view, _)| Some((key, (view.screen().list)("").ok()?.0)))
@@ -145,31 +166,40 @@ fn screens(model: &Model) -> impl Iterator<Item = Entry> {
 /// The actions of the current screen, and the global ones.
 fn actions_here(model: &Model) -> Vec<Entry> {
     let mut names = BTreeSet::new();
-    let rows = model.keymap.of_view(model.view).filter(|(_, row, _)| {
-        !row.moves && row.is_offered(model, model.view) && names.insert(row.name)
-    });
-    let entry = |(_, row, keys): (bool, &'static Binding, &str)| {
-        let reason = row.availability(model).err();
-        let note = reason.map_or_else(|| first_key(keys).to_owned(), |why| format!("({why})"));
-        Entry {
-            is_available: reason.is_none(),
-            ..Entry::new(describe(row), note, move |model, fx| row.perform(model, fx))
+    let mut entries = Vec::new();
+    for (_, action, keys) in model.keymap.of_view(model.view) {
+        // The screen's actions come first, so they hide global ones of the same name.
+        if action.moves || !action.is_offered(model, model.view) || !names.insert(action.name) {
+            continue;
         }
-    };
-    rows.map(entry).collect()
+
+        let availability = action.availability(model);
+        let note = match availability {
+            Ok(()) => first_key(keys).to_owned(),
+            Err(reason) => format!("({reason})"),
+        };
+        let entry = Entry::new(describe(action), note, move |model, effects| {
+            action.perform(model, effects)
+        });
+        entries.push(Entry { is_available: availability.is_ok(), ..entry });
+    }
+    entries
 }
 
 /// The actions of the other screens.
 fn actions_elsewhere(model: &Model) -> Vec<Entry> {
     let mut entries = Vec::new();
     for view in views(model).filter(|view| *view != model.view) {
-        for (is_own, row, keys) in model.keymap.of_view(view) {
-            let is_generic = row.moves || matches!(row.name, "open" | "filter");
-            if is_own && !is_generic && row.is_offered(model, view) {
-                let label = format!("{}: {}", label_of(view), describe(row));
-                let run = move |model: &mut Model, fx: &mut Effects| run_in(model, view, row, fx);
-                entries.push(Entry::new(label, first_key(keys), run));
+        for (is_own, action, keys) in model.keymap.of_view(view) {
+            let is_generic = action.moves || matches!(action.name, "open" | "filter");
+            if !is_own || is_generic || !action.is_offered(model, view) {
+                continue;
             }
+
+            let label = format!("{}: {}", label_of(view), describe(action));
+            entries.push(Entry::new(label, first_key(keys), move |model, effects| {
+                run_in(model, view, action, effects)
+            }));
         }
     }
     entries
@@ -177,11 +207,12 @@ fn actions_elsewhere(model: &Model) -> Vec<Entry> {
 
 /// Performs an action of another screen. One that needs a row is not applied to whichever row
 /// happens to be selected there: the user is told how to continue.
-fn run_in(model: &mut Model, view: View, action: &'static Binding, fx: &mut Effects) {
+fn run_in(model: &mut Model, view: View, action: &'static Binding, effects: &mut Effects) {
     open_tab(model, view);
     if action.rowless {
-        return action.perform(model, fx);
+        return action.perform(model, effects);
     }
+
     let how = match model.keymap.key(Some(view), action.name) {
         key if key.is_empty() => "choose the action in the palette again".to_owned(),
         key => format!("press {key}"),
@@ -189,69 +220,92 @@ fn run_in(model: &mut Model, view: View, action: &'static Binding, fx: &mut Effe
     model.notify(Tone::Plain, format!("select a row, then {how}: {}", action.help));
 }
 
-/// The screens and actions whose labels contain the text, and those that match it loosely.
-fn actions(model: &Model, text: &str) -> (Vec<Entry>, Vec<Entry>) {
-    let mut found: Vec<Entry> = screens(model).chain(actions_here(model)).collect();
-    found.retain(|entry| is_found(text, &entry.label));
-    found.sort_by_key(|entry| entry.place(text));
-    let (mut exact, mut loose): (Vec<_>, Vec<_>) =
-        found.into_iter().partition(|entry| entry.place(text).is_some());
-    let mut elsewhere = actions_elsewhere(model);
-    elsewhere.retain(|entry| is_found(text, &entry.label));
-    // An action whose description starts with the text is meant more likely than an object.
-    let verb = format!(": {text}");
-    for entry in elsewhere {
-        if entry.place(&verb).is_some() { exact.push(entry) } else { loose.push(entry) }
+/// Finds the screens and actions whose labels match the text.
+fn find_actions(model: &Model, text: &str) -> Matches {
+    let mut here: Vec<Entry> = screens(model).chain(actions_here(model)).collect();
+    here.retain(|entry| label_matches(text, &entry.label));
+    here.sort_by_key(|entry| entry.match_position(text));
+    let (exact, loose) = here.into_iter().partition(|entry| entry.match_position(text).is_some());
+    let mut matches = Matches { exact, loose };
+
+    // An action whose description starts with the text is more likely to be meant than an object.
+    let description_start = format!(": {text}");
+    for entry in actions_elsewhere(model) {
+        if label_matches(text, &entry.label) {
+            let is_exact = entry.match_position(&description_start).is_some();
+            matches.push(entry, is_exact);
+        }
     }
-    (exact, loose)
+    matches
 }
 
-/// The objects that the cluster has found, those with exactly this name or ID first.
-fn objects(model: &Model, text: &str) -> Vec<Entry> {
-    let (mut exact, mut others) = (Vec::new(), Vec::new());
-    for (key, view, kind) in searched().filter(|_| !text.is_empty()) {
+/// Lists the objects that the cluster has found. An exact match has the text as its name or ID.
+fn find_objects(model: &Model, text: &str) -> Matches {
+    let mut matches = Matches::default();
+    if text.is_empty() {
+        return matches;
+    }
+
+    for (key, view, kind) in searched() {
         for item in model.rows(key) {
-            let (id, name) = (item.key(), name_of(item));
-            let is_exact = id.eq_ignore_ascii_case(text) || name.eq_ignore_ascii_case(text);
-            let entry = if let Item::Group { .. } = item {
-                let item = item.clone();
-                Entry::new(name, kind, move |model, _| grants::open_item(model, &item))
-            } else {
-                let label = if name == id { name } else { format!("{id} {name}") };
-                Entry::new(label, kind, move |model, _| show_filtered(model, view, &id))
-            };
-            if is_exact { exact.push(entry) } else { others.push(entry) }
+            add_item(&mut matches, item, view, kind, text);
         }
         if model.lists.get(&key).is_some_and(|list| list.more_after) {
-            let text = text.to_owned();
-            let label = format!("{}: show all matches", view.title());
-            others
-                .push(Entry::new(label, "more", move |model, _| show_filtered(model, view, &text)));
+            matches.loose.push(show_all_entry(view, text.to_owned()));
         }
     }
-    let matches = |rule: &Arc<AccessRule>| {
-        !text.is_empty()
-            && has_words(&format!("{} {}", rule.id, rule.terms.allow), &search_form(text))
-    };
-    for rule in rules::all(model).into_iter().filter(matches).take(FOUND_MAX) {
-        let is_exact = rule.id.as_str().eq_ignore_ascii_case(text);
-        let entry =
-            Entry::new(format!("{} {}", rule.id, rule.terms.allow), "rule", move |model, _| {
-                show_filtered(model, View::Rules, rule.id.as_str());
-                model.cursors.remove(&View::Rules);
-            });
-        if is_exact { exact.push(entry) } else { others.push(entry) }
-    }
 
-    exact.append(&mut others);
-    exact
+    add_rules(&mut matches, model, text);
+    matches
 }
 
+/// Adds an entry that opens an access group's grants, or any other object's row in `view`.
+fn add_item(matches: &mut Matches, item: &Item, view: View, kind: &str, text: &str) {
+    let id = item.key();
+    let name = name_of(item);
+    let is_exact = id.eq_ignore_ascii_case(text) || name.eq_ignore_ascii_case(text);
+
+    let entry = if let Item::Group { .. } = item {
+        let item = item.clone();
+        Entry::new(name, kind, move |model, _| grants::open_item(model, &item))
+    } else {
+        let label = if name == id { name } else { format!("{id} {name}") };
+        Entry::new(label, kind, move |model, _| show_filtered(model, view, &id))
+    };
+    matches.push(entry, is_exact);
+}
+
+fn show_all_entry(view: View, text: String) -> Entry {
+    let label = format!("{}: show all matches", view.title());
+    Entry::new(label, "more", move |model, _| show_filtered(model, view, &text))
+}
+
+/// Adds the access rules that match. They are loaded in full, so the console searches them itself.
+fn add_rules(matches: &mut Matches, model: &Model, text: &str) {
+    let label = |rule: &AccessRule| format!("{} {}", rule.id, rule.terms.allow);
+    let words = search_form(text);
+    let found = rules::all(model).into_iter().filter(|rule| has_words(&label(rule), &words));
+
+    for rule in found.take(FOUND_MAX) {
+        let is_exact = rule.id.as_str().eq_ignore_ascii_case(text);
+        let entry = Entry::new(label(&rule), "rule", move |model, _| {
+            show_filtered(model, View::Rules, rule.id.as_str());
+            model.cursors.remove(&View::Rules);
+        });
+        matches.push(entry, is_exact);
+    }
+}
+
+/// All entries that match the text, in the order in which they are shown.
 fn entries(model: &Model, text: &str) -> Vec<Entry> {
-    let (mut found, loose) = actions(model, text);
-    found.extend(objects(model, text));
-    found.extend(loose);
-    found
+    let actions = find_actions(model, text);
+    let objects = find_objects(model, text);
+
+    let mut entries = actions.exact;
+    entries.extend(objects.exact);
+    entries.extend(objects.loose);
+    entries.extend(actions.loose);
+    entries
 }
 
 /// Whether the entry under the cursor may still change, because the cluster is being searched.
@@ -259,26 +313,34 @@ pub fn is_expected(model: &Model, text: &str, cursor: usize) -> bool {
     let is_searching =
         searched().filter_map(|(key, ..)| model.lists.get(&key)).any(Listing::is_expected)
             || model.requests.since(rules::RULES).is_some();
-    !text.is_empty() && is_searching && cursor >= actions(model, text).0.len()
+    !text.is_empty() && is_searching && cursor >= find_actions(model, text).exact.len()
 }
 
-/// Whether a label contains the typed text, or words of the label that follow each other begin with
-/// parts of it: `ag` finds Access groups, and `user` doesn't find Cl-us-t-er.
-fn is_found(typed: &str, label: &str) -> bool {
-    fn begin(typed: &str, words: &[&str]) -> bool {
-        let Some((word, rest)) = words.split_first() else { return typed.is_empty() };
-        let mut parts = typed
-            .char_indices()
-            .map(|(at, character)| typed.split_at(at + character.len_utf8()))
-            .take_while(|(part, _)| word.starts_with(*part));
-        typed.is_empty() || parts.any(|(_, left)| begin(left, rest))
-    }
-    let (typed, label) = (typed.to_lowercase(), label.to_lowercase());
+/// Whether each typed word is part of the label, or abbreviates consecutive words of it: `ag` finds
+/// Access groups, and `user` doesn't find Cl-us-t-er.
+fn label_matches(typed: &str, label: &str) -> bool {
+    let typed = typed.to_lowercase();
+    let label = label.to_lowercase();
     let words: Vec<&str> = label.split(|c: char| !c.is_alphanumeric()).collect();
+
     typed.split_whitespace().all(|typed| {
         label.contains(typed)
-            || (0..words.len()).any(|at| begin(typed, words.get(at..).unwrap_or_default()))
+            || (0..words.len()).any(|at| abbreviates(typed, words.get(at..).unwrap_or_default()))
     })
+}
+
+/// Whether `typed` consists of a prefix of the first word, then one of the second, and so on.
+fn abbreviates(typed: &str, words: &[&str]) -> bool {
+    if typed.is_empty() {
+        return true;
+    }
+    let Some((word, later_words)) = words.split_first() else { return false };
+
+    typed
+        .char_indices()
+        .map(|(at, character)| typed.split_at(at + character.len_utf8()))
+        .take_while(|(prefix, _)| word.starts_with(*prefix))
+        .any(|(_, rest)| abbreviates(rest, later_words))
 }
 
 pub fn on_key(
@@ -286,43 +348,61 @@ pub fn on_key(
     mut input: TextInput,
     mut cursor: usize,
     key: &KeyEvent,
-    fx: &mut Effects,
+    effects: &mut Effects,
 ) -> Option<Overlay> {
     match key.code {
         KeyCode::Up => cursor = cursor.saturating_sub(1),
         KeyCode::Down | KeyCode::Tab => {
-            cursor = (cursor + 1).min(entries(model, input.value().trim()).len().saturating_sub(1))
+            let last = entries(model, input.value().trim()).len().saturating_sub(1);
+            cursor = (cursor + 1).min(last);
         }
         KeyCode::Enter => {
             if let Some(entry) = entries(model, input.value().trim()).into_iter().nth(cursor) {
-                (entry.run)(model, fx);
+                (entry.run)(model, effects);
             }
             return None;
         }
-        _ => cursor = if input.edit(key) { 0 } else { cursor },
+        _ => {
+            if input.edit(key) {
+                cursor = 0;
+            }
+        }
     }
     Some(Overlay::Palette { input, cursor })
 }
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, input: &TextInput, cursor: usize) {
-    let theme = &model.theme;
-    let inner = boxed(canvas, area, (96, 22), "Command palette");
+    let inner = boxed(canvas, area, SIZE, "Command palette");
     field(canvas, inner, ":", input, true);
+
     let found = entries(model, input.value().trim());
-    let rows = usize::from(inner.height.saturating_sub(1)).max(1);
-    let top = (cursor + 1).saturating_sub(rows);
     if found.is_empty() {
-        canvas.text((inner.x, inner.y + 1), inner.width, "No matches", theme.dim);
+        canvas.text((inner.x, inner.y + 1), inner.width, "No matches", model.theme.dim);
     }
+
+    let visible_rows = usize::from(inner.height.saturating_sub(1)).max(1);
+    let top = (cursor + 1).saturating_sub(visible_rows);
     for (y, (at, entry)) in (inner.y + 1..inner.bottom()).zip(found.iter().enumerate().skip(top)) {
-        let (style, noted) =
-            (if entry.is_available { theme.text } else { theme.disabled }, width(&entry.note));
-        canvas.text((inner.x + 2, y), inner.width.saturating_sub(noted + 4), &entry.label, style);
-        canvas.text((inner.right().saturating_sub(noted), y), noted, &entry.note, theme.dim);
-        let rows = at as isize - cursor as isize;
-        canvas.target(Rect { y, height: 1, ..inner }, Target::Cursor { rows, columns: 0 });
+        let row = Rect { y, height: 1, ..inner };
+        draw_entry(canvas, row, entry);
+        canvas.target(row, Target::Cursor { rows: at as isize - cursor as isize, columns: 0 });
         if at == cursor {
-            canvas.select(Rect { y, height: 1, ..inner }, true);
+            canvas.select(row, true);
         }
     }
+}
+
+/// Draws an entry's label on the left of a row, and its note on the right.
+fn draw_entry(canvas: &mut Canvas<'_>, row: Rect, entry: &Entry) {
+    let theme = canvas.theme;
+    let style = if entry.is_available { theme.text } else { theme.disabled };
+    let note_width = width(&entry.note);
+
+    canvas.text((row.x + 2, row.y), row.width.saturating_sub(note_width + 4), &entry.label, style);
+    canvas.text(
+        (row.right().saturating_sub(note_width), row.y),
+        note_width,
+        &entry.note,
+        theme.dim,
+    );
 }

@@ -16,6 +16,10 @@ use crate::console::screens::records;
 use crate::console::text_input::TextInput;
 
 pub const PICKER_ROWS: usize = 13;
+/// The width and the height of the dialog.
+const SIZE: (u16, u16) = (80, 18);
+/// The rows that Page Up and Page Down move the cursor.
+const PAGE_ROWS: isize = 10;
 
 #[derive(Clone, Debug)]
 pub struct Picker {
@@ -26,11 +30,10 @@ pub struct Picker {
     filter: &'static str,
     pub input: TextInput,
     pick: fn(&mut Model, &Item),
-    /// The row that it is about, if it is about one.
+    /// The key of the row that the picker was opened for, if any.
     row: Option<String>,
-    /// Whether the picked record is assigned, so that only those are listed that the user may
-    /// assign.
-    assigns: bool,
+    /// Whether the picked record will be assigned. If so, only assignable records are listed.
+    is_for_assignment: bool,
 }
 
 impl Picker {
@@ -49,25 +52,26 @@ impl Picker {
             input: TextInput::default(),
             pick,
             row: None,
-            assigns: false,
+            is_for_assignment: false,
         }));
     }
 
-    /// Opens a picker of something for the row under the cursor. If that isn't there any more,
-    /// nothing is done.
+    /// Opens a picker of a record to assign to the row under the cursor. The choice is cancelled if
+    /// that row leaves the list meanwhile.
     pub fn open_for_row(
         model: &mut Model,
         title: &'static str,
         view: View,
         pick: fn(&mut Model, &Item),
     ) {
-        let row = target(model);
+        let row = target_row(model);
         Self::open(model, title, &[view], pick);
+
         if let Some(Overlay::Picker(picker)) = &mut model.overlay {
             // An inactive access group can't be allocated.
             picker.filter = if view == View::Groups { "status:active" } else { "" };
             picker.row = row;
-            picker.assigns = true;
+            picker.is_for_assignment = true;
         }
     }
 
@@ -78,10 +82,13 @@ impl Picker {
     pub(super) fn queries(&self, model: &Model) -> Vec<Query> {
         let Some(list) = self.list() else { return Vec::new() };
         let typed = self.input.value().trim();
+
         // Stores and tills take a selector. An incomplete one is searched for as text.
-        let selected = matches!(list, List::Stores { .. } | List::Tills { .. })
-            .then(|| (self.view().screen().list)(typed).ok());
-        let (rows, text) = selected.flatten().unwrap_or_else(|| (list.clone(), typed.to_owned()));
+        let selection = match list {
+            List::Stores { .. } | List::Tills { .. } => (self.view().screen().list)(typed).ok(),
+            _ => None,
+        };
+        let (rows, text) = selection.unwrap_or_else(|| (list.clone(), typed.to_owned()));
         vec![suggest::first_rows(model, 0, list), Query::rows(model, QueryKey::Picker, rows, text)]
     }
 
@@ -98,6 +105,7 @@ impl Picker {
 /// an abbreviation. Records that the user may not assign are removed.
 pub fn adjust(model: &Model, window: &mut Window) {
     let Some(Overlay::Picker(picker)) = &model.overlay else { return };
+
     if window.items.is_empty()
         && let Some(list) = picker.list()
     {
@@ -107,14 +115,15 @@ pub fn adjust(model: &Model, window: &mut Window) {
             |item: &&Item| suggest::rank(typed, &item.key(), &suggest::name(item)).is_some();
         window.items = rows.iter().filter(matches).cloned().collect();
     }
-    if picker.assigns {
+
+    if picker.is_for_assignment {
         window.items.retain(|item| abilities::may_assign(model, item));
     }
     window.total = Some(window.items.len() as u64);
 }
 
 /// The row that a picker is about; none if it is about marked ones.
-fn target(model: &Model) -> Option<String> {
+fn target_row(model: &Model) -> Option<String> {
     let is_about_marks = !model.marks(model.view).is_empty();
     model.item().filter(|_| !is_about_marks).map(Item::key)
 }
@@ -123,9 +132,9 @@ pub(super) fn on_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> O
     let step = match key.code {
         KeyCode::Up => -1,
         KeyCode::Down => 1,
-        KeyCode::PageUp => -10,
-        KeyCode::PageDown => 10,
-        KeyCode::Tab if picker.views.len() > 1 => {
+        KeyCode::PageUp => -PAGE_ROWS,
+        KeyCode::PageDown => PAGE_ROWS,
+        KeyCode::Tab if picker.has_several_lists() => {
             picker.views.rotate_left(1);
             Picker::open(model, picker.title, &picker.views, picker.pick);
             return None;
@@ -134,7 +143,7 @@ pub(super) fn on_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> O
             let Some(item) = model.row(QueryKey::Picker).cloned() else {
                 return Some(Overlay::Picker(picker));
             };
-            if picker.row.is_some() && target(model) != picker.row {
+            if picker.row.is_some() && target_row(model) != picker.row {
                 model.notify(Tone::Warn, "cancelled: the selected row is no longer in the list");
             } else {
                 (picker.pick)(model, &item);
@@ -146,6 +155,7 @@ pub(super) fn on_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> O
             0
         }
     };
+
     if let Some(list) = model.lists.get_mut(&QueryKey::Picker) {
         list.step(step);
     }
@@ -153,17 +163,20 @@ pub(super) fn on_key(model: &mut Model, mut picker: Picker, key: &KeyEvent) -> O
 }
 
 pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, picker: &Picker) {
-    let inner = boxed(canvas, area, (80, 18), picker.title);
+    let inner = boxed(canvas, area, SIZE, picker.title);
     field(canvas, inner, "/", &picker.input, true);
+
     let rows = Rect { y: inner.y + 1, height: inner.height.saturating_sub(1), ..inner };
     let screen = picker.view().screen();
     let columns: Vec<Column> = screen.fields.iter().map(|field| field.column).collect();
     let table = Table::new(screen.title, &columns, true);
-    let empty = if picker.assigns && abilities::is_limited(model) {
+
+    let empty = if picker.is_for_assignment && abilities::is_limited(model) {
         ("Nothing that you may assign", "You can only pass on access that you have yourself.")
     } else {
         ("No items", "")
     };
+
     table.list(canvas, rows, model, QueryKey::Picker, empty, |_, item| {
         records::cells(model, screen.fields, item).into()
     });

@@ -3,7 +3,7 @@
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, folded};
+use super::canvas::{Canvas, TextLine, folded};
 use super::dialog::{Overlay, boxed, buttons};
 use crate::console::effect::{Effect, Effects};
 use crate::console::keys::name_of;
@@ -19,27 +19,28 @@ const NO_MAIL: &str =
 /// no terminal reports whether it has copied a text.
 pub(super) fn on_key(
     model: &mut Model,
-    warned: bool,
+    is_warned: bool,
     key: &KeyEvent,
-    fx: &mut Effects,
+    effects: &mut Effects,
 ) -> Option<Overlay> {
-    if key.code == KeyCode::Esc && warned {
-        let what = model.secrets.pop_front()?.description;
-        model.notify(Tone::Plain, format!("the {what} cannot be shown again"));
+    if key.code == KeyCode::Esc && is_warned {
+        let description = model.secrets.pop_front()?.description;
+        model.notify(Tone::Plain, format!("the {description} cannot be shown again"));
         return None;
     }
+
     if key.code == KeyCode::Char('y') {
-        fx.extend(
-            model.secrets.front().map(|secret| Effect::Copy(secret.token.reveal().to_owned())),
-        );
+        if let Some(secret) = model.secrets.front() {
+            effects.push(Effect::Copy(secret.token.reveal().to_owned()));
+        }
         model.notify(Tone::Plain, "copied to the clipboard: save it before you close this dialog");
     } else if key.code == KeyCode::Char('m')
         && let Some(Secret { token, mail: Some(mail), .. }) = model.secrets.front()
     {
-        fx.push(Effect::Mail(mail.clone(), token.clone()));
+        effects.push(Effect::Mail(mail.clone(), token.clone()));
         model.notify(Tone::Plain, "mailing the code: keep this dialog open until it is sent");
     } else if name_of(key) == mouse_key(model) {
-        toggle_mouse(model, fx);
+        toggle_mouse(model, effects);
     }
     Some(Overlay::Secret { warned: key.code == KeyCode::Esc })
 }
@@ -48,44 +49,55 @@ fn mouse_key(model: &Model) -> String {
     model.keymap.key(None, "toggle-mouse")
 }
 
-pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, warned: bool) {
+pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, is_warned: bool) {
+    let Some(secret) = model.secrets.front() else { return };
+
+    let columns = usize::from(WIDTH.min(area.width)).saturating_sub(4);
+    let text = folded(dialog_lines(model, secret, is_warned), columns);
+    let height = u16::try_from(text.len() + 4).unwrap_or(u16::MAX);
+    let inner = boxed(canvas, area, (WIDTH, height), &format!("New {}", secret.description));
+    canvas.lines(Rect { height: inner.height.saturating_sub(1), ..inner }, &text);
+
+    let mut labels = vec![("Copy (y)".to_owned(), KeyCode::Char('y'))];
+    if secret.mail.is_some() {
+        labels.push(("Email (m)".to_owned(), KeyCode::Char('m')));
+    }
+    let close = if is_warned { "Close (esc)" } else { "Close (esc esc)" };
+    labels.push((close.to_owned(), KeyCode::Esc));
+
+    let last_row = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
+    buttons(canvas, last_row, &labels, None);
+}
+
+/// The secret, and how to copy it, to email it and to close the dialog.
+fn dialog_lines(model: &Model, secret: &Secret, is_warned: bool) -> Vec<TextLine> {
     let theme = &model.theme;
-    let Some(Secret { description, token, is_invitation, mail }) = model.secrets.front() else {
-        return;
-    };
+
     // A screen dump must not keep a secret that is to be shown only once.
-    let secret = if model.masked { "(redacted)" } else { token.reveal() };
-    let copying = match mouse_key(model) {
+    let token = if model.masked { "(redacted)" } else { secret.token.reveal() };
+    let copy_hint = match mouse_key(model) {
         key if key.is_empty() || model.mouse_released => "Press y to copy it.".to_owned(),
         key => format!("Press y to copy it, or {key} to select it with the mouse."),
     };
-    let (closing, style, close) = if warned {
-        ("Have you saved it? Press esc again to close this dialog.", theme.warn, "Close (esc)")
-    } else {
-        ("Press esc twice to close this dialog.", theme.dim, "Close (esc esc)")
-    };
-    let lines = [
-        ("Save this secret now. It cannot be shown again.", theme.text),
-        ("", theme.text),
-        (secret, theme.accent),
-        ("", theme.text),
-        (&copying, theme.text),
+    let mut lines = vec![
+        ("Save this secret now. It cannot be shown again.".to_owned(), theme.text),
+        (String::new(), theme.text),
+        (token.to_owned(), theme.accent),
+        (String::new(), theme.text),
+        (copy_hint, theme.text),
     ];
-    let mailing = match mail {
-        Some(mail) => Some((format!("Press m to email it to {}.", mail.address()), theme.text)),
-        None => is_invitation.then(|| (NO_MAIL.to_owned(), theme.dim)),
-    };
-    let mut lines = Vec::from(lines.map(|(line, style)| (line.to_owned(), style)));
-    lines.extend(mailing);
-    lines.push((closing.to_owned(), style));
 
-    let text = folded(lines, usize::from(WIDTH.min(area.width)).saturating_sub(4));
-    let height = u16::try_from(text.len() + 4).unwrap_or(u16::MAX);
-    let inner = boxed(canvas, area, (WIDTH, height), &format!("New {description}"));
-    canvas.lines(Rect { height: inner.height.saturating_sub(1), ..inner }, &text);
-    let last = Rect { y: inner.bottom().saturating_sub(1), height: 1, ..inner };
-    let mut row = vec![("Copy (y)".to_owned(), KeyCode::Char('y'))];
-    row.extend(mail.as_ref().map(|_| ("Email (m)".to_owned(), KeyCode::Char('m'))));
-    row.push((close.to_owned(), KeyCode::Esc));
-    buttons(canvas, last, &row, None);
+    if let Some(mail) = &secret.mail {
+        lines.push((format!("Press m to email it to {}.", mail.address()), theme.text));
+    } else if secret.is_invitation {
+        lines.push((NO_MAIL.to_owned(), theme.dim));
+    }
+
+    let (close_hint, style) = if is_warned {
+        ("Have you saved it? Press esc again to close this dialog.", theme.warn)
+    } else {
+        ("Press esc twice to close this dialog.", theme.dim)
+    };
+    lines.push((close_hint.to_owned(), style));
+    lines
 }
