@@ -20,7 +20,7 @@ use bailiwick_rpc::api::{AuditEntry, AuditQuery, GetReply};
 
 use self::cells::Selection;
 pub use self::naming::staged_id;
-use self::naming::{name_new, rename};
+use self::naming::{open_new_form, open_rename_form};
 use self::outline::Outline;
 use super::bundles::is_predefined;
 use super::prelude::*;
@@ -32,8 +32,14 @@ use crate::console::stage::{Bundle, CellEdit, Cells};
 
 pub const ROWS: QueryKey = QueryKey::Rows(View::Grants, 0);
 const BUNDLE: QueryKey = QueryKey::Data(View::Grants, 0);
-const BEFORE: QueryKey = QueryKey::Data(View::Grants, 1);
+const EARLIER_VERSION: QueryKey = QueryKey::Data(View::Grants, 1);
+
 pub const TICKS: &[&str] = &["", "✓"];
+
+/// The values of a cell. `READ` and `WRITE` exist only in a sheet with access levels.
+const NO_ACCESS: u8 = 0;
+const READ: u8 = 1;
+const WRITE: u8 = 2;
 
 /// The properties of a kind of bundle.
 pub struct Sheet {
@@ -71,29 +77,36 @@ impl Sheet {
     }
 }
 
-/// The number of the last column, or of the value that grants all there is.
-fn last(texts: &[&str]) -> u8 {
+/// The index of the last column, or of the value that grants everything.
+fn last_index(texts: &[&str]) -> u8 {
     u8::try_from(texts.len()).map_or(0, |len| len.saturating_sub(1))
 }
 
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
 pub struct Grants {
-    /// The bundle that is open; a store until it is known which group is in force there.
+    /// The ID of the open bundle, or that of a store while its access group is being looked up.
     pub open: Option<ObjectId>,
     /// The open bundle, as it was read last.
     pub bundle: Option<Bundle>,
-    /// The bundle that is shown beside it; for an older state, the revision that changed it.
-    beside: Option<(Bundle, Option<Revision>)>,
+    comparison: Option<Comparison>,
     /// Whether an older state is being loaded.
-    is_going_back: bool,
+    is_loading_earlier: bool,
     pub column: u8,
     selection: Option<Selection>,
-    granted_only: bool,
+    is_granted_only: bool,
     /// The groups that were folded or unfolded by hand.
     toggled: BTreeSet<String>,
-    /// None while the rows are shown as the cluster lists them.
+    /// The outline is `None` while the rows are shown as the cluster lists them.
     outline: Option<Outline>,
+}
+
+/// A bundle that is shown beside the open one.
+#[derive(Clone, Debug)]
+struct Comparison {
+    bundle: Bundle,
+    /// For an earlier version of the open bundle, the revision that replaced it.
+    replaced_in: Option<Revision>,
 }
 
 pub static SCREEN: Screen = Screen {
@@ -109,8 +122,10 @@ pub static SCREEN: Screen = Screen {
     focus: outline::focus,
     item: outline::selected_row,
     open: |model, _| open_in_force(model),
-    pane: column,
-    close: |model| model.grants.selection.take().is_some() || model.grants.beside.take().is_some(),
+    pane: column_cursor,
+    close: |model| {
+        model.grants.selection.take().is_some() || model.grants.comparison.take().is_some()
+    },
     trail,
     draw: draw::draw,
     command_line: equivalent_command,
@@ -134,7 +149,7 @@ const KEYS: &[Binding] = &[
     )
     .when(outline::can_filter),
     editing("set-read", "r", "Read", "Set the selected cells to Read", |model, _| {
-        cells::set(model, Some(1))
+        cells::set(model, Some(READ))
     })
     .when(has_levels),
     editing(
@@ -142,7 +157,7 @@ const KEYS: &[Binding] = &[
         "w",
         "Write",
         "Set the selected cells to Write (does not include Read)",
-        |model, _| cells::set(model, Some(2)),
+        |model, _| cells::set(model, Some(WRITE)),
     )
     .when(has_levels),
     Binding::new("open", "enter", "Open", "List a resource's endpoints, or fold a group", open_row)
@@ -152,17 +167,17 @@ const KEYS: &[Binding] = &[
         "b",
         "Grant",
         "Set the selected cells to Read+Write, or tick them",
-        |model, _| cells::set(model, Some(last(sheet(model).values))),
+        |model, _| cells::set(model, Some(last_index(sheet(model).values))),
     ),
     editing("set-none", "d delete", "None", "Set the selected cells to None", |model, _| {
-        cells::set(model, Some(0))
+        cells::set(model, Some(NO_ACCESS))
     }),
     Binding::new("compare-matrix", "c", "Compare", "Compare with other grants", |model, _| {
         pick(model, "Compare with", compare_with)
     })
     .rowless(),
     Binding::new("range", "v", "Range", "Start or end a range of cells", cells::select_range)
-        .when(|model| can_edit(model).and(has_item(model))),
+        .when(can_edit_cell),
     Binding::new("select-row", "V", "Row", "Select the row", |model, _| {
         cells::select(model, Selection::Row)
     })
@@ -182,7 +197,7 @@ const KEYS: &[Binding] = &[
         "Discard pending edits to the selected cells",
         |model, _| cells::set(model, None),
     )
-    .when(|model| can_edit(model).and(has_item(model))),
+    .when(can_edit_cell),
     EDIT,
     Binding::new("pick-group", "g", "Open other", "Open other grants of this kind", |model, _| {
         pick(model, "Open the grants of", open_item)
@@ -207,13 +222,17 @@ pub const fn editing(
     help: &'static str,
     run: Run,
 ) -> Binding {
-    Binding::change(name, keys, label, help, run)
-        .when(|model| can_edit(model).and_then(|()| has_item(model)))
+    Binding::change(name, keys, label, help, run).when(can_edit_cell)
+}
+
+fn can_edit_cell(model: &Model) -> Result<(), &'static str> {
+    can_edit(model)?;
+    has_item(model)
 }
 
 fn has_levels(model: &Model) -> Result<(), &'static str> {
     if sheet(model).has_levels() {
-        can_edit(model).and_then(|()| has_item(model))
+        can_edit_cell(model)
     } else {
         Err("these grants have no access levels")
     }
@@ -232,7 +251,7 @@ pub const NEW: Binding = Binding::create(
     "n",
     "Create",
     "Create an item: enter its name, then set its grants",
-    |model, _| name_new(model, None),
+    |model, _| open_new_form(model, None),
 )
 .when(|model| {
     model.org.as_ref().map(|_| ()).ok_or("no organisation exists; press 1 to get started")
@@ -240,18 +259,15 @@ pub const NEW: Binding = Binding::create(
 
 pub const NEW_LIKE: Binding =
     Binding::change("new-like", "N", "Clone", "Create a copy of the selected item", |model, _| {
-        name_new(model, model.item().cloned())
+        open_new_form(model, model.item().cloned())
     })
-    .when(|model| match bundle(model).ok_or("no row selected")?.item {
-        Item::Group { group, .. } if group.wildcard => {
-            Err("a group that grants all resources cannot be cloned")
-        }
-        _ => Ok(()),
-    });
+    .when(can_clone);
 
 pub const EDIT: Binding =
-    Binding::change("edit", "e", "Edit", "Edit the name and description", |model, _| rename(model))
-        .when(can_edit);
+    Binding::change("edit", "e", "Edit", "Edit the name and description", |model, _| {
+        open_rename_form(model)
+    })
+    .when(can_edit);
 
 /// The open bundle, or the one under the cursor.
 pub fn bundle(model: &Model) -> Option<Bundle> {
@@ -264,11 +280,21 @@ pub fn bundle(model: &Model) -> Option<Bundle> {
 /// Whether the bundle can be edited (AG-11).
 pub fn can_edit(model: &Model) -> Result<(), &'static str> {
     match bundle(model).ok_or("no row selected")? {
+        // A new bundle comes first, because a clone carries the item of its read-only original.
         Bundle { is_new: true, .. } => Ok(()),
         Bundle { item: Item::Group { group, .. }, .. } if group.kind == GroupKind::BuiltIn => {
             Err("built-in groups are read-only")
         }
         Bundle { item, .. } if is_predefined(&item) => Err("predefined items are read-only"),
+        _ => Ok(()),
+    }
+}
+
+fn can_clone(model: &Model) -> Result<(), &'static str> {
+    match bundle(model).ok_or("no row selected")?.item {
+        Item::Group { group, .. } if group.wildcard => {
+            Err("a group that grants all resources cannot be cloned")
+        }
         _ => Ok(()),
     }
 }
@@ -292,6 +318,7 @@ pub fn bundle_of(item: &Item) -> Option<Bundle> {
     })
 }
 
+/// Wraps a stored bundle in a list item whose counts are zero.
 pub fn item_of(object: Stored) -> Option<Item> {
     Some(match object {
         Stored::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
@@ -317,28 +344,35 @@ pub fn open_bundle(model: &mut Model, bundle: Bundle) {
 
 fn open_id(model: &mut Model, id: ObjectId) {
     if model.grants.open.as_ref() != Some(&id) {
-        [BUNDLE, BEFORE].into_iter().for_each(|key| model.requests.forget(key));
-        // Another kind of bundle has other rows.
-        let alike =
-            model.grants.open.as_ref().is_some_and(|open| discriminant(open) == discriminant(&id));
-        if !alike {
-            model.lists.remove(&ROWS);
-            model.requests.forget(ROWS);
-            model.filters.remove(&View::Grants);
-        }
-        model.cursors.remove(&View::Grants);
-        model.grants = Grants {
-            open: Some(id),
-            column: if alike { model.grants.column } else { 0 },
-            granted_only: alike && model.grants.granted_only,
-            ..Grants::default()
-        };
+        reset_for(model, id);
     }
     go(model, View::Grants);
 }
 
-/// Opens the sheet of the bundle under the cursor, or of the group in force for what the cursor is
-/// on. If that can't have a group, opens the last sheet again, or a picker.
+/// Resets the screen for another bundle. Bundles of one kind have the same rows and columns, so
+/// the list, its filters and the cursor's column are kept between them.
+fn reset_for(model: &mut Model, id: ObjectId) {
+    model.requests.forget(BUNDLE);
+    model.requests.forget(EARLIER_VERSION);
+    model.cursors.remove(&View::Grants);
+
+    let is_same_kind = model.grants.open.as_ref().map(discriminant) == Some(discriminant(&id));
+    if !is_same_kind {
+        model.lists.remove(&ROWS);
+        model.requests.forget(ROWS);
+        model.filters.remove(&View::Grants);
+    }
+
+    model.grants = Grants {
+        open: Some(id),
+        column: if is_same_kind { model.grants.column } else { 0 },
+        is_granted_only: is_same_kind && model.grants.is_granted_only,
+        ..Grants::default()
+    };
+}
+
+/// Opens the sheet of the selected bundle, or of the access group in force at the selected store
+/// or till. On Home and on screens of text, it reopens the last sheet, or else opens a picker.
 pub fn open_in_force(model: &mut Model) {
     match model.item().cloned() {
         Some(Item::Store { group, .. }) => open_group(model, group.map(|(id, _)| id)),
@@ -368,24 +402,28 @@ fn open_group(model: &mut Model, group: Option<GroupId>) {
 }
 
 /// Opens a picker of bundles of the same kind as the open one.
-fn pick(model: &mut Model, title: &'static str, picked: fn(&mut Model, &Item)) {
-    Picker::open(model, title, &[sheet(model).view], picked);
+fn pick(model: &mut Model, title: &'static str, on_pick: fn(&mut Model, &Item)) {
+    Picker::open(model, title, &[sheet(model).view], on_pick);
 }
 
-/// The value of a cell and what it is narrowed to (AG-6), as staged or else as committed, and
-/// whether it is staged.
+/// Returns the value of a cell, the endpoints that it is narrowed to (AG-6), and whether it is
+/// staged. A staged edit takes precedence over the committed state.
 pub fn cell_state(
     model: &Model,
     bundle: &Bundle,
     row: &str,
     column: u8,
 ) -> (u8, Option<Narrow>, bool) {
-    let kept = || access_groups::narrowed(&bundle.item, row, column);
-    match model.stage.cells(&bundle.id).and_then(|cells| cells.cells.get(&(row.to_owned(), column)))
-    {
-        Some(CellEdit { to: 0, .. }) => (0, None, true),
-        Some(CellEdit { to, narrow }) => (*to, narrow.clone().unwrap_or_else(kept), true),
-        None => ((bundle.sheet().value)(&bundle.item, row, column), kept(), false),
+    let committed_narrow = || access_groups::narrowed(&bundle.item, row, column);
+    let staged = model.stage.cells(&bundle.id);
+    let edit = staged.and_then(|staged| staged.cells.get(&(row.to_owned(), column)));
+
+    match edit {
+        Some(CellEdit { to: NO_ACCESS, .. }) => (NO_ACCESS, None, true),
+        Some(CellEdit { to, narrow }) => {
+            (*to, narrow.clone().unwrap_or_else(committed_narrow), true)
+        }
+        None => ((bundle.sheet().value)(&bundle.item, row, column), committed_narrow(), false),
     }
 }
 
@@ -395,64 +433,84 @@ fn awaits(model: &Model) -> Option<QueryKey> {
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let Some(id) = &model.grants.open else { return Ok(Vec::new()) };
+
     let mut queries = Vec::new();
-    if !model.grants.bundle.as_ref().is_some_and(|bundle| bundle.is_new) {
+    let is_new = model.grants.bundle.as_ref().is_some_and(|bundle| bundle.is_new);
+    if !is_new {
         queries.push(Query::read(BUNDLE, Read::Get(id.clone(), model.at()), Fresh::OnChange));
     }
+    // A store is read only to find its access group.
     if matches!(id, ObjectId::Store(..)) {
         return Ok(queries);
     }
+
     let rows = sheet(model).rows.clone();
     queries.push(Query::rows(model, ROWS, rows, model.filter_text(View::Grants)));
-    if model.grants.is_going_back {
-        let query = AuditQuery {
-            org: model.org.clone(),
-            object: Some(id.clone()),
-            max: 1,
-            cursor: model.grants.beside.as_ref().and_then(|(_, before)| *before),
-            at: model.at(),
-            ..AuditQuery::default()
-        };
-        queries.push(Query::read(BEFORE, Read::Audit(query), Fresh::Once));
+    if model.grants.is_loading_earlier {
+        queries.push(earlier_version_query(model, id));
     }
     Ok(queries)
 }
 
+/// The query for the bundle's latest audit entry, or for the one before the compared version.
+fn earlier_version_query(model: &Model, id: &ObjectId) -> Query {
+    let query = AuditQuery {
+        org: model.org.clone(),
+        object: Some(id.clone()),
+        max: 1,
+        cursor: model.grants.comparison.as_ref().and_then(|comparison| comparison.replaced_in),
+        at: model.at(),
+        ..AuditQuery::default()
+    };
+    Query::read(EARLIER_VERSION, Read::Audit(query), Fresh::Once)
+}
+
 fn respond(model: &mut Model, _: QueryKey, _: &Read, result: Result<Response, CallError>) {
     match result {
-        Ok(Response::Audit(reply)) => {
-            model.grants.is_going_back = false;
-            match reply.entries.first().and_then(|entry| version_before(model, entry)) {
-                None => model.notify(Tone::Warn, "no earlier version is available"),
-                before => model.grants.beside = before,
-            }
-        }
+        Ok(Response::Audit(reply)) => on_earlier_version(model, reply.entries.first()),
         Ok(Response::Get(GetReply { item: Item::Store { group, .. }, .. })) => {
-            let awaited = model.grants.open.take_if(|id| matches!(id, ObjectId::Store(..)));
-            // The operator may have gone elsewhere.
-            if awaited.is_some() && model.view == View::Grants {
-                open_group(model, group.map(|(id, _)| id));
-            }
+            on_store(model, group.map(|(id, _)| id));
         }
-        Ok(Response::Get(reply)) => {
-            if let Some(bundle) = bundle_of(&reply.item)
-                && Some(&bundle.id) == model.grants.open.as_ref()
-            {
-                model.grants.bundle = Some(bundle);
-            }
-        }
+        Ok(Response::Get(reply)) => on_bundle(model, &reply.item),
         _ => {}
     }
 }
 
-/// The open bundle as it was before an audit entry, with the entry's revision.
-fn version_before(model: &Model, entry: &AuditEntry) -> Option<(Bundle, Option<Revision>)> {
-    let change = entry.changes.iter().find(|change| change.id() == model.grants.open)?;
-    Some((bundle_of(&item_of(change.before.clone()?.into())?)?, Some(entry.revision)))
+fn on_earlier_version(model: &mut Model, entry: Option<&AuditEntry>) {
+    model.grants.is_loading_earlier = false;
+    match entry.and_then(|entry| version_before(model, entry)) {
+        Some(version) => model.grants.comparison = Some(version),
+        None => model.notify(Tone::Warn, "no earlier version is available"),
+    }
 }
 
-fn column(model: &mut Model) -> (&mut u8, u8) {
-    let last = last(sheet(model).columns);
+/// Opens the access group of the store that was being looked up.
+fn on_store(model: &mut Model, group: Option<GroupId>) {
+    let awaited = model.grants.open.take_if(|id| matches!(id, ObjectId::Store(..)));
+    // The user may have left the screen meanwhile.
+    if awaited.is_some() && model.view == View::Grants {
+        open_group(model, group);
+    }
+}
+
+fn on_bundle(model: &mut Model, item: &Item) {
+    if let Some(bundle) = bundle_of(item)
+        && Some(&bundle.id) == model.grants.open.as_ref()
+    {
+        model.grants.bundle = Some(bundle);
+    }
+}
+
+/// The open bundle as it was before an audit entry.
+fn version_before(model: &Model, entry: &AuditEntry) -> Option<Comparison> {
+    let change = entry.changes.iter().find(|change| change.id() == model.grants.open)?;
+    let item = item_of(change.before.clone()?.into())?;
+    Some(Comparison { bundle: bundle_of(&item)?, replaced_in: Some(entry.revision) })
+}
+
+/// The column of the cursor, and the last column that it can move to.
+fn column_cursor(model: &mut Model) -> (&mut u8, u8) {
+    let last = last_index(sheet(model).columns);
     (&mut model.grants.column, last)
 }
 
@@ -482,7 +540,8 @@ fn open_row(model: &mut Model, _: &mut Effects) {
 }
 
 fn compare_with(model: &mut Model, item: &Item) {
-    model.grants.beside = bundle_of(item).map(|bundle| (bundle, None));
+    model.grants.comparison =
+        bundle_of(item).map(|bundle| Comparison { bundle, replaced_in: None });
 }
 
 fn has_earlier_version(model: &Model) -> Result<(), &'static str> {
@@ -493,6 +552,6 @@ fn has_earlier_version(model: &Model) -> Result<(), &'static str> {
 }
 
 fn load_earlier_version(model: &mut Model, _: &mut Effects) {
-    model.requests.forget(BEFORE);
-    model.grants.is_going_back = true;
+    model.requests.forget(EARLIER_VERSION);
+    model.grants.is_loading_earlier = true;
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
-use super::{ROWS, cell_state, last, outline, sheet};
+use super::{ROWS, cell_state, last_index, outline, sheet};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::console::stage::CellEdit;
@@ -18,9 +18,10 @@ pub enum Selection {
 }
 
 /// Selects cells, or ends a selection of the same kind.
-pub fn select(model: &mut Model, cells: Selection) {
-    let is_same = model.grants.selection.as_ref().map(discriminant) == Some(discriminant(&cells));
-    model.grants.selection = if is_same { None } else { Some(cells) };
+pub fn select(model: &mut Model, selection: Selection) {
+    let current = model.grants.selection.as_ref();
+    let is_same_kind = current.map(discriminant) == Some(discriminant(&selection));
+    model.grants.selection = if is_same_kind { None } else { Some(selection) };
 }
 
 pub fn select_range(model: &mut Model, _: &mut Effects) {
@@ -32,32 +33,36 @@ pub fn select_range(model: &mut Model, _: &mut Effects) {
 /// The cells that a key changes: the selected ones, or the one under the cursor. Fails if some of
 /// them may not be loaded.
 pub fn selected(model: &Model) -> Result<BTreeSet<(String, u8)>, &'static str> {
-    let (Some(list), Some(here)) = (model.lists.get(&ROWS), model.item()) else {
-        return Ok(BTreeSet::new());
-    };
+    let Some(list) = model.lists.get(&ROWS) else { return Ok(BTreeSet::new()) };
+    let Some(row) = model.item() else { return Ok(BTreeSet::new()) };
     let column = model.grants.column;
+
     let (rows, columns) = match &model.grants.selection {
-        None => (vec![here.key()], column..=column),
-        Some(Selection::Row) => (vec![here.key()], 0..=last(sheet(model).columns)),
+        None => (vec![row.key()], column..=column),
+        Some(Selection::Row) => (vec![row.key()], 0..=last_index(sheet(model).columns)),
         Some(Selection::Column) if list.is_whole() => {
             (outline::listed_keys(model), column..=column)
         }
         Some(Selection::Column) => return Err("the column has too many rows: narrow the filter"),
-        Some(Selection::Range(start, from)) => {
-            let rows = outline::keys_between(model, start, &here.key())
+        Some(Selection::Range(start_row, start_column)) => {
+            let rows = outline::keys_between(model, start_row, &row.key())
                 .ok_or("the start of the range is no longer listed: press v to end the range")?;
-            (rows, column.min(*from)..=column.max(*from))
+            (rows, column.min(*start_column)..=column.max(*start_column))
         }
     };
-    let cells = |row: String| columns.clone().map(move |column| (row.clone(), column));
-    Ok(rows.into_iter().flat_map(cells).collect())
+
+    let cells_in = |row: String| columns.clone().map(move |column| (row.clone(), column));
+    Ok(rows.into_iter().flat_map(cells_in).collect())
 }
 
+/// Stages the value that follows that of the cell under the cursor.
 pub fn cycle(model: &mut Model, _: &mut Effects) {
-    if let (Some(bundle), Some(row)) = (&model.grants.bundle, model.item()) {
-        let (value, ..) = cell_state(model, bundle, &row.key(), model.grants.column);
-        set(model, Some((value + 1) % (last(sheet(model).values) + 1)));
-    }
+    let Some(bundle) = &model.grants.bundle else { return };
+    let Some(row) = model.item() else { return };
+
+    let (value, ..) = cell_state(model, bundle, &row.key(), model.grants.column);
+    let value_count = last_index(sheet(model).values) + 1;
+    set(model, Some((value + 1) % value_count));
 }
 
 /// Stages a value for the selected cells; `None` discards what is staged for them.
@@ -67,7 +72,8 @@ pub fn set(model: &mut Model, to: Option<u8>) {
         Ok(cells) => cells,
         Err(why) => return model.notify(Tone::Warn, why),
     };
-    let done = model.stage.edit(&bundle, |staged| match to {
+
+    let result = model.stage.edit(&bundle, |staged| match to {
         Some(to) => {
             for key in &cells {
                 staged.cells.entry(key.clone()).or_insert(CellEdit { to, narrow: None }).to = to;
@@ -75,8 +81,11 @@ pub fn set(model: &mut Model, to: Option<u8>) {
         }
         None => staged.cells.retain(|key, _| !cells.contains(key)),
     });
-    if to.is_some() && cells.len() > 1 || done.is_err() {
+
+    // A single edit is visible under the cursor, so it needs no message.
+    let is_bulk_edit = to.is_some() && cells.len() > 1;
+    if is_bulk_edit || result.is_err() {
         let text = format!("{} set; press p to preview", counted(cells.len() as u64, "cell"));
-        pipeline::staged(model, done, text);
+        pipeline::staged(model, result, text);
     }
 }

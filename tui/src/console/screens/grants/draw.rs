@@ -7,7 +7,9 @@ use bailiwick_policy::name::Name;
 use ratatui::text::Span;
 
 use super::outline::{Entry, Heading};
-use super::{BEFORE, BUNDLE, ROWS, can_edit, cell_state, cells, last};
+use super::{
+    BUNDLE, Comparison, EARLIER_VERSION, NO_ACCESS, ROWS, can_edit, cell_state, cells, last_index,
+};
 use crate::console::listing::Listing;
 use crate::console::screens::access_groups;
 use crate::console::screens::bundles::is_predefined;
@@ -19,7 +21,11 @@ use crate::console::widgets::grid::{
     ColumnHeader, Extent, Geometry, Grid, GridCell, Point, RowHeader, RowKind, Source, Viewport,
 };
 
+/// The maximum number of lines below the sheet.
 const NOTE_LINES: usize = 3;
+/// The room for a remark after an access level, and after a tick.
+const LEVEL_REMARK_WIDTH: u16 = 5;
+const TICK_REMARK_WIDTH: u16 = 2;
 
 /// The loaded rows of a bundle, with the staged cells on top.
 struct SheetCells<'a> {
@@ -32,40 +38,39 @@ struct SheetCells<'a> {
 }
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let Some(bundle) = &model.grants.bundle else {
-        let load = match model.requests.error(BUNDLE) {
-            _ if model.grants.open.is_none() => Load::Ready,
-            Some(error) => Load::Failed(error.clone()),
-            None => Load::Loading,
-        };
-        let empty = ("No group selected", "Press g to select a group, or 4 to list all groups.");
-        return absent(canvas, area, &load, false, empty);
-    };
+    let Some(bundle) = &model.grants.bundle else { return draw_no_bundle(model, canvas, area) };
     let notes = notes(model, bundle);
     let heights = [Constraint::Min(0), Constraint::Length(notes.len().min(NOTE_LINES) as u16)];
     let [above, below] = Layout::vertical(heights).areas(area);
     canvas.lines(padded(below, 1), &notes);
+
     let list = model.lists.get(&ROWS).filter(|list| !list.rows.is_empty());
     let summary = list.map(|list| summary(model, list)).unwrap_or_default();
     let inner = canvas.titled(above, &title(model, bundle), &summary, true);
     match (list, &model.grants.outline) {
-        (None, _) => {
-            let hint = "Run `bailiwick import endpoints FILE` to load a catalogue.";
-            let is_filtered = !model.filter_text(View::Grants).is_empty();
-            absent(
-                canvas,
-                inner,
-                &model.load(ROWS),
-                is_filtered,
-                model.none(("No resources", hint)),
-            );
-        }
+        (None, _) => draw_no_rows(model, canvas, inner),
         (Some(_), Some(outline)) if outline.entries.is_empty() => {
             let hint = "Press T to list all rows.";
             canvas.centered(inner, "No listed row has a grant", model.theme.text, hint);
         }
         (Some(list), _) => SheetCells::new(model, bundle, list).draw(canvas, inner),
     }
+}
+
+fn draw_no_bundle(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let load = match model.requests.error(BUNDLE) {
+        _ if model.grants.open.is_none() => Load::Ready,
+        Some(error) => Load::Failed(error.clone()),
+        None => Load::Loading,
+    };
+    let empty = ("No group selected", "Press g to select a group, or 4 to list all groups.");
+    absent(canvas, area, &load, false, empty);
+}
+
+fn draw_no_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let hint = "Run `bailiwick import endpoints FILE` to load a catalogue.";
+    let is_filtered = !model.filter_text(View::Grants).is_empty();
+    absent(canvas, area, &model.load(ROWS), is_filtered, model.none(("No resources", hint)));
 }
 
 fn title(model: &Model, bundle: &Bundle) -> String {
@@ -83,7 +88,7 @@ fn title(model: &Model, bundle: &Bundle) -> String {
 
 fn summary(model: &Model, list: &Listing) -> String {
     let Some(outline) = &model.grants.outline else { return String::new() };
-    let switch = if model.grants.granted_only { "granted only · " } else { "" };
+    let switch = if model.grants.is_granted_only { "granted only · " } else { "" };
     format!("{switch}{} of {} granted", outline.granted, list.rows.len())
 }
 
@@ -91,22 +96,20 @@ fn summary(model: &Model, list: &Listing) -> String {
 fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut notes = Vec::new();
-    let error = [ROWS, BUNDLE, BEFORE].into_iter().find_map(|key| model.requests.error(key));
-    // Without rows, the error of the list takes their place.
-    let is_shown_above = model.rows(ROWS).is_empty() && model.requests.error(ROWS).is_some();
-    if let Some(error) = error.filter(|_| !is_shown_above) {
+    if let Some(error) = refresh_error(model) {
         notes.push((format!("▲ refresh failed: {error}"), theme.warn));
     }
-    if let Some((other, before)) = &model.grants.beside {
-        let other =
-            before.map_or_else(|| other.name.to_string(), |revision| format!("before r{revision}"));
+    if let Some(comparison) = &model.grants.comparison {
+        let other = describe_comparison(comparison);
         notes.push((format!("Cells that differ show: current | {other}"), theme.accent));
     }
+
     if access_groups::as_group(&bundle.item).is_some() {
         notes.extend(access_groups::notes(model, bundle));
         notes.extend(model.item().map(|row| (describe_row(model, bundle, row), theme.text)));
         return notes;
     }
+
     notes.push(match model.item() {
         Some(row) => (describe_row(model, bundle, row), theme.text),
         None if model.grants.outline.is_none() => Default::default(),
@@ -121,6 +124,21 @@ fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     notes
 }
 
+/// The error of a failed query, unless an error is already drawn in place of the rows.
+fn refresh_error(model: &Model) -> Option<&CallError> {
+    if model.rows(ROWS).is_empty() && model.requests.error(ROWS).is_some() {
+        return None;
+    }
+    [ROWS, BUNDLE, EARLIER_VERSION].into_iter().find_map(|key| model.requests.error(key))
+}
+
+fn describe_comparison(comparison: &Comparison) -> String {
+    match comparison.replaced_in {
+        Some(revision) => format!("before r{revision}"),
+        None => comparison.bundle.name.to_string(),
+    }
+}
+
 /// The full name of a row, with its details.
 fn describe_row(model: &Model, bundle: &Bundle, row: &Item) -> String {
     let mut parts = vec![row.key(), value(row, "description")];
@@ -128,16 +146,28 @@ fn describe_row(model: &Model, bundle: &Bundle, row: &Item) -> String {
     if !includes.is_empty() {
         parts.push(format!("includes {includes}"));
     }
+
     if let Item::Resource { data, config, .. } = row {
         parts.extend([counted(*data, "Data endpoint"), counted(*config, "Config endpoint")]);
     }
     if let Item::Module { .. } = row {
-        let held = |(column, _): &(u8, &&str)| cell_state(model, bundle, &row.key(), *column).0 > 0;
-        let actions = (0..).zip(bundle.sheet().columns).filter(held).map(|(_, title)| *title);
-        parts.push(actions.collect::<Vec<_>>().join(", "));
+        parts.push(granted_actions(model, bundle, &row.key()).join(", "));
     }
+
     parts.retain(|part| !part.is_empty());
     parts.join(" · ")
+}
+
+/// The headings of the columns in which a module has a grant.
+fn granted_actions(model: &Model, bundle: &Bundle, module: &str) -> Vec<&'static str> {
+    let mut actions = Vec::new();
+    for (column, heading) in (0..).zip(bundle.sheet().columns) {
+        let (value, ..) = cell_state(model, bundle, module, column);
+        if value != NO_ACCESS {
+            actions.push(*heading);
+        }
+    }
+    actions
 }
 
 impl<'a> SheetCells<'a> {
@@ -182,9 +212,9 @@ impl<'a> SheetCells<'a> {
     /// The room for the longest value with its remark. A comparison shows two values.
     fn value_width(&self) -> u16 {
         let sheet = self.bundle.sheet();
-        let value = width(sheet.word(last(sheet.values)));
-        let remark = if sheet.has_levels() { 5 } else { 2 };
-        if self.model.grants.beside.is_some() { 2 * value + remark } else { value + remark }
+        let value = width(sheet.word(last_index(sheet.values)));
+        let remark = if sheet.has_levels() { LEVEL_REMARK_WIDTH } else { TICK_REMARK_WIDTH };
+        if self.model.grants.comparison.is_some() { 2 * value + remark } else { value + remark }
     }
 
     /// The item in a row; none for a heading.
@@ -212,7 +242,7 @@ impl<'a> SheetCells<'a> {
     /// A value, followed by `◑` if it applies to some endpoints only.
     fn spans(&self, value: u8, narrow: Option<&Narrow>) -> Vec<Span<'static>> {
         let theme = &self.model.theme;
-        if value == 0 {
+        if value == NO_ACCESS {
             return vec![Span::styled("·", theme.dim)];
         }
 
@@ -233,6 +263,16 @@ impl<'a> SheetCells<'a> {
         let is_custom = self.bundle.is_new || !is_predefined(&self.bundle.item);
         is_custom && !(self.bundle.sheet().offered)(item, column)
     }
+
+    fn mark_inert(&self, spans: &mut Vec<Span<'static>>, value: u8) {
+        let theme = &self.model.theme;
+        match (value, self.bundle.sheet().has_levels()) {
+            (NO_ACCESS, true) => {}
+            (NO_ACCESS, false) => *spans = vec![Span::styled("-", theme.dim)],
+            (_, true) => spans.push(Span::styled(" n/a", theme.dim)),
+            (_, false) => spans.push(Span::styled("▲", theme.warn)),
+        }
+    }
 }
 
 impl Source for SheetCells<'_> {
@@ -243,7 +283,8 @@ impl Source for SheetCells<'_> {
 
     fn row(&self, row: usize) -> Option<RowHeader> {
         let outline = self.model.grants.outline.as_ref();
-        if let Some(Entry::Heading(heading)) = outline.and_then(|it| it.entries.get(row)) {
+        if let Some(Entry::Heading(heading)) = outline.and_then(|outline| outline.entries.get(row))
+        {
             return Some(self.group_header(heading));
         }
 
@@ -265,23 +306,18 @@ impl Source for SheetCells<'_> {
 
         let mut spans = self.spans(value, narrow.as_ref());
         if self.is_inert(item, column) {
-            match (value, sheet.has_levels()) {
-                (0, true) => {}
-                (0, false) => spans = vec![Span::styled("-", theme.dim)],
-                (_, true) => spans.push(Span::styled(" n/a", theme.dim)),
-                (_, false) => spans.push(Span::styled("▲", theme.warn)),
-            }
+            self.mark_inert(&mut spans, value);
         }
         if is_staged {
             spans.iter_mut().for_each(|span| span.style = theme.changed);
         }
 
-        if let Some((other, _)) = &self.model.grants.beside {
+        if let Some(Comparison { bundle: other, .. }) = &self.model.grants.comparison {
             let other_value = (sheet.value)(&other.item, &key, column);
             let other_narrow = access_groups::narrowed(&other.item, &key, column);
             if (other_value, &other_narrow) != (value, &narrow) {
-                spans
-                    .push(Span::styled(if sheet.has_levels() { " | " } else { "|" }, theme.accent));
+                let separator = if sheet.has_levels() { " | " } else { "|" };
+                spans.push(Span::styled(separator, theme.accent));
                 spans.extend(self.spans(other_value, other_narrow.as_ref()));
             }
         }
