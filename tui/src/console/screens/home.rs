@@ -20,7 +20,7 @@ use crate::console::mouse::Target;
 use page::Page;
 use pane::Link;
 
-/// Milliseconds between lints, which go through the whole organisation.
+/// Milliseconds between lints, each of which scans the whole organisation.
 const LINT_EVERY_MS: u64 = 60_000;
 /// Maximum number of watched changes that are kept.
 pub const CHANGES_MAX: usize = 100;
@@ -43,7 +43,7 @@ pub static SCREEN: Screen = Screen {
     age_query: Some(QueryKey::Status),
     queries,
     focus,
-    sideways,
+    sideways: move_sideways,
     copied: |model| changes(model).first().map(|change| change.revision.to_string()),
     draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["watch"])),
@@ -77,15 +77,16 @@ pub const NEW_ORG: Binding = Binding::create(
     "n",
     "",
     "Create an organisation and its first owner",
-    |model, _| new_org(model),
+    |model, _| open_new_org_form(model),
 )
 .when(is_operator);
 
-fn new_org(model: &mut Model) {
+fn open_new_org_form(model: &mut Model) {
     let note = "The organisation starts with the built-in access groups. Its owner has full \
         access.";
     let code = model.org.as_ref().map(ToString::to_string).unwrap_or_default();
     let lines = [(ORG_CODE, &*code), (fields::NAME, ""), (OWNER, "owner"), (OWNER_NAME, "")];
+
     let build = |[code, name, owner, owner_name]: [FormEntry; 4]| {
         Ok(Subcommand::Org(OrgVerb::Create {
             code: code.required()?,
@@ -115,21 +116,24 @@ pub fn changes(model: &Model) -> &[Event] {
     }
 }
 
-/// Keeps the latest changes, and the revision from which to go on watching.
+/// Stores the latest changes, and the revision from which the watch continues.
 pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
     reply.events.reverse();
+
     match (read, model.requests.replies.remove(&QueryKey::Watch)) {
-        // This answer only says how far the cluster is. Go on a little before that.
+        // The first reply only reports the cluster's revision. The watch continues from an earlier
+        // one, so that it loads the recent changes.
         (Read::Watch(WatchRequest { from: None, .. }), _) => {
             reply.next = Revision(reply.next.0.saturating_sub(CHANGES_MAX as u64))
         }
-        // Where changes are missing, or a backup was restored, those before don't belong to the new
-        // ones.
-        (_, Some((_, Response::Watch(before)))) if reply.compacted.is_none() => {
-            reply.events.extend(before.events)
+        // Older changes are kept only if the new ones follow them directly, which is not the case
+        // after a compaction or a restore.
+        (_, Some((_, Response::Watch(previous)))) if reply.compacted.is_none() => {
+            reply.events.extend(previous.events)
         }
         _ => {}
     }
+
     reply.events.truncate(CHANGES_MAX);
     model.requests.replies.insert(QueryKey::Watch, (read.clone(), Response::Watch(reply)));
 }
@@ -137,6 +141,7 @@ pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let Some(record) = &model.org_record else { return Ok(Vec::new()) };
     let org = Some(record.org.clone());
+
     let mut queries = Vec::from_iter(summary_query(model));
     queries.extend(first_steps::queries(model));
     queries.extend(super::followers::query(model));
@@ -167,21 +172,29 @@ fn focus(model: &Model) -> Focus {
 }
 
 /// Moves the cursor to the first item of the next or the previous pane.
-fn sideways(model: &mut Model, right: bool) {
-    let (mut starts, mut next) = (Vec::new(), 0);
-    for (_, pane) in Page::new(model, model.body()).panes {
-        let items = pane.links().count();
-        if items > 0 {
-            starts.push(next);
-        }
-        next += items;
-    }
+fn move_sideways(model: &mut Model, is_right: bool) {
+    let starts = pane_starts(model);
     let cursor = model.cursors.entry(View::Home).or_default();
+
     let current = starts.iter().rposition(|start| *start <= cursor.at).unwrap_or(0);
-    let target = if right { current + 1 } else { current.saturating_sub(1) };
+    let target = if is_right { current + 1 } else { current.saturating_sub(1) };
     if let Some(start) = starts.get(target) {
         cursor.at = *start;
     }
+}
+
+/// The cursor position of the first link of each pane that has links.
+fn pane_starts(model: &Model) -> Vec<usize> {
+    let mut starts = Vec::new();
+    let mut next_start = 0;
+    for (_, pane) in Page::new(model, model.body()).panes {
+        let links = pane.links().count();
+        if links > 0 {
+            starts.push(next_start);
+        }
+        next_start += links;
+    }
+    starts
 }
 
 fn selected(model: &Model) -> Option<Link> {
@@ -211,6 +224,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         cluster::draw_traffic(model, canvas, (charts, page.frame), TRAFFIC);
         canvas.target(charts, Target::View(View::Denies));
     }
+
+    // Each pane receives the cursor relative to its own first link.
     let mut cursor = model.cursor(View::Home).at as isize;
     for (area, pane) in &page.panes {
         pane.draw(canvas, *area, page.frame, cursor);

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use bailiwick_admin::schedule::describe_distance;
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::report::overview::Overview;
+use bailiwick_policy::report::overview::{Overview, ScheduleSummary};
 use bailiwick_policy::schedule::ScheduleStatus;
 use bailiwick_rpc::api::{ApiError, AuditQuery};
 
@@ -16,8 +16,6 @@ use crate::console::health;
 use crate::console::screens::followers;
 use crate::console::screens::prelude::*;
 
-type Issue = (Tone, String, Option<Link>);
-
 /// How many schedules are listed. The rest are counted.
 const SCHEDULES_LISTED: usize = 3;
 
@@ -26,10 +24,69 @@ const RESTORE_SHOWN_MS: u64 = 24 * 60 * 60 * 1_000;
 /// How many of the cluster's latest changes are searched for a restore.
 const CLUSTER_CHANGES: usize = 20;
 
-/// Qualifies the list for a caller who sees only part of the org.
-const PARTLY: &str = "in your scope";
+/// A line of the pane.
+struct Issue {
+    severity: Tone,
+    text: String,
+    link: Option<Link>,
+}
+
+impl Issue {
+    fn new(severity: Tone, text: impl Into<String>) -> Self {
+        Self { severity, text: text.into(), link: None }
+    }
+
+    fn with_link(self, link: impl Into<Link>) -> Self {
+        Self { link: Some(link.into()), ..self }
+    }
+
+    /// A warning that leads to a screen with a filter.
+    fn warning(text: String, view: View, filter: &str) -> Self {
+        Self::new(Tone::Warn, text).with_link(Link::Screen(view, filter.to_owned()))
+    }
+}
+
+/// The reason why the list of issues may be incomplete.
+#[derive(Clone, Copy)]
+enum Caveat {
+    QueriesFailed,
+    Loading,
+    /// The user sees only part of the organisation.
+    LimitedScope,
+}
+
+impl Caveat {
+    fn text(self) -> &'static str {
+        match self {
+            Self::QueriesFailed => "some queries failed",
+            Self::Loading => "loading",
+            Self::LimitedScope => "in your scope",
+        }
+    }
+}
 
 pub fn pane(model: &Model) -> Pane {
+    let issues = collect_issues(model);
+    let caveat = caveat(model);
+    let mut pane = Pane { title: "Needs attention", ..Pane::default() };
+    if issues.is_empty() {
+        pane.lines.push(no_issues_line(model, caveat));
+        return pane;
+    }
+
+    pane.note = match caveat {
+        None => issues.len().to_string(),
+        Some(caveat) => format!("{}, {}", issues.len(), caveat.text()),
+    };
+    for Issue { severity, text, link } in issues {
+        let (sign, style) = tone(&model.theme, severity);
+        pane.lines.push(Line { link, ..Line::plain(format!("{sign} {text}"), style) });
+    }
+    pane
+}
+
+/// All issues, the most severe first.
+fn collect_issues(model: &Model) -> Vec<Issue> {
     let mut issues = cluster_issues(model);
     // In an outage, the errors of queries only repeat it.
     if !health::is_outage(model) {
@@ -37,58 +94,45 @@ pub fn pane(model: &Model) -> Pane {
     }
     issues.extend(restore_issue(model));
     issues.extend(org_issues(model));
-    issues.extend(
-        followers::alert(model)
-            .map(|text| (Tone::Warn, text, Some(Link::Screen(View::Followers, String::new())))),
-    );
+    issues.extend(followers::alert(model).map(|text| Issue::warning(text, View::Followers, "")));
+
     if let Some(overview) = summary(model).and_then(|reply| reply.summary.as_ref()) {
-        issues.extend(overview_issues(model, overview));
+        issues.extend(suspension_issues(overview));
+        issues.extend(break_glass_issues(model, overview));
+        issues.extend(review_issues(model, overview));
+        issues.extend(observed_stores_issue(overview));
+        issues.extend(locked_out_issue(overview));
         issues.extend(schedule_issues(model, overview));
     }
-    if let Some((_, Response::Lint(lint))) = model.requests.reply(LINT)
-        && !lint.counts.is_empty()
-    {
-        let findings = counted(lint.counts.values().sum(), "possible mistake");
-        issues.push((
-            Tone::Plain,
-            format!("lint found {findings} in the policy"),
-            Some(Link::Lint),
-        ));
-    }
-    issues.sort_by_key(|(tone, ..)| Reverse(*tone));
+    issues.extend(lint_issue(model));
 
-    let (theme, caveat) = (&model.theme, caveat(model));
-    let mut pane = Pane { title: "Needs attention", ..Pane::default() };
-    if issues.is_empty() {
-        pane.lines.push(match caveat {
-            "" | PARTLY => Line::plain(format!("✓ No issues {caveat}"), theme.good),
-            _ => Line::plain(caveat, theme.dim),
-        });
-        return pane;
-    }
-    pane.note = match caveat {
-        "" => issues.len().to_string(),
-        _ => format!("{}, {caveat}", issues.len()),
-    };
-    for (severity, text, link) in issues {
-        let (sign, style) = tone(theme, severity);
-        pane.lines.push(Line { link, ..Line::plain(format!("{sign} {text}"), style) });
-    }
-    pane
+    issues.sort_by_key(|issue| Reverse(issue.severity));
+    issues
 }
 
-/// Why the list may be incomplete, if it may be.
-fn caveat(model: &Model) -> &'static str {
+/// The line of an empty pane. It reports "No issues" only if all queries were answered.
+fn no_issues_line(model: &Model, caveat: Option<Caveat>) -> Line {
+    let theme = &model.theme;
+    let text = caveat.map_or("", Caveat::text);
+    match caveat {
+        None | Some(Caveat::LimitedScope) => Line::plain(format!("✓ No issues {text}"), theme.good),
+        Some(Caveat::QueriesFailed | Caveat::Loading) => Line::plain(text, theme.dim),
+    }
+}
+
+/// Returns `None` if the list of issues is complete.
+fn caveat(model: &Model) -> Option<Caveat> {
     let errors = || [SUMMARY, LINT].into_iter().filter_map(|key| model.requests.error(key));
-    let awaits = |key| model.load(key) == Load::Loading;
+    let is_loading = |key| model.load(key) == Load::Loading;
+
     if errors().any(|error| error.code() != ApiError::FORBIDDEN) {
-        "some queries failed"
-    } else if awaits(SUMMARY) || (model.sees_all() && awaits(LINT)) {
-        "loading"
+        Some(Caveat::QueriesFailed)
+    } else if is_loading(SUMMARY) || (model.sees_all() && is_loading(LINT)) {
+        Some(Caveat::Loading)
     } else if !model.sees_all() || errors().next().is_some() {
-        PARTLY
+        Some(Caveat::LimitedScope)
     } else {
-        ""
+        None
     }
 }
 
@@ -100,22 +144,23 @@ fn connection_issues(model: &Model) -> Vec<Issue> {
         (SUMMARY, Tone::Warn, "cannot load the overview"),
         (QueryKey::Watch, Tone::Warn, "live updates are unavailable"),
     ];
-    let mut failed = failures.into_iter().filter_map(|(key, tone, what)| {
-        Some((tone, format!("{what}: {}", model.requests.error(key)?), None))
+    let first_failure = failures.into_iter().find_map(|(key, severity, problem)| {
+        let error = model.requests.error(key)?;
+        Some(Issue::new(severity, format!("{problem}: {error}")))
     });
-    let mut issues = Vec::from_iter(failed.next());
+    let mut issues = Vec::from_iter(first_failure);
 
     let has_no_node = matches!(model.requests.error(QueryKey::Status), Some(CallError::NoNode(_)));
     if has_no_node && health::may_be_operator(model) {
         let advice = "if all nodes lost their data, restore a backup before you start them";
-        issues.push((Tone::Warn, advice.to_owned(), None));
+        issues.push(Issue::new(Tone::Warn, advice));
     }
     issues
 }
 
 /// Whether the cluster has a serious fault that the user is shown.
 pub fn has_alarm(model: &Model) -> bool {
-    cluster_issues(model).iter().any(|(tone, ..)| *tone == Tone::Bad)
+    cluster_issues(model).iter().any(|issue| issue.severity == Tone::Bad)
 }
 
 /// Operators see each fault. Other users see only what it means for them.
@@ -123,12 +168,13 @@ fn cluster_issues(model: &Model) -> Vec<Issue> {
     let status = model.cluster.status.as_ref().filter(|_| health::may_be_operator(model));
     let Some(status) = status else {
         let problem = health::summary(model).filter(|(tone, _)| *tone != Tone::Good);
-        let advise = |(tone, text)| (tone, format!("{text}: tell a platform operator"), None);
+        let advise = |(tone, text)| Issue::new(tone, format!("{text}: tell a platform operator"));
         return Vec::from_iter(problem.map(advise));
     };
 
     let issue = |Fault { is_serious, text }| {
-        (if is_serious { Tone::Bad } else { Tone::Warn }, text, Some(View::Cluster.into()))
+        let severity = if is_serious { Tone::Bad } else { Tone::Warn };
+        Issue::new(severity, text).with_link(View::Cluster)
     };
     faults(status).into_iter().map(issue).collect()
 }
@@ -148,91 +194,125 @@ fn restore_issue(model: &Model) -> Option<Issue> {
 
     let text = "restored: revoked access can be back, so run `bailiwick audit undone`";
     let is_recent = model.wall_ms.saturating_sub(restore.at.0) < RESTORE_SHOWN_MS;
-    is_recent.then(|| (Tone::Warn, text.to_owned(), None))
+    is_recent.then(|| Issue::new(Tone::Warn, text))
 }
 
 fn org_issues(model: &Model) -> Vec<Issue> {
     let mut issues = Vec::new();
     let Some(org) = &model.org_record else { return issues };
+
     if !org.active {
         let text = "the organisation is suspended: all requests are denied";
-        issues.push((Tone::Bad, text.to_owned(), None));
+        issues.push(Issue::new(Tone::Bad, text));
     }
     if org.default_group.is_none() && model.org_counts.0 > 0 {
         let text = "no default group: stores without a group have no access";
-        issues.push((Tone::Warn, text.to_owned(), Some(View::Groups.into())));
+        issues.push(Issue::new(Tone::Warn, text).with_link(View::Groups));
     }
     issues
 }
 
-fn overview_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
-    let mut issues = Vec::new();
-    let mut warn = |text: String, view: View, filter: &str| {
-        issues.push((Tone::Warn, text, Some(Link::Screen(view, filter.to_owned()))));
-    };
+fn suspension_issues(overview: &Overview) -> Vec<Issue> {
     let places = &overview.suspended_places;
+    let mut issues = Vec::new();
     for (place, stores) in &places.items {
-        let (level, code, stores) = (place.level(), place.code(), counted(*stores, "store"));
-        let text = format!("{level} {code} is suspended: {stores} closed");
-        warn(text, View::Allocate, &place.to_string());
+        let stores = counted(*stores, "store");
+        let text = format!("{} {} is suspended: {stores} closed", place.level(), place.code());
+        issues.push(Issue::warning(text, View::Allocate, &place.to_string()));
     }
     if places.total > places.items.len() as u64 {
         let text = format!("{} zones and concepts are suspended in all", count(places.total));
-        warn(text, View::Allocate, "status:suspended");
+        issues.push(Issue::warning(text, View::Allocate, "status:suspended"));
     }
+
     if overview.stores.suspended > 0 {
-        let stores = counted(overview.stores.suspended, "store");
-        warn(format!("{stores} suspended individually"), View::Allocate, "status:suspended");
-    }
-    let break_glass = &overview.break_glass;
-    for running in &break_glass.items {
-        let ObjectId::Store(_, store) = &running.holder else { continue };
-        let left = span_of(running.until.0.saturating_sub(model.wall_ms));
-        let text = format!("break-glass: {store} has {} for another {left}", running.what);
-        warn(text, View::Allocate, store.as_str());
-    }
-    if break_glass.total > break_glass.items.len() as u64 {
-        let text = format!("{} stores have break-glass access in all", count(break_glass.total));
-        warn(text, View::Allocate, "");
-    }
-    for summary in &overview.reviews.items {
-        let (review, left) = (&summary.review, summary.progress.undecided);
-        let is_overdue = review.due.is_some_and(|due| due.0 <= model.wall_ms);
-        let status = if is_overdue { "overdue" } else { "open" };
-        // An admin who has finished has nothing to attend to.
-        if left > 0 || model.sees_all() {
-            let text =
-                format!("review {} is {status}: {} undecided", review.id, counted(left, "right"));
-            warn(text, View::Reviews, review.id.as_str());
-        }
-    }
-    if overview.stores.observed > 0 {
-        let stores = counted(overview.stores.observed, "store");
-        warn(format!("access is observed but not enforced at {stores}"), View::Allocate, "");
-    }
-    if let Some(applications) = overview.applications.filter(|counts| counts.locked_out > 0) {
-        let applications = counted(applications.locked_out, "application");
-        warn(format!("{applications} without a valid key"), View::Applications, "");
+        let text =
+            format!("{} suspended individually", counted(overview.stores.suspended, "store"));
+        issues.push(Issue::warning(text, View::Allocate, "status:suspended"));
     }
     issues
 }
 
-fn schedule_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
-    let link = |filter: String| Some(Link::Screen(View::Schedules, filter));
+fn break_glass_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
+    let break_glass = &overview.break_glass;
     let mut issues = Vec::new();
-    for schedule in overview.schedules.items.iter().take(SCHEDULES_LISTED) {
-        let (id, change) = (schedule.id, &schedule.change);
-        let when = describe_distance(schedule.due, Tick(model.wall_ms));
-        let (tone, text) = if schedule.status == ScheduleStatus::Failed {
-            (Tone::Bad, format!("schedule {id} failed: {change}"))
-        } else {
-            (Tone::Plain, format!("due {when}: {change}"))
-        };
-        issues.push((tone, text, link(id.to_string())));
+    for access in &break_glass.items {
+        let ObjectId::Store(_, store) = &access.holder else { continue };
+        let remaining = span_of(access.until.0.saturating_sub(model.wall_ms));
+        let text = format!("break-glass: {store} has {} for another {remaining}", access.what);
+        issues.push(Issue::warning(text, View::Allocate, store.as_str()));
     }
-    let rest = overview.schedules.total.saturating_sub(issues.len() as u64);
-    if rest > 0 {
-        issues.push((Tone::Plain, counted(rest, "more schedule"), link(String::new())));
+
+    if break_glass.total > break_glass.items.len() as u64 {
+        let text = format!("{} stores have break-glass access in all", count(break_glass.total));
+        issues.push(Issue::warning(text, View::Allocate, ""));
     }
     issues
+}
+
+fn review_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
+    let mut issues = Vec::new();
+    for summary in &overview.reviews.items {
+        let undecided = summary.progress.undecided;
+        // An admin who has finished has nothing to attend to.
+        if undecided == 0 && !model.sees_all() {
+            continue;
+        }
+
+        let review = &summary.review;
+        let is_overdue = review.due.is_some_and(|due| due.0 <= model.wall_ms);
+        let status = if is_overdue { "overdue" } else { "open" };
+        let text =
+            format!("review {} is {status}: {} undecided", review.id, counted(undecided, "right"));
+        issues.push(Issue::warning(text, View::Reviews, review.id.as_str()));
+    }
+    issues
+}
+
+fn observed_stores_issue(overview: &Overview) -> Option<Issue> {
+    if overview.stores.observed == 0 {
+        return None;
+    }
+
+    let stores = counted(overview.stores.observed, "store");
+    let text = format!("access is observed but not enforced at {stores}");
+    Some(Issue::warning(text, View::Allocate, ""))
+}
+
+fn locked_out_issue(overview: &Overview) -> Option<Issue> {
+    let counts = overview.applications.filter(|counts| counts.locked_out > 0)?;
+    let text = format!("{} without a valid key", counted(counts.locked_out, "application"));
+    Some(Issue::warning(text, View::Applications, ""))
+}
+
+fn schedule_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
+    let mut issues = Vec::new();
+    for schedule in overview.schedules.items.iter().take(SCHEDULES_LISTED) {
+        let ScheduleSummary { id, change, .. } = schedule;
+        let issue = if schedule.status == ScheduleStatus::Failed {
+            Issue::new(Tone::Bad, format!("schedule {id} failed: {change}"))
+        } else {
+            let when = describe_distance(schedule.due, Tick(model.wall_ms));
+            Issue::new(Tone::Plain, format!("due {when}: {change}"))
+        };
+        issues.push(issue.with_link(Link::Screen(View::Schedules, id.to_string())));
+    }
+
+    let unlisted = overview.schedules.total.saturating_sub(issues.len() as u64);
+    if unlisted > 0 {
+        let text = counted(unlisted, "more schedule");
+        issues.push(Issue::new(Tone::Plain, text).with_link(View::Schedules));
+    }
+    issues
+}
+
+fn lint_issue(model: &Model) -> Option<Issue> {
+    let (_, Response::Lint(lint)) = model.requests.reply(LINT)? else { return None };
+    if lint.counts.is_empty() {
+        return None;
+    }
+
+    let findings = counted(lint.counts.values().sum(), "possible mistake");
+    let text = format!("lint found {findings} in the policy");
+    Some(Issue::new(Tone::Plain, text).with_link(Link::Lint))
 }

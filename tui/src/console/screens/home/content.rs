@@ -8,6 +8,7 @@ use super::{changes, is_operator, summary};
 use crate::cli::cluster::health::{faults, has_quorum};
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
+use crate::console::theme::Theme;
 use crate::console::widgets::figures::time_left;
 
 /// An expiry is highlighted when it is this close, in milliseconds.
@@ -23,101 +24,128 @@ pub struct Tile {
     view: View,
 }
 
+/// The number of objects of one kind, for a tile.
+struct Tally {
+    title: &'static str,
+    noun: &'static str,
+    view: View,
+    total: u64,
+    /// The number of objects that are not in the normal state.
+    abnormal: u64,
+    abnormal_state: &'static str,
+    normal_state: &'static str,
+}
+
+impl Tally {
+    fn into_tile(self, theme: &Theme) -> Tile {
+        let Self { title, noun, view, total, abnormal, abnormal_state, normal_state } = self;
+        let plural = if total == 1 { "" } else { "s" };
+        let detail = match (total, abnormal) {
+            (0, _) => ("none yet".to_owned(), theme.dim),
+            (_, 0) => (format!("all {normal_state}"), theme.dim),
+            _ => (format!("{} {abnormal_state}", count(abnormal)), theme.warn),
+        };
+
+        Tile {
+            title,
+            value: (count(total), theme.title),
+            short: (format!("{} {noun}{plural}", count(total)), theme.title),
+            detail,
+            view,
+        }
+    }
+}
+
 impl Tile {
-    pub fn boxed(self) -> Pane {
+    pub fn into_boxed_pane(self) -> Pane {
         let value =
             Line { text: vec![self.value], link: Some(self.view.into()), ..Line::default() };
         let lines = vec![value, Line::plain(self.detail.0, self.detail.1)];
         Pane { title: self.title, note: String::new(), lines }
     }
 
-    pub fn inline(self) -> Pane {
+    pub fn into_inline_pane(self) -> Pane {
         let line = Line { text: vec![self.short], link: Some(self.view.into()), ..Line::default() };
         Pane { lines: vec![line], ..Pane::default() }
     }
 }
 
 pub fn tiles(model: &Model, overview: Option<&Overview>) -> Vec<Tile> {
-    let theme = &model.theme;
-    // `except` is how many are not in the normal state, and the words for both states.
-    let tile = |title, noun: &str, view, total: u64, (except, abnormal, normal)| Tile {
-        title,
-        value: (count(total), theme.title),
-        short: (
-            format!("{} {noun}{}", count(total), if total == 1 { "" } else { "s" }),
-            theme.title,
-        ),
-        detail: match (total, except) {
-            (0, _) => ("none yet".to_owned(), theme.dim),
-            (_, 0) => (format!("all {normal}"), theme.dim),
-            _ => (format!("{} {abnormal}", count(except)), theme.warn),
-        },
-        view,
-    };
-    let mut tiles = Vec::new();
-    if let Some(Overview { stores, users, applications, .. }) = overview {
-        let idle = stores.tills.saturating_sub(stores.tills_in_service);
-        tiles.extend([
-            tile(
-                "Stores",
-                "store",
-                View::Allocate,
-                stores.total,
-                (stores.closed, "closed", "open"),
-            ),
-            tile(
-                "Tills",
-                "till",
-                View::Tills,
-                stores.tills,
-                (idle, "out of service", "in service"),
-            ),
-            tile(
-                "Users",
-                "user",
-                View::Users,
-                users.total(),
-                (users.suspended, "suspended", "active"),
-            ),
-        ]);
-        if let Some(counts) = applications {
-            let states = (counts.suspended, "suspended", "active");
-            tiles.push(tile(
-                "Applications",
-                "application",
-                View::Applications,
-                counts.total,
-                states,
-            ));
-        }
-    }
-    tiles.extend(cluster_tile(model));
-    tiles
+    let tallies = overview.into_iter().flat_map(tallies);
+    tallies.map(|tally| tally.into_tile(&model.theme)).chain(cluster_tile(model)).collect()
 }
 
+fn tallies(overview: &Overview) -> impl Iterator<Item = Tally> {
+    let stores = Tally {
+        title: "Stores",
+        noun: "store",
+        view: View::Allocate,
+        total: overview.stores.total,
+        abnormal: overview.stores.closed,
+        abnormal_state: "closed",
+        normal_state: "open",
+    };
+    let tills = Tally {
+        title: "Tills",
+        noun: "till",
+        view: View::Tills,
+        total: overview.stores.tills,
+        abnormal: overview.stores.tills.saturating_sub(overview.stores.tills_in_service),
+        abnormal_state: "out of service",
+        normal_state: "in service",
+    };
+    let users = Tally {
+        title: "Users",
+        noun: "user",
+        view: View::Users,
+        total: overview.users.total(),
+        abnormal: overview.users.suspended,
+        abnormal_state: "suspended",
+        normal_state: "active",
+    };
+    let applications = overview.applications.map(|counts| Tally {
+        title: "Applications",
+        noun: "application",
+        view: View::Applications,
+        total: counts.total,
+        abnormal: counts.suspended,
+        abnormal_state: "suspended",
+        normal_state: "active",
+    });
+
+    [stores, tills, users].into_iter().chain(applications)
+}
+
+/// The health of the cluster, which only platform operators see.
 fn cluster_tile(model: &Model) -> Option<Tile> {
     is_operator(model).ok()?;
-    let (theme, status) = (&model.theme, model.cluster.status.as_ref()?);
-    let is_lost = !has_quorum(status);
-    let answering = status.nodes.iter().filter(|node| node.error.is_none());
-    let up = answering.clone().filter(|node| node.state != "shutdown").count();
-    let nodes = format!("{up} of {}", counted(status.nodes.len() as u64, "node"));
-    let (severity, text) = if model.requests.error(QueryKey::Status).is_some() {
+    let theme = &model.theme;
+    let status = model.cluster.status.as_ref()?;
+    let is_stale = model.requests.error(QueryKey::Status).is_some();
+    let has_lost_quorum = !has_quorum(status);
+
+    let reachable = status.nodes.iter().filter(|node| node.error.is_none());
+    let running = reachable.clone().filter(|node| node.state != "shutdown").count();
+    let nodes = format!("{running} of {}", counted(status.nodes.len() as u64, "node"));
+    let (severity, text) = if is_stale {
         (Tone::Bad, "no status".to_owned())
-    } else if is_lost {
+    } else if has_lost_quorum {
         (Tone::Bad, nodes)
-    } else if up < status.nodes.len() || !faults(status).is_empty() {
+    } else if running < status.nodes.len() || !faults(status).is_empty() {
         (Tone::Warn, nodes)
     } else {
         (Tone::Good, nodes)
     };
-    let leader = answering.filter(|node| node.state == "leader").max_by_key(|node| node.term);
+
+    // A deposed leader may still report itself as the leader, so the highest term decides.
+    let leader = reachable.filter(|node| node.state == "leader").max_by_key(|node| node.term);
     let detail = match leader {
-        _ if model.requests.error(QueryKey::Status).is_some() => "retrying".to_owned(),
-        _ if is_lost => "no quorum".to_owned(),
+        _ if is_stale => "retrying".to_owned(),
+        _ if has_lost_quorum => "no quorum".to_owned(),
         Some(leader) => format!("node {} leads", leader.id),
         None => "no leader".to_owned(),
     };
+
     let (sign, style) = tone(theme, severity);
     let value = (format!("{sign} {text}"), style);
     let detail = (detail, theme.dim);
@@ -125,7 +153,13 @@ fn cluster_tile(model: &Model) -> Option<Tile> {
 }
 
 /// A pane that says `empty` if it has no lines.
-fn list(model: &Model, title: &'static str, note: String, lines: Vec<Line>, empty: &str) -> Pane {
+fn list_pane(
+    model: &Model,
+    title: &'static str,
+    note: String,
+    lines: Vec<Line>,
+    empty: &str,
+) -> Pane {
     if lines.is_empty() {
         return Pane {
             title,
@@ -138,10 +172,11 @@ fn list(model: &Model, title: &'static str, note: String, lines: Vec<Line>, empt
 
 fn bar_line(model: &Model, label: String, value: u64, link: Link) -> Line {
     let theme = &model.theme;
+    let style = if value == 0 { theme.dim } else { theme.text };
     Line {
-        label: (label, if value == 0 { theme.dim } else { theme.text }),
+        label: (label, style),
         bar: Some((value, theme.accent)),
-        figure: (count(value), if value == 0 { theme.dim } else { theme.text }),
+        figure: (count(value), style),
         link: Some(link),
         ..Line::default()
     }
@@ -154,13 +189,14 @@ pub fn groups(model: &Model, overview: &Overview) -> Pane {
         let link = Link::Screen(View::Allocate, format!("group:{}", group.id));
         lines.push(bar_line(model, label, group.stores, link));
     }
+
     let note = counted(overview.groups.total, "group");
     let empty = if model.sees_all() {
         "No access group is in use"
     } else {
         "No access groups are visible to you"
     };
-    list(model, "Stores per access group", note, lines, empty)
+    list_pane(model, "Stores per access group", note, lines, empty)
 }
 
 pub fn users(model: &Model, overview: &Overview) -> Pane {
@@ -170,12 +206,13 @@ pub fn users(model: &Model, overview: &Overview) -> Pane {
         ("Admins", "admin", users.admins),
         ("Owners", "owner", users.owners),
     ];
+
     // A type that the caller cannot see must not read as a type that nobody has.
-    let seen = types.into_iter().filter(|(.., users)| *users > 0 || model.sees_all());
-    let lines = seen.map(|(label, kind, users)| {
+    let visible = types.into_iter().filter(|(.., users)| *users > 0 || model.sees_all());
+    let lines = visible.map(|(label, kind, users)| {
         bar_line(model, label.to_owned(), users, Link::Screen(View::Users, format!("kind:{kind}")))
     });
-    list(model, "Users by type", String::new(), lines.collect(), "No users")
+    list_pane(model, "Users by type", String::new(), lines.collect(), "No users")
 }
 
 pub fn most_denied(model: &Model, reply: &OverviewReply) -> Pane {
@@ -191,20 +228,15 @@ pub fn most_denied(model: &Model, reply: &OverviewReply) -> Pane {
             ..Line::plain(reason, theme.dim)
         });
     }
+
     let note = if reply.silent.is_empty() { "" } else { "incomplete" };
-    list(model, "Most denied", note.to_owned(), lines, "No recent denials")
+    list_pane(model, "Most denied", note.to_owned(), lines, "No recent denials")
 }
 
 pub fn expiring(model: &Model, overview: &Overview) -> Pane {
     let theme = &model.theme;
     let mut lines = Vec::new();
     for expiry in &overview.expiring.items {
-        let link = match &expiry.holder {
-            ObjectId::User(_, id) => Link::Screen(View::Users, id.to_string()),
-            ObjectId::UserGroup(_, id) => Link::Screen(View::UserGroups, id.to_string()),
-            ObjectId::Application(_, id) => Link::Screen(View::Applications, id.to_string()),
-            _ => View::Credentials.into(),
-        };
         let left_ms = expiry.until.0.saturating_sub(model.wall_ms);
         let figure = if left_ms <= URGENT_MS {
             (format!("▲ in {}", time_left(left_ms)), theme.warn)
@@ -214,13 +246,23 @@ pub fn expiring(model: &Model, overview: &Overview) -> Pane {
         lines.push(Line {
             label: (expiry.holder_name.clone(), theme.title),
             figure,
-            link: Some(link),
+            link: Some(holder_link(&expiry.holder)),
             ..Line::plain(&expiry.what, theme.text)
         });
     }
+
     let note = format!("{} within {EXPIRY_DAYS} days", count(overview.expiring.total));
     let empty = format!("Nothing expires within {EXPIRY_DAYS} days");
-    list(model, "Expires soon", note, lines, &empty)
+    list_pane(model, "Expires soon", note, lines, &empty)
+}
+
+fn holder_link(holder: &ObjectId) -> Link {
+    match holder {
+        ObjectId::User(_, id) => Link::Screen(View::Users, id.to_string()),
+        ObjectId::UserGroup(_, id) => Link::Screen(View::UserGroups, id.to_string()),
+        ObjectId::Application(_, id) => Link::Screen(View::Applications, id.to_string()),
+        _ => View::Credentials.into(),
+    }
 }
 
 /// The actor, what they did, and why.
@@ -245,8 +287,9 @@ pub fn proposals(model: &Model, overview: &Overview) -> Pane {
             ..Line::default()
         });
     }
+
     let note = count(overview.proposals.total);
-    list(model, "Awaiting approval", note, lines, "Nothing awaits approval")
+    list_pane(model, "Awaiting approval", note, lines, "Nothing awaits approval")
 }
 
 pub fn recent_changes(model: &Model) -> Pane {
@@ -258,6 +301,7 @@ pub fn recent_changes(model: &Model) -> Pane {
         }
         None => Vec::new(),
     };
+
     let note = match (model.frozen, model.requests.error(QueryKey::Watch)) {
         (true, _) => "frozen",
         (false, Some(_)) => "disconnected",
@@ -268,7 +312,11 @@ pub fn recent_changes(model: &Model) -> Pane {
         Some(_) if model.sees_all() => "No recent changes. Press 7 for the audit log.",
         Some(_) => "No recent changes are visible to you",
     };
-    Pane { note: note.to_owned(), ..list(model, "Recent changes", String::new(), lines, empty) }
+
+    Pane {
+        note: note.to_owned(),
+        ..list_pane(model, "Recent changes", String::new(), lines, empty)
+    }
 }
 
 fn change_line(model: &Model, change: &ChangeSummary) -> Line {

@@ -27,7 +27,8 @@ pub enum Step {
     OtherFile,
 }
 
-/// Several stores are imported only into an organisation with a default group (AG-26).
+/// Each step with its title and its hint. The default group comes first, because an import of
+/// several stores requires one (AG-26).
 const STEPS: [(Step, &str, &str); 6] = [
     (Step::DefaultGroup, "Choose the tills' access", "a default access group, such as POS"),
     (Step::Stores, "Import your stores", "Code, Name, Time zone, Tills"),
@@ -41,6 +42,7 @@ pub fn queries(model: &Model) -> Vec<Query> {
     if !is_new(model) {
         return Vec::new();
     }
+
     let first_row = |key, list| Query::rows(model, key, list, "").with(|query| query.limit = 1);
     let mut rules = RowsRequest::new(model.org.clone(), RuleFilter::default(), model.at());
     rules.max = 1;
@@ -52,7 +54,7 @@ pub fn queries(model: &Model) -> Vec<Query> {
     ]
 }
 
-/// `None` once the organisation has stores, and a rule or an endpoint to decide on.
+/// Returns `None` once the organisation has stores, and a rule or an endpoint to decide on.
 pub fn pane(model: &Model) -> Option<Pane> {
     let decides_nothing = [RULES, ENDPOINTS].iter().all(|key| has_rows(model, *key) == Some(false));
     if !is_new(model) || (Step::Stores.is_done(model) && !decides_nothing) {
@@ -118,7 +120,7 @@ fn is_new(model: &Model) -> bool {
     may_set_up && (is_recent || !Step::Stores.is_done(model))
 }
 
-/// `None` until the query is answered.
+/// Whether a query found any rows. Returns `None` until the query is answered.
 fn has_rows(model: &Model, key: QueryKey) -> Option<bool> {
     match model.requests.reply(key)? {
         (_, Response::List(reply)) => Some(!reply.window.items.is_empty()),
@@ -128,7 +130,8 @@ fn has_rows(model: &Model, key: QueryKey) -> Option<bool> {
 }
 
 fn set_default(model: &mut Model, item: &Item) {
-    let (Some(org), Item::Group { group, .. }) = (model.org.clone(), item) else { return };
+    let Some(org) = model.org.clone() else { return };
+    let Item::Group { group, .. } = item else { return };
     let command = Command::SetDefault { org, group: Some(group.id.clone().into()), observe: false };
     pipeline::stage(model, [Staged::new(format!("set the default to {}", group.name), command)]);
 }

@@ -3,6 +3,7 @@
 use bailiwick_policy::report::overview::Overview;
 use bailiwick_rpc::api::OverviewReply;
 
+use super::content::Tile;
 use super::pane::{GUTTER, Link, Pane};
 use super::{attention, content, first_steps, summary};
 use crate::console::screens::prelude::*;
@@ -13,6 +14,16 @@ use crate::console::{abilities, health};
 const CHARTS_MIN_ROWS: u16 = 17;
 /// From this height, a compact page has room for all its lists.
 const ALL_LISTS_MIN_ROWS: u16 = 26;
+
+/// The height of a tile with its frame.
+const TILE_ROWS: u16 = 4;
+/// The tenths of a wide page's height that the traffic charts take.
+const CHARTS_TENTHS: u16 = 3;
+/// The height of the bars and charts of a compact page, with and without room for all lists.
+const TALL_FIGURES_ROWS: u16 = 10;
+const SHORT_FIGURES_ROWS: u16 = 8;
+/// The height of the pane of user types in a compact page.
+const USER_TYPES_ROWS: u16 = 4;
 
 /// The panes in the order in which the cursor visits them, and the place of the traffic charts.
 pub struct Page {
@@ -28,9 +39,12 @@ impl Page {
         let steps = first_steps::pane(model);
         let is_set_up = steps.is_none();
 
-        let rest = page.add_tiles(model, area, loaded.map(|(_, overview)| overview));
-        let steps = steps.filter(|_| !attention::has_alarm(model));
-        let rest = steps.map_or(rest, |steps| page.add_first(rest, steps));
+        let mut rest = page.add_tiles(model, area, loaded.map(|(_, overview)| overview));
+        if let Some(steps) = steps
+            && !attention::has_alarm(model)
+        {
+            rest = page.add_first(rest, steps);
+        }
         // In an outage, the last figures would suggest that all is well.
         match (loaded.filter(|_| is_set_up && !health::is_outage(model)), page.frame) {
             (Some((reply, overview)), Frame::Boxed) => page.add_wide(model, rest, reply, overview),
@@ -41,13 +55,16 @@ impl Page {
                 page.add_column(rest, vec![attention::pane(model), content::recent_changes(model)]);
             }
         }
+
         page.unlink_forbidden(model);
         page
     }
 
+    /// Removes the links to screens that the user may not open.
     fn unlink_forbidden(&mut self, model: &Model) {
         for line in self.panes.iter_mut().flat_map(|(_, pane)| &mut pane.lines) {
-            if matches!(&line.link, Some(Link::Screen(view, _)) if !abilities::may_open(model, *view))
+            if let Some(Link::Screen(view, _)) = line.link
+                && !abilities::may_open(model, view)
             {
                 line.link = None;
             }
@@ -72,16 +89,26 @@ impl Page {
         if tiles.is_empty() {
             return area;
         }
-        if self.frame == Frame::Boxed {
-            let [row, rest] = split_top(area, 4);
-            let areas = Layout::horizontal(vec![Constraint::Fill(1); tiles.len()]).split(row);
-            self.panes
-                .extend(areas.iter().copied().zip(tiles.into_iter().map(|tile| tile.boxed())));
-            return rest;
+
+        match self.frame {
+            Frame::Boxed => self.add_boxed_tiles(area, tiles),
+            Frame::Rule => self.add_inline_tiles(area, tiles),
         }
+    }
+
+    fn add_boxed_tiles(&mut self, area: Rect, tiles: Vec<Tile>) -> Rect {
+        let [row, rest] = split_top(area, TILE_ROWS);
+        let areas = Layout::horizontal(vec![Constraint::Fill(1); tiles.len()]).split(row);
+        let panes = tiles.into_iter().map(Tile::into_boxed_pane);
+        self.panes.extend(areas.iter().copied().zip(panes));
+        rest
+    }
+
+    /// Puts the tiles on one line, and skips those that do not fit.
+    fn add_inline_tiles(&mut self, area: Rect, tiles: Vec<Tile>) -> Rect {
         let [row, rest] = split_top(area, 1);
         let mut x = row.x;
-        for pane in tiles.into_iter().map(|tile| tile.inline()) {
+        for pane in tiles.into_iter().map(Tile::into_inline_pane) {
             let width = pane.lines.first().map_or(0, |line| line.text_width()) + GUTTER + 1;
             if x + width <= row.right() {
                 self.panes.push((Rect { x, width, ..row }, pane));
@@ -94,9 +121,11 @@ impl Page {
     fn add_wide(&mut self, model: &Model, area: Rect, reply: &OverviewReply, overview: &Overview) {
         let mut rest = area;
         if model.sees_all() && !attention::has_alarm(model) {
-            let [charts, below] = split_top(area, area.height * 3 / 10);
-            (self.charts, rest) = (Some(charts), below);
+            let [charts, below] = split_top(area, area.height * CHARTS_TENTHS / 10);
+            self.charts = Some(charts);
+            rest = below;
         }
+
         let [left, right] = Layout::horizontal([7, 13].map(Constraint::Fill)).areas(rest);
         let figures = vec![
             content::groups(model, overview),
@@ -104,6 +133,7 @@ impl Page {
             content::most_denied(model, reply),
         ];
         self.add_column(left, figures);
+
         let lists = vec![
             attention::pane(model),
             content::proposals(model, overview),
@@ -123,17 +153,9 @@ impl Page {
         let mut rest = area;
         let has_all_lists = area.height >= ALL_LISTS_MIN_ROWS;
         if area.height >= CHARTS_MIN_ROWS && !attention::has_alarm(model) {
-            let [top, below] = split_top(area, if has_all_lists { 10 } else { 8 });
-            let [left, right] =
-                Layout::horizontal([4, 5].map(Constraint::Fill)).spacing(1).areas(top);
-            let [upper, lower] = split_top(right, top.height - 4);
-            self.panes.push((left, content::groups(model, overview)));
-            if model.sees_all() {
-                self.charts = Some(upper);
-            } else {
-                self.panes.push((upper, content::most_denied(model, reply)));
-            }
-            self.panes.push((lower, content::users(model, overview)));
+            let rows = if has_all_lists { TALL_FIGURES_ROWS } else { SHORT_FIGURES_ROWS };
+            let [top, below] = split_top(area, rows);
+            self.add_compact_figures(model, top, reply, overview);
             rest = below;
         }
         let mut lists = vec![attention::pane(model)];
@@ -150,35 +172,32 @@ impl Page {
         self.add_column(rest, lists);
     }
 
-    /// Stacks panes. Each gets one line; then the first gets the lines that it needs, up to half of
-    /// the remainder; then all grow in turn. The last takes the rows that no pane needs.
+    fn add_compact_figures(
+        &mut self,
+        model: &Model,
+        area: Rect,
+        reply: &OverviewReply,
+        overview: &Overview,
+    ) {
+        let [left, right] = Layout::horizontal([4, 5].map(Constraint::Fill)).spacing(1).areas(area);
+        let [upper, lower] = split_top(right, area.height - USER_TYPES_ROWS);
+
+        self.panes.push((left, content::groups(model, overview)));
+        if model.sees_all() {
+            self.charts = Some(upper);
+        } else {
+            self.panes.push((upper, content::most_denied(model, reply)));
+        }
+        self.panes.push((lower, content::users(model, overview)));
+    }
+
+    /// Stacks panes, and skips those that have no room for a line.
     fn add_column(&mut self, area: Rect, panes: Vec<Pane>) {
         let frame_rows = self.frame.rows();
-        let needed = |pane: &Pane| u16::try_from(pane.lines.len()).unwrap_or(u16::MAX);
-        let mut lines = vec![1; panes.len()];
-        let mut spare = area.height;
-        for _ in &panes {
-            spare = spare.saturating_sub(frame_rows + 1);
-        }
-        if let (Some(first), Some(lines)) = (panes.first(), lines.first_mut()) {
-            let extra = needed(first).saturating_sub(1).min(spare.div_ceil(2));
-            *lines += extra;
-            spare -= extra;
-        }
-        let rounds = spare;
-        for _ in 0..rounds {
-            for (pane, lines) in panes.iter().zip(&mut lines).rev() {
-                if spare > 0 && *lines < needed(pane) {
-                    *lines += 1;
-                    spare -= 1;
-                }
-            }
-        }
-        if let Some(last) = lines.last_mut() {
-            *last += spare;
-        }
+        let line_counts = distribute_lines(&panes, area.height, frame_rows);
+
         let mut rest = area;
-        for (pane, lines) in panes.into_iter().zip(lines) {
+        for (pane, lines) in panes.into_iter().zip(line_counts) {
             let [own, below] = split_top(rest, frame_rows + lines);
             if own.height > frame_rows {
                 self.panes.push((own, pane));
@@ -186,6 +205,42 @@ impl Page {
             rest = below;
         }
     }
+}
+
+/// Divides a height among stacked panes. Returns the number of lines inside each pane's frame.
+fn distribute_lines(panes: &[Pane], height: u16, frame_rows: u16) -> Vec<u16> {
+    let needed = |pane: &Pane| u16::try_from(pane.lines.len()).unwrap_or(u16::MAX);
+
+    // Each pane gets its frame and one line.
+    let mut line_counts = vec![1; panes.len()];
+    let mut spare = height;
+    for _ in panes {
+        spare = spare.saturating_sub(frame_rows + 1);
+    }
+
+    // The first pane gets the lines that it needs, up to half of the remainder.
+    if let Some((first, lines)) = panes.first().zip(line_counts.first_mut()) {
+        let extra = needed(first).saturating_sub(1).min(spare.div_ceil(2));
+        *lines += extra;
+        spare -= extra;
+    }
+
+    // All panes then grow in turn, from the bottom up.
+    let rounds = spare;
+    for _ in 0..rounds {
+        for (pane, lines) in panes.iter().zip(&mut line_counts).rev() {
+            if spare > 0 && *lines < needed(pane) {
+                *lines += 1;
+                spare -= 1;
+            }
+        }
+    }
+
+    // The last pane takes the rows that no pane needs.
+    if let Some(last) = line_counts.last_mut() {
+        *last += spare;
+    }
+    line_counts
 }
 
 /// The first `rows` of an area, and the rest.

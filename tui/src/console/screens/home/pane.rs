@@ -15,6 +15,9 @@ pub const GUTTER: u16 = 2;
 /// A later part of a line is left out if it would be cut to fewer columns than this.
 const FRAGMENT_MIN_COLUMNS: u16 = 14;
 
+/// A pane that is wider than this has a wider gap before its figures.
+const NARROW_COLUMNS: u16 = 60;
+
 /// What Enter opens.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Link {
@@ -75,20 +78,18 @@ impl Pane {
 
     /// Draws the pane. `cursor` counts from the pane's first link, and may lie outside the pane.
     pub fn draw(&self, canvas: &mut Canvas<'_>, area: Rect, frame: Frame, cursor: isize) {
-        let linked: Vec<usize> = (0..self.lines.len())
-            .filter(|index| self.lines.get(*index).is_some_and(|line| line.link.is_some()))
-            .collect();
+        let linked = self.linked_lines();
         let selected = usize::try_from(cursor).ok().and_then(|at| linked.get(at)).copied();
         let inner = if self.title.is_empty() {
             area
         } else {
             frame.draw(canvas, area, (self.title, &self.note), selected.is_some())
         };
+
         let top = first_shown(0, selected.unwrap_or(0), self.lines.len(), inner.height.into());
         let columns = self.columns(inner.width);
-        for (y, (index, line)) in
-            (inner.top()..inner.bottom()).zip(self.lines.iter().enumerate().skip(top))
-        {
+        let lines = self.lines.iter().enumerate().skip(top);
+        for (y, (index, line)) in (inner.top()..inner.bottom()).zip(lines) {
             let row = Rect { y, height: 1, ..inner };
             draw_line(canvas, row, line, &columns);
             if let Some(at) = linked.iter().position(|linked| *linked == index) {
@@ -100,36 +101,51 @@ impl Pane {
         }
     }
 
+    /// The indices of the lines that have a link.
+    fn linked_lines(&self) -> Vec<usize> {
+        let lines = self.lines.iter().enumerate();
+        lines.filter(|(_, line)| line.link.is_some()).map(|(index, _)| index).collect()
+    }
+
     fn columns(&self, room: u16) -> Columns {
         let widest = |text: fn(&Line) -> &str, gap: u16| {
             let widest = self.lines.iter().map(|line| width(text(line))).max().unwrap_or(0);
             if widest == 0 { 0 } else { widest.saturating_add(gap) }
         };
+
         let bars = self.lines.iter().filter_map(|line| line.bar);
+        let figure_gap = if room > NARROW_COLUMNS { 2 } else { 1 };
         Columns {
             label: widest(|line| &line.label.0, 2).min(room / 2),
-            figure: widest(|line| &line.figure.0, if room > 60 { 2 } else { 1 }).min(room / 3),
+            figure: widest(|line| &line.figure.0, figure_gap).min(room / 3),
             bar_max: bars.map(|(value, _)| value).max().unwrap_or(0),
         }
     }
 }
 
 fn draw_line(canvas: &mut Canvas<'_>, row: Rect, line: &Line, columns: &Columns) {
-    let (left, right) = (row.x + GUTTER, row.right().saturating_sub(1));
-    canvas.text((left, row.y), columns.label.saturating_sub(1), &line.label.0, line.label.1);
-    let figure = width(&line.figure.0).min(columns.figure);
-    canvas.text((right.saturating_sub(figure), row.y), figure, &line.figure.0, line.figure.1);
+    let left = row.x + GUTTER;
+    let right = row.right().saturating_sub(1);
 
-    let mut x = if line.label.0.is_empty() { left } else { left + columns.label };
+    let (label, label_style) = &line.label;
+    canvas.text((left, row.y), columns.label.saturating_sub(1), label, *label_style);
+
+    let (figure, figure_style) = &line.figure;
+    let figure_width = width(figure).min(columns.figure);
+    canvas.text((right.saturating_sub(figure_width), row.y), figure_width, figure, *figure_style);
+
+    // The bar or the text fills the space between the label and the figure.
+    let mut x = if label.is_empty() { left } else { left + columns.label };
     let end = right.saturating_sub(columns.figure);
     if let Some((value, style)) = line.bar {
         bar(canvas, (x, row.y), end.saturating_sub(x), (value, columns.bar_max), style);
     }
     for (index, (text, style)) in line.text.iter().enumerate() {
-        if index > 0 && end.saturating_sub(x) < width(text).min(FRAGMENT_MIN_COLUMNS) {
+        let room = end.saturating_sub(x);
+        if index > 0 && room < width(text).min(FRAGMENT_MIN_COLUMNS) {
             break;
         }
-        canvas.text((x, row.y), end.saturating_sub(x), text, *style);
+        canvas.text((x, row.y), room, text, *style);
         x = x.saturating_add(width(text));
     }
 }
