@@ -16,13 +16,15 @@ use crate::cli::import::trial::{Trial, Valid, Verdict};
 use crate::console::effect::Effects;
 use crate::console::model::Cursor;
 use crate::console::stage::{Risk, summary};
+use crate::console::theme::Theme;
 use crate::console::widgets::dialog::{Act, Confirm};
 use crate::console::widgets::form::suggest::rank;
 use crate::parse::{parse_default, parse_encoding, parse_switch};
 use crate::time::Zone;
 
 const TRIAL: QueryKey = QueryKey::Data(View::Import, 0);
-/// The panes.
+
+/// The numbers of the panes.
 const COLUMNS: u8 = 0;
 const ROWS: u8 = 1;
 const PREVIEW: u8 = 2;
@@ -122,15 +124,29 @@ pub struct Wizard {
     picking: Option<Cursor>,
     /// The text by which the choices were last filtered.
     search: String,
-    /// `None` until the import is confirmed.
+    /// The progress is `None` until the import is confirmed.
     progress: Option<Progress>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Progress {
     batches: usize,
-    /// The error says why the import stopped.
-    ended: Option<Result<(), String>>,
+    state: ImportState,
+}
+
+#[derive(Clone, Debug, Default)]
+enum ImportState {
+    #[default]
+    Running,
+    Done,
+    /// The import stopped for this reason.
+    Stopped(String),
+}
+
+impl Progress {
+    fn is_running(&self) -> bool {
+        matches!(self.state, ImportState::Running)
+    }
 }
 
 pub static SCREEN: Screen = Screen {
@@ -139,16 +155,13 @@ pub static SCREEN: Screen = Screen {
     keys: KEYS,
     awaits: |model| (is_checking(model) && model.requests.error(TRIAL).is_none()).then_some(TRIAL),
     queries: |model| {
-        Ok(Vec::from_iter(read(model).map(|read| Query::read(TRIAL, read, Fresh::Once))))
+        let query = dry_run_read(model).map(|read| Query::read(TRIAL, read, Fresh::Once));
+        Ok(Vec::from_iter(query))
     },
     refresh_derived,
     focus,
     pane: |model| (pane_mut(model), PREVIEW),
-    trail: |model| {
-        let Some(args) = args(model) else { return vec!["Import".to_owned()] };
-        let file = args.file.as_ref().and_then(|path| path.file_name()).unwrap_or_default();
-        vec![format!("Import {}", args.kind.name()), file.to_string_lossy().into_owned()]
-    },
+    trail,
     draw: draw::draw,
     ..BLANK
 };
@@ -161,25 +174,10 @@ const KEYS: &[Binding] = &[
         "Choose what a column is imported as, continue, or apply the import",
         select,
     )
-    .when(|model| {
-        if model.import.progress.is_some() {
-            Err("the import has started")
-        } else {
-            trial(model).map(drop).ok_or("no file has been read")
-        }
-    }),
-    Binding::new(
-        "edit",
-        "e",
-        "File",
-        "Choose another file, or change how it is read",
-        |model, _| match model.import.form.clone() {
-            Some(form) => Form { focus: 0, ..*form }.reopen(model),
-            None => open_form(model, None),
-        },
-    )
-    .rowless()
-    .when(none_runs),
+    .when(can_select),
+    Binding::new("edit", "e", "File", "Choose another file, or change how it is read", reopen_form)
+        .rowless()
+        .when(none_runs),
 ];
 
 /// Opens the form that names the file. Without a kind, it asks for that too.
@@ -190,6 +188,7 @@ pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
         lines.extend(USER_FIELDS.map(|field| (field, "")));
     }
     lines.push((SHEET, ""));
+
     let title = format!("Import {}", kind.map_or("a file", ImportKind::name));
     let note = "You can check the columns and the rows before anything changes.";
     let words =
@@ -197,51 +196,86 @@ pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
     Form { words, ..Form::new(title, note, &lines, start) }.open(model);
 }
 
+fn reopen_form(model: &mut Model, _: &mut Effects) {
+    match model.import.form.clone() {
+        Some(form) => Form { focus: 0, ..*form }.reopen(model),
+        None => open_form(model, None),
+    }
+}
+
+/// Starts the wizard with the submitted form. If the form was reopened from the wizard, the
+/// corrections of the columns are kept as long as the kind of file is the same.
 fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let mut new_args = parse_args(form)?;
+    let is_editing = model.view == View::Import;
+    if is_editing
+        && let Some(earlier) = args(model)
+        && earlier.kind == new_args.kind
+    {
+        new_args.corrections.clone_from(&earlier.corrections);
+    }
+
+    let reason = form.entry_for(fields::REASON).text;
+    model.import = Wizard {
+        command: Some(Invocation::with_reason(reason, Subcommand::Import(new_args))),
+        form: Some(Box::new(form.clone())),
+        origin: if is_editing { model.import.origin } else { model.view },
+        ..Wizard::default()
+    };
+
+    reset_screen(model);
+    go(model, View::Import);
+    Ok(())
+}
+
+/// Forgets the dry run, the pane, the filter and the cursor of an earlier import.
+fn reset_screen(model: &mut Model) {
+    model.requests.forget(TRIAL);
+    model.requests.replies.remove(&TRIAL);
+    model.panes.remove(&View::Import);
+    model.filters.remove(&View::Import);
+    model.cursors.remove(&View::Import);
+}
+
+fn parse_args(form: &Form) -> Result<Import, String> {
     let line = |field| form.entry_for(field);
-    let kinds = one_of(ImportKind::ALL.map(|kind| (kind.name(), kind)));
-    let kind = line(fields::IMPORT_CONTENT)
-        .parse(&kinds)?
-        .or(form.words.get(1).and_then(|name| ImportKind::from_name(name)));
-    let kind =
-        kind.filter(|kind| *kind != ImportKind::OpenApi).ok_or("choose what the file contains")?;
+    let kind = parse_kind(form)?;
+
     let mut args = Import {
         file: Some(line(FILE).required()?.into()),
-        users: user_flags(form, kind)?,
+        users: parse_user_flags(form, kind)?,
         corrections: Some(Vec::new()),
         ..transfer::import_args(kind)
     };
     args.layout.sheet = line(SHEET).text;
     args.layout.encoding = line(ENCODING).parse(parse_encoding)?;
     args.layout.defaults = line(DEFAULT).parse_list(parse_default)?;
-    let is_editing = model.view == View::Import;
-    if let Some(earlier) = self::args(model).filter(|it| is_editing && it.kind == kind) {
-        args.corrections.clone_from(&earlier.corrections);
-    }
-    model.import = Wizard {
-        command: Some(Invocation::with_reason(line(fields::REASON).text, Subcommand::Import(args))),
-        form: Some(Box::new(form.clone())),
-        origin: if is_editing { model.import.origin } else { model.view },
-        ..Wizard::default()
-    };
-    model.requests.forget(TRIAL);
-    model.requests.replies.remove(&TRIAL);
-    model.panes.remove(&View::Import);
-    model.filters.remove(&View::Import);
-    model.cursors.remove(&View::Import);
-    go(model, View::Import);
-    Ok(())
+    Ok(args)
 }
 
-fn user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, String> {
+/// The kind that the user chose, or else the one in the form's command, such as `import stores`.
+fn parse_kind(form: &Form) -> Result<ImportKind, String> {
+    let kinds = one_of(ImportKind::ALL.map(|kind| (kind.name(), kind)));
+    let chosen = form.entry_for(fields::IMPORT_CONTENT).parse(&kinds)?;
+    let preset = form.words.get(1).and_then(|name| ImportKind::from_name(name));
+
+    match chosen.or(preset) {
+        None | Some(ImportKind::OpenApi) => Err("choose what the file contains".to_owned()),
+        Some(kind) => Ok(kind),
+    }
+}
+
+fn parse_user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, String> {
     let line = |field| form.entry_for(field);
     let is_users = kind == ImportKind::Users;
+    let providers = one_of(Provider::ALL.map(|provider| (provider.name(), provider)));
+    let date_orders = one_of(DateOrder::ALL.map(|order| (order.name(), order)));
     let selector = line(SUSPEND_MISSING).parse(str::parse::<Selector>)?;
 
     let flags = UserImportFlags {
-        provider: line(PROVIDER).parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
+        provider: line(PROVIDER).parse(providers)?,
         reactivate: line(REACTIVATE).parse(parse_switch)?.unwrap_or_default(),
-        date_order: line(DATE_ORDER).parse(one_of(DateOrder::ALL.map(|it| (it.name(), it))))?,
+        date_order: line(DATE_ORDER).parse(date_orders)?,
         // The operator sees the use of each column, and can change it.
         staff_list: is_users,
         time_zone: line(TIME_ZONE).parse(str::parse)?.or(is_users.then_some(Zone::Local)),
@@ -270,8 +304,14 @@ fn args(model: &Model) -> Option<&Import> {
     }
 }
 
-/// The dry run, until the import starts.
-fn read(model: &Model) -> Option<Read> {
+fn trail(model: &Model) -> Vec<String> {
+    let Some(args) = args(model) else { return vec!["Import".to_owned()] };
+    let file = args.file.as_ref().and_then(|path| path.file_name()).unwrap_or_default();
+    vec![format!("Import {}", args.kind.name()), file.to_string_lossy().into_owned()]
+}
+
+/// The request for the dry run. Returns `None` once the import has started.
+fn dry_run_read(model: &Model) -> Option<Read> {
     let command = model.import.command.clone().filter(|_| model.import.progress.is_none())?;
     Some(Read::Answer(Request { command, org: model.org.clone(), at: At::Local, columns: 0 }))
 }
@@ -284,30 +324,35 @@ fn trial(model: &Model) -> Option<&Trial> {
     }
 }
 
+/// Whether the dry run of the current command is still outstanding.
 fn is_checking(model: &Model) -> bool {
+    let Some(wanted) = dry_run_read(model) else { return false };
     let answered = model.requests.reply(TRIAL).map(|(read, _)| read);
-    read(model).is_some_and(|read| answered != Some(&read) || model.requests.since(TRIAL).is_some())
+    answered != Some(&wanted) || model.requests.since(TRIAL).is_some()
 }
 
 fn refresh_derived(model: &mut Model) {
     if model.import.progress.is_some() {
         *pane_mut(model) = PREVIEW;
     }
+
     if pane(model) != model.import.pane {
         stop_picking(model);
         model.import.pane = pane(model);
         model.cursors.remove(&View::Import);
     }
+
     if model.import.picking.is_some() {
         follow_filter(model);
     }
 }
 
-/// The filter takes the keys while the choices are open. Enter ends it, and Esc also removes it.
+/// Reacts to the filter, which receives all keys while the choices are open. Esc removes the
+/// filter and cancels the choice. Enter ends the filtering and confirms the choice.
 fn follow_filter(model: &mut Model) {
     match model.filters.get(&View::Import).map(|filter| filter.value().to_owned()) {
         None => stop_picking(model),
-        Some(_) if !model.is_filtering => pick(model),
+        Some(_) if !model.is_filtering => apply_choice(model),
         Some(search) if search != model.import.search => {
             model.import.search = search;
             model.cursors.remove(&View::Import);
@@ -340,32 +385,47 @@ fn choices(model: &Model) -> Vec<ColumnUse> {
     matches
 }
 
+fn can_select(model: &Model) -> Result<(), &'static str> {
+    if model.import.progress.is_some() {
+        return Err("the import has started");
+    }
+    trial(model).map(drop).ok_or("no file has been read")
+}
+
+/// Handles Enter. Outside the columns, it leads to the first pane that has a problem, and
+/// otherwise one step further.
 fn select(model: &mut Model, _: &mut Effects) {
     let Some(trial) = trial(model) else { return };
-    let (cursor, choices) = (model.cursor(View::Import), choices(model));
-    match (pane(model), model.import.picking, &trial.verdict) {
-        (COLUMNS, None, _) => {
-            let current = trial.columns.get(cursor.at).map(|(_, it)| it);
-            let at = choices.iter().position(|choice| Some(choice) == current).unwrap_or_default();
-            model.import.picking = Some(cursor);
-            model.cursors.insert(View::Import, Cursor { at, ..Cursor::default() });
-            model.filters.entry(View::Import).or_default();
-            model.is_filtering = true;
-        }
-        (COLUMNS, Some(_), _) => pick(model),
-        (_, _, Verdict::Missing(_)) => *pane_mut(model) = COLUMNS,
-        (ROWS, _, Verdict::Faulty(..)) => model.notify(
+
+    match (pane(model), &trial.verdict) {
+        (COLUMNS, _) if model.import.picking.is_some() => apply_choice(model),
+        (COLUMNS, _) => start_picking(model),
+        (_, Verdict::Missing(_)) => *pane_mut(model) = COLUMNS,
+        (ROWS, Verdict::Faulty(..)) => model.notify(
             Tone::Warn,
             "correct the file and press R, or press left to change the columns",
         ),
-        (_, _, Verdict::Faulty(..)) => *pane_mut(model) = ROWS,
-        (ROWS, _, Verdict::Valid(_)) => *pane_mut(model) = PREVIEW,
-        (_, _, Verdict::Valid(valid)) => confirm(model, &valid.clone()),
+        (_, Verdict::Faulty(..)) => *pane_mut(model) = ROWS,
+        (ROWS, Verdict::Valid(_)) => *pane_mut(model) = PREVIEW,
+        (_, Verdict::Valid(valid)) => confirm(model, &valid.clone()),
     }
 }
 
+/// Opens the choices for the selected column, with the cursor on its current use.
+fn start_picking(model: &mut Model) {
+    let cursor = model.cursor(View::Import);
+    let column = trial(model).and_then(|trial| trial.columns.get(cursor.at));
+    let current_use = column.map(|(_, column_use)| column_use);
+    let at = choices(model).iter().position(|choice| Some(choice) == current_use).unwrap_or(0);
+
+    model.import.picking = Some(cursor);
+    model.cursors.insert(View::Import, Cursor { at, ..Cursor::default() });
+    model.filters.entry(View::Import).or_default();
+    model.is_filtering = true;
+}
+
 /// Imports the column as the selected choice.
-fn pick(model: &mut Model) {
+fn apply_choice(model: &mut Model) {
     let column = model.import.picking.and_then(|cursor| trial(model)?.columns.get(cursor.at));
     let header = column.map(|(header, _)| header.clone());
     let choice = choices(model).get(model.cursor(View::Import).at).copied();
@@ -386,44 +446,61 @@ fn stop_picking(model: &mut Model) {
 }
 
 /// The number of objects in the file, as in `30 stores`.
-fn objects(valid: &Valid) -> String {
+fn describe_objects(valid: &Valid) -> String {
     counted(valid.notes.keys, valid.args.kind.noun().trim_end_matches('s'))
 }
 
 fn confirm(model: &mut Model, valid: &Valid) {
     let Some(mut command) = model.import.command.clone() else { return };
-    let obstacle = match &valid.preview {
-        _ if is_checking(model) => Err("the dry run has not finished"),
-        Some(preview) if preview.rejected.is_some() => Err("the import would be rejected"),
-        _ if valid.notes.rows == 0 && valid.batches == 0 => Err("the file has no rows"),
-        _ if valid.batches == 0 => Err("the file changes nothing"),
-        _ => none_runs(model),
-    };
-    if let Err(why) = obstacle {
+    if let Err(why) = check_ready(model, valid) {
         return model.notify(Tone::Warn, why);
     }
-    let theme = &model.theme;
-    let mut text = vec![(format!("Import {}", objects(valid)), theme.title)];
-    text.extend(valid.notes.sync_summary().map(|summary| (summary, theme.text)));
-    match &valid.preview {
-        Some(preview) => {
-            text.extend(summary::headline(theme, &preview.impact));
-            text.extend(summary::warnings(theme, &preview.warnings));
-        }
-        None => {
-            text.push((draw::TOO_LARGE.to_owned(), theme.warn));
-            text.extend(summary::warnings(theme, &valid.notes.warnings));
-        }
-    }
-    if valid.batches > 1 {
-        text.push((
-            format!("It is applied in {} batches, each of which is atomic.", valid.batches),
-            theme.text,
-        ));
-    }
+
     *command.subcommand = Subcommand::Import(valid.args.clone());
+    let text = confirmation_lines(&model.theme, valid);
     let risk = if valid.tried.takes_access { Risk::Loss } else { Risk::Plain };
     Confirm::open_styled(model, text, risk, Act::Run(command, valid.tried.clone()));
+}
+
+/// Checks that the import can start now, and would change something.
+fn check_ready(model: &Model, valid: &Valid) -> Result<(), &'static str> {
+    if is_checking(model) {
+        Err("the dry run has not finished")
+    } else if is_rejected(valid) {
+        Err("the import would be rejected")
+    } else if valid.notes.rows == 0 && valid.batches == 0 {
+        Err("the file has no rows")
+    } else if valid.batches == 0 {
+        Err("the file changes nothing")
+    } else {
+        none_runs(model)
+    }
+}
+
+fn is_rejected(valid: &Valid) -> bool {
+    valid.preview.as_ref().is_some_and(|preview| preview.rejected.is_some())
+}
+
+fn confirmation_lines(theme: &Theme, valid: &Valid) -> Vec<TextLine> {
+    let mut lines = vec![(format!("Import {}", describe_objects(valid)), theme.title)];
+    lines.extend(valid.notes.sync_summary().map(|summary| (summary, theme.text)));
+
+    match &valid.preview {
+        Some(preview) => {
+            lines.extend(summary::headline(theme, &preview.impact));
+            lines.extend(summary::warnings(theme, &preview.warnings));
+        }
+        None => {
+            lines.push((draw::TOO_LARGE.to_owned(), theme.warn));
+            lines.extend(summary::warnings(theme, &valid.notes.warnings));
+        }
+    }
+
+    if valid.batches > 1 {
+        let text = format!("It is applied in {} batches, each of which is atomic.", valid.batches);
+        lines.push((text, theme.text));
+    }
+    lines
 }
 
 pub fn on_started(model: &mut Model) {
@@ -431,24 +508,24 @@ pub fn on_started(model: &mut Model) {
 }
 
 pub fn on_batches(model: &mut Model, applied: usize) {
-    if let Some(progress) = running(model) {
+    if let Some(progress) = running_progress(model) {
         progress.batches = applied;
     }
 }
 
 pub fn on_ended(model: &mut Model, result: &Result<Exit, String>) {
-    if let Some(progress) = running(model) {
-        progress.ended = Some(match result {
-            Ok(Exit::Done) => Ok(()),
-            Ok(_) => {
-                Err("a batch was not applied: Jobs has the details, and can resume the import"
-                    .to_owned())
-            }
-            Err(why) => Err(why.clone()),
-        });
-    }
+    let Some(progress) = running_progress(model) else { return };
+
+    progress.state = match result {
+        Ok(Exit::Done) => ImportState::Done,
+        Ok(_) => {
+            let why = "a batch was not applied: Jobs has the details, and can resume the import";
+            ImportState::Stopped(why.to_owned())
+        }
+        Err(why) => ImportState::Stopped(why.clone()),
+    };
 }
 
-fn running(model: &mut Model) -> Option<&mut Progress> {
-    model.import.progress.as_mut().filter(|progress| progress.ended.is_none())
+fn running_progress(model: &mut Model) -> Option<&mut Progress> {
+    model.import.progress.as_mut().filter(|progress| progress.is_running())
 }
