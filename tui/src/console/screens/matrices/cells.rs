@@ -9,6 +9,7 @@ use bailiwick_policy::report::matrix::{
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
+use super::grants::CellEdit;
 use super::pane::{Loaded, Located};
 use super::{current, describe};
 use crate::console::screens::prelude::*;
@@ -20,6 +21,12 @@ use crate::console::widgets::grid::{
 
 /// The least width of a cell that names a place.
 const PLACE_WIDTH: u16 = 9;
+/// The width of a cell with a letter for each access level, and for each action.
+const LEVELS_WIDTH: u16 = 2;
+const ACTIONS_WIDTH: u16 = 5;
+
+/// A sign, its style and its meaning.
+type LegendItem = (String, Style, &'static str);
 
 /// A loaded window with the staged cells on top.
 pub struct Cells<'a> {
@@ -40,57 +47,85 @@ impl Source for Cells<'_> {
     }
 
     fn cell(&self, point: Point) -> Option<GridCell> {
-        let (theme, pane, at) = (&self.model.theme, current(self.model), self.loaded.cell(point)?);
+        let theme = &self.model.theme;
+        let at = self.loaded.cell(point)?;
         let staged = self.model.matrices.draft.edit(at);
-        let access = match staged {
-            Some(edit) => describe::staged_access(at.kind, edit.to),
-            None => at.cell.value.access,
+        let access = shown_access(at, staged);
+
+        let mut value = self.value_spans(point, at, access, staged.is_some());
+        if staged.is_some() {
+            value = value.into_iter().map(|span| span.patch_style(theme.changed)).collect();
+        }
+
+        let before = match staged {
+            Some(edit) if edit.overwrites.is_some() => Some(Span::styled("▲", theme.warn)),
+            Some(_) => Some(Span::styled("±", theme.changed)),
+            None => change_mark(theme, at),
         };
-        let action = pane.action.filter(|_| point == self.cursor && at.row.offered.is_some());
-        let mut value = match (access, action) {
-            (Access::Actions(held), _) => actions(theme, held, action),
-            (Access::None, Some(_)) => actions(theme, Actions::empty(), action),
-            (Access::Held, _) if shows_places(at.kind) && staged.is_none() => {
+        let after = if access == Access::None { None } else { limit_mark(theme, at) };
+        Some(GridCell { value, before, after, is_selected: self.is_in_range(point) })
+    }
+}
+
+impl Cells<'_> {
+    fn value_spans(
+        &self,
+        point: Point,
+        at: Located<'_>,
+        access: Access,
+        is_staged: bool,
+    ) -> Vec<Span<'static>> {
+        let theme = &self.model.theme;
+        let has_action_cursor = point == self.cursor && at.row.offered.is_some();
+        let cursor_action = current(self.model).action.filter(|_| has_action_cursor);
+
+        match (access, cursor_action) {
+            (Access::Actions(granted), _) => action_signs(theme, granted, cursor_action),
+            // An empty cell shows a dot for each action, so that the cursor can underline one.
+            (Access::None, Some(_)) => action_signs(theme, Actions::empty(), cursor_action),
+            (Access::Held, _) if shows_places(at.kind) && !is_staged => {
                 vec![Span::styled(place_label(&at.cell.value, self.width), theme.good)]
             }
             (Access::None, None) if at.cell.edit == Editability::NotOffered => {
                 vec![Span::styled("·", theme.frame)]
             }
             _ => signs(theme, at.row, access),
-        };
-        let before = match staged {
-            Some(edit) if edit.overwrites.is_some() => Some(Span::styled("▲", theme.warn)),
-            Some(_) => Some(Span::styled("±", theme.changed)),
-            None => change_mark(theme, at),
-        };
-        if staged.is_some() {
-            value = value.into_iter().map(|span| span.patch_style(theme.changed)).collect();
         }
-        let is_between =
-            |at: usize, one: usize, other: usize| (one.min(other)..=one.max(other)).contains(&at);
-        let is_selected = pane.range_start.is_some_and(|start| {
-            is_between(point.row, start.row, self.cursor.row)
-                && is_between(point.column, start.column, self.cursor.column)
-        });
-        let after = if access == Access::None { None } else { limit_mark(theme, at) };
-        Some(GridCell { value, before, after, is_selected })
+    }
+
+    /// Whether a cell lies in the selected range.
+    fn is_in_range(&self, point: Point) -> bool {
+        let Some(start) = current(self.model).range_start else { return false };
+        let between = |one: usize, other: usize| one.min(other)..=one.max(other);
+
+        between(start.row, self.cursor.row).contains(&point.row)
+            && between(start.column, self.cursor.column).contains(&point.column)
+    }
+}
+
+/// The access of a cell as it is staged, or else as it is committed.
+pub fn shown_access(at: Located<'_>, staged: Option<&CellEdit>) -> Access {
+    match staged {
+        Some(edit) => describe::staged_access(at.kind, edit.to),
+        None => at.cell.value.access,
     }
 }
 
 /// Makes room for the headers and cells of a window.
 pub fn measure(mut extent: Extent, loaded: &Loaded) -> Extent {
-    let (theme, kind, [(_, rows), (_, columns)]) =
-        (Theme::default(), loaded.kind(), loaded.headings());
+    let theme = Theme::default();
+    let [(_, rows), (_, columns)] = loaded.headings();
     for column in columns {
         extent.fit_column(&column_header(&theme, column));
     }
     for row in rows {
         extent.fit_row(&row_header(&theme, row));
     }
-    extent.fit_value(match kind {
-        MatrixKind::GroupsData | MatrixKind::GroupsConfig => 2,
-        _ if shows_places(kind) => PLACE_WIDTH,
-        _ => 5,
+
+    extent.fit_value(match loaded.kind() {
+        MatrixKind::GroupsData | MatrixKind::GroupsConfig => LEVELS_WIDTH,
+        kind if shows_places(kind) => PLACE_WIDTH,
+        _ => ACTIONS_WIDTH,
     });
     extent
 }
@@ -117,12 +152,14 @@ fn row_header(theme: &Theme, row: &Heading) -> RowHeader {
         (0, Some(_)) => RowKind::Member,
         _ => RowKind::Group { folded: row.folded },
     };
+
     let note = match (row.stores, row.user_type) {
         (Some(stores), _) => count(stores),
         (None, Some(user_type @ (UserType::Owner | UserType::Admin))) => user_type.to_string(),
         _ if row.folded && row.children > 0 => count(row.children as u64),
         _ => String::new(),
     };
+
     let style = if row.kind == HeadingKind::Section { theme.title } else { theme.text };
     let (note, style) = status(theme, row).unwrap_or((note, style));
     RowHeader { name: row.name.clone(), note, kind, style }
@@ -148,14 +185,8 @@ pub fn signs(theme: &Theme, row: &Heading, access: Access) -> Vec<Span<'static>>
     match access {
         Access::None if row.kind == HeadingKind::Resource => sign("··", theme.dim),
         Access::None => sign("·", theme.dim),
-        Access::Levels(levels) => [(Levels::R, "R", theme.read), (Levels::W, "W", theme.write)]
-            .map(|(level, letter, style)| {
-                let (sign, style) =
-                    if levels.contains(level) { (letter, style) } else { ("·", theme.dim) };
-                Span::styled(sign, style)
-            })
-            .into(),
-        Access::Actions(held) => actions(theme, held, None),
+        Access::Levels(levels) => level_signs(theme, levels),
+        Access::Actions(granted) => action_signs(theme, granted, None),
         Access::Held => sign("✓", theme.good),
         Access::Implied => sign("↳", theme.read),
         Access::Inactive => sign("◌", theme.warn),
@@ -166,10 +197,22 @@ pub fn signs(theme: &Theme, row: &Heading, access: Access) -> Vec<Span<'static>>
     }
 }
 
+/// A letter or a dot for each access level.
+fn level_signs(theme: &Theme, granted: Levels) -> Vec<Span<'static>> {
+    let sign = |level, letter, style| {
+        if granted.contains(level) {
+            Span::styled(letter, style)
+        } else {
+            Span::styled("·", theme.dim)
+        }
+    };
+    vec![sign(Levels::R, "R", theme.read), sign(Levels::W, "W", theme.write)]
+}
+
 /// A letter or a dot for each action. The one under the cursor is underlined.
-fn actions(theme: &Theme, held: Actions, cursor: Option<Action>) -> Vec<Span<'static>> {
+fn action_signs(theme: &Theme, granted: Actions, cursor: Option<Action>) -> Vec<Span<'static>> {
     let sign = |action: Action| {
-        let span = if held.has(action) {
+        let span = if granted.has(action) {
             Span::styled(action.letter().to_string(), action_style(theme, action))
         } else {
             Span::styled("·", theme.dim)
@@ -187,7 +230,7 @@ fn action_style(theme: &Theme, action: Action) -> Style {
     }
 }
 
-/// Where an assignment holds, as short as a cell.
+/// Names the places of an assignment, briefly enough for a cell.
 fn place_label(value: &CellValue, room: u16) -> String {
     let (places, more) = describe::distinct_places(value);
     match (places.as_slice(), more) {
@@ -200,19 +243,26 @@ fn place_label(value: &CellValue, room: u16) -> String {
 
 /// Marks a cell that has gained access, lost some, or changed in another way.
 fn change_mark(theme: &Theme, at: Located<'_>) -> Option<Span<'static>> {
-    let (before, after) = (at.cell.earlier.as_ref()?.access, at.cell.value.access);
-    let bits = |access: Access| match access {
+    let before = effective_bits(at.cell.earlier.as_ref()?.access);
+    let after = effective_bits(at.cell.value.access);
+    let has_gained = after & !before != 0;
+    let has_lost = before & !after != 0;
+
+    Some(match (has_gained, has_lost) {
+        (true, false) => Span::styled("+", theme.good),
+        (false, true) => Span::styled("-", theme.bad),
+        _ => Span::styled("*", theme.warn),
+    })
+}
+
+/// The bits of the access that is in effect.
+fn effective_bits(access: Access) -> u8 {
+    match access {
         Access::None | Access::Inactive => 0,
         Access::Levels(levels) => levels.bits(),
         Access::Actions(actions) => actions.bits(),
         Access::Held | Access::Implied | Access::Summary(_) => 1,
-    };
-    let (gained, lost) = (bits(after) & !bits(before), bits(before) & !bits(after));
-    Some(match (gained, lost) {
-        (1.., 0) => Span::styled("+", theme.good),
-        (0, 1..) => Span::styled("-", theme.bad),
-        _ => Span::styled("*", theme.warn),
-    })
+    }
 }
 
 /// Marks access that expires, or that is limited to some endpoints or places.
@@ -220,64 +270,80 @@ fn limit_mark(theme: &Theme, at: Located<'_>) -> Option<Span<'static>> {
     let value = &at.cell.value;
     if value.until.is_some() {
         Some(Span::styled("→", theme.warn))
-    } else if value.endpoints.is_some() || value.limited && !shows_places(at.kind) {
+    } else if value.endpoints.is_some() || (value.limited && !shows_places(at.kind)) {
         Some(Span::styled("◦", theme.accent))
     } else {
         None
     }
 }
 
-/// The signs that a matrix can show, each with its style and meaning, the most important first.
-pub fn legend(model: &Model, loaded: &Loaded) -> Vec<(String, Style, &'static str)> {
-    use MatrixKind::*;
+/// The signs that a matrix can show, the most important first.
+pub fn legend(model: &Model, loaded: &Loaded) -> Vec<LegendItem> {
     let theme = &model.theme;
-    let item = |sign: &str, style, meaning| (sign.to_owned(), style, meaning);
     let mut items = Vec::new();
     if model.matrices.draft.cell_count() > 0 {
-        items.push(item("±", theme.changed, "staged"));
+        items.push(legend_item("±", theme.changed, "staged"));
     }
     if loaded.request.compare_with.is_some() {
-        items.push(item("+", theme.good, "gained"));
-        items.push(item("-", theme.bad, "lost"));
-        items.push(item("*", theme.warn, "changed"));
+        items.push(legend_item("+", theme.good, "gained"));
+        items.push(legend_item("-", theme.bad, "lost"));
+        items.push(legend_item("*", theme.warn, "changed"));
     }
-    let (none, expires) = (item("·", theme.dim, "none"), item("→", theme.warn, "expires"));
-    let (held, inactive) =
-        (item("✓", theme.good, "granted"), item("◌", theme.warn, "not in effect"));
+
+    add_value_legend(&mut items, theme, loaded.kind());
+    items
+}
+
+fn legend_item(sign: &str, style: Style, meaning: &'static str) -> LegendItem {
+    (sign.to_owned(), style, meaning)
+}
+
+/// Adds the signs of the values that a kind of matrix can show.
+fn add_value_legend(items: &mut Vec<LegendItem>, theme: &Theme, kind: MatrixKind) {
+    use MatrixKind::*;
+    let none = legend_item("·", theme.dim, "none");
+    let expires = legend_item("→", theme.warn, "expires");
+    let granted = legend_item("✓", theme.good, "granted");
+    let inactive = legend_item("◌", theme.warn, "not in effect");
     let actions = Action::ALL.map(|action| {
         (action.letter().to_string(), action_style(theme, action), styled::action_name(action))
     });
-    let summary = item("2/5", theme.good, "rows with a grant");
-    match loaded.kind() {
+    let summary = legend_item("2/5", theme.good, "rows with a grant");
+
+    match kind {
         GroupsData | GroupsConfig => items.extend([
-            item("R", theme.read, "read"),
-            item("W", theme.write, "write"),
+            legend_item("R", theme.read, "read"),
+            legend_item("W", theme.write, "write"),
             none,
-            item("◦", theme.accent, "some endpoints only"),
-            item("★", theme.title, "default group"),
-            item("✓", theme.good, "endpoint permitted"),
+            legend_item("◦", theme.accent, "some endpoints only"),
+            legend_item("★", theme.title, "default group"),
+            legend_item("✓", theme.good, "endpoint permitted"),
         ]),
         SetsModules => items.extend(actions.into_iter().chain([none, summary])),
         UsersModules => {
-            let limited = item("◦", theme.accent, "some places only");
+            let limited = legend_item("◦", theme.accent, "some places only");
             items.extend(actions.into_iter().chain([limited, expires, none, summary]));
         }
-        kind @ (UsersSets | UserGroupsControls) => {
+        UsersSets | UserGroupsControls => {
             items.extend([
-                item("✓ all", theme.good, "everywhere"),
-                item("Name", theme.good, "at that place"),
+                legend_item("✓ all", theme.good, "everywhere"),
+                legend_item("Name", theme.good, "at that place"),
                 expires,
                 inactive,
                 none,
             ]);
-            items.extend((kind == UsersSets).then(|| item("↳", theme.read, "inherited")));
+            items.extend((kind == UsersSets).then(|| legend_item("↳", theme.read, "inherited")));
         }
-        ControlsScopes => {
-            items.extend([held, item("↳", theme.read, "implied by another scope"), none, summary])
+        ControlsScopes => items.extend([
+            granted,
+            legend_item("↳", theme.read, "implied by another scope"),
+            none,
+            summary,
+        ]),
+        RolesPrivileges => items.extend([granted, none, summary]),
+        RolesEndpoints => {
+            items.extend([granted, legend_item("↳", theme.read, "open to all"), none])
         }
-        RolesPrivileges => items.extend([held, none, summary]),
-        RolesEndpoints => items.extend([held, item("↳", theme.read, "open to all"), none]),
-        ApplicationsRoles => items.extend([held, expires, inactive, none]),
+        ApplicationsRoles => items.extend([granted, expires, inactive, none]),
     }
-    items
 }

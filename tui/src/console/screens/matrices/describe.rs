@@ -14,8 +14,8 @@ use crate::console::screens::prelude::*;
 /// The most names that a sentence lists.
 const NAMES_LISTED: usize = 3;
 
-/// `A, B and C`, or `A, B, C and 4 more`. `more` counts names that aren't known.
-pub fn listed(names: &[String], more: usize) -> String {
+/// Joins names as in `A, B and C` or `A, B, C and 4 more`. `more` counts names that aren't known.
+pub fn join_names(names: &[String], more: usize) -> String {
     let (shown, hidden) = names.split_at(names.len().min(NAMES_LISTED));
     match (shown.split_last(), hidden.len() + more) {
         (None, _) => "none".to_owned(),
@@ -33,13 +33,12 @@ pub fn row_name(kind: MatrixKind, name: &str) -> String {
     }
 }
 
-/// `Kiosk × Customer`.
+/// Names a cell, as in `Kiosk × Customer`.
 pub fn title(at: Located<'_>) -> String {
     format!("{} × {}", at.column.name, full_name(at.row))
 }
 
-/// The name of a row outside its section. That of a scope lacks its domain, so the ID stands for
-/// it.
+/// The name of a row outside its section. A scope's name lacks its domain, so its ID is used.
 pub fn full_name(row: &Heading) -> &str {
     if row.kind == HeadingKind::Scope { &row.id } else { &row.name }
 }
@@ -82,7 +81,7 @@ pub fn access_in(kind: MatrixKind, value: Access) -> String {
 }
 
 /// The access of a cell, with its limit to some endpoints.
-pub fn what(kind: MatrixKind, value: &CellValue) -> String {
+pub fn cell_access(kind: MatrixKind, value: &CellValue) -> String {
     let access = access_in(kind, value.access);
     match value.endpoints {
         Some(Fraction { count, of }) => {
@@ -102,7 +101,8 @@ pub fn end(model: &Model, time: Tick) -> String {
 
 /// The distinct places of the sources that are in effect, and the number of unlisted ones.
 pub fn distinct_places(value: &CellValue) -> (Vec<&NamedPlace>, usize) {
-    let (mut places, mut more) = (Vec::new(), 0);
+    let mut places = Vec::new();
+    let mut more = 0;
     for source in value.sources.iter().filter(|source| source.inactive.is_none()) {
         for place in &source.places {
             if !places.contains(&place) {
@@ -116,30 +116,34 @@ pub fn distinct_places(value: &CellValue) -> (Vec<&NamedPlace>, usize) {
 
 /// Where the access of a cell applies. Bundles such as permission sets have no place of their own.
 pub fn places(at: Located<'_>) -> Option<String> {
-    let (column, value) = (at.column, &at.cell.value);
+    let column = at.column;
+    let value = &at.cell.value;
     if let Some((stores, tills)) = column.stores.zip(column.tills) {
         return Some(format!("{}, {}", counted(stores, "store"), counted(tills, "till")));
     }
+
     let has_places = matches!(column.kind, HeadingKind::User | HeadingKind::UserGroup);
     if !has_places || !matches!(value.access, Access::Held | Access::Implied | Access::Actions(_)) {
         return None;
     }
+
     let (places, more) = distinct_places(value);
     let names: Vec<String> = places.iter().map(|place| place.name.clone()).collect();
-    Some(if value.limited { listed(&names, more) } else { "the whole organisation".to_owned() })
+    Some(if value.limited { join_names(&names, more) } else { "the whole organisation".to_owned() })
 }
 
 /// The sets, privileges or scopes that a cell's access comes from, unless that is the row itself.
-pub fn through(at: Located<'_>) -> Option<String> {
+pub fn source_names(at: Located<'_>) -> Option<String> {
     let value = &at.cell.value;
     let mut names = Vec::new();
     for source in &value.sources {
         let name = source_name(source);
-        if (source.kind, &source.id) != (at.row.kind, &at.row.id) && !names.contains(&name) {
+        let is_own_row = source.kind == at.row.kind && source.id == at.row.id;
+        if !is_own_row && !names.contains(&name) {
             names.push(name);
         }
     }
-    if names.is_empty() { None } else { Some(listed(&names, value.more_sources)) }
+    if names.is_empty() { None } else { Some(join_names(&names, value.more_sources)) }
 }
 
 pub fn source_name(source: &Source) -> String {
@@ -154,7 +158,7 @@ pub fn source_limits(model: &Model, source: &Source) -> Vec<String> {
     let mut parts = Vec::from_iter(source.actions.map(|actions| access(Access::Actions(actions))));
     if !source.places.is_empty() {
         let names: Vec<String> = source.places.iter().map(|place| place.name.clone()).collect();
-        parts.push(format!("at {}", listed(&names, source.more_places)));
+        parts.push(format!("at {}", join_names(&names, source.more_places)));
     }
     parts.extend(source.bounds.not_before.map(|from| format!("from {}", day(model, from))));
     parts.extend(source.bounds.not_after.map(|until| format!("until {}", end(model, until))));
@@ -166,10 +170,12 @@ pub fn source_limits(model: &Model, source: &Source) -> Vec<String> {
 pub fn earlier(model: &Model, at: Located<'_>) -> Option<String> {
     let cell = at.cell;
     let value = cell.earlier.as_deref()?;
-    let mut text = what(at.kind, value);
-    if text != what(at.kind, &cell.value) {
+    let mut text = cell_access(at.kind, value);
+    if text != cell_access(at.kind, &cell.value) {
         return Some(text);
     }
+
+    // The access is the same, so the difference lies in its limits or in the child rows.
     let limits: Vec<String> =
         value.sources.iter().flat_map(|source| source_limits(model, source)).collect();
     if value.sources != cell.value.sources && !limits.is_empty() {

@@ -24,7 +24,7 @@ use crate::console::stage::{Phase, StagedId};
 use crate::show::object_of;
 
 /// The most objects whose cells can be staged at once. Each is read again after every change.
-const STAGED_OBJECTS: usize = 64;
+const STAGED_OBJECTS_MAX: usize = 64;
 /// The number of the query for the first object.
 const FIRST_QUERY: u8 = 16;
 
@@ -40,6 +40,9 @@ impl CellId {
         Self { kind: at.kind, column: at.column.id.clone(), row: at.row.id.clone() }
     }
 }
+
+/// A pending change, with the cells that it contains.
+type DerivedChange = (Staged, Vec<CellId>);
 
 #[derive(Clone, Debug, Default)]
 pub struct Draft {
@@ -76,13 +79,13 @@ impl Draft {
         Some(grants::sentence(self.objects.get(&edit.object)?, (&CellId::new(at), edit)))
     }
 
-    pub fn retain(&mut self, stays: impl Fn(&CellId) -> bool) {
-        self.cells.retain(|id, _| stays(id));
+    pub fn retain(&mut self, keep: impl Fn(&CellId) -> bool) {
+        self.cells.retain(|id, _| keep(id));
         self.is_outdated = true;
     }
 
     /// Stores an object, unless a later version is known.
-    fn learn(&mut self, object: &Stored) {
+    fn store_object(&mut self, object: &Stored) {
         let known = self.objects.get(&object.id()).map(|known| known.meta().revision);
         if known < Some(object.meta().revision) {
             self.originals.entry(object.id()).or_insert_with(|| object.clone());
@@ -92,7 +95,7 @@ impl Draft {
     }
 
     /// Whether an object is unknown, or older than the version in which a cell was edited.
-    fn lacks(&self, id: &ObjectId) -> bool {
+    fn needs_read(&self, id: &ObjectId) -> bool {
         let Some(object) = self.objects.get(id) else { return true };
         self.cells.values().any(|edit| edit.object == *id && edit.seen_at > object.meta().revision)
     }
@@ -104,38 +107,30 @@ impl Draft {
         self.cells.retain(|id, edit| {
             let Some(object) = self.objects.get(&edit.object) else { return true };
             let Some(stored) = grants::stored_value(object, (id, edit)) else { return false };
-            let meta = object.meta();
-            if meta.revision > edit.seen_at && stored != edit.from {
-                if id.kind == MatrixKind::SetsModules {
-                    // Actions are independent, so the colleague's and the user's both apply.
-                    let (added, removed) = (edit.to & !edit.from, edit.from & !edit.to);
-                    edit.to = (stored & !removed) | added;
-                } else {
-                    edit.overwrites = Some((meta.updated_by.clone(), meta.revision));
-                }
-                warning = Some(format!(
-                    "{} has changed the staged cell {} × {} in r{}",
-                    meta.updated_by, edit.column_name, edit.row_name, meta.revision
-                ));
+            let revision = object.meta().revision;
+
+            let is_conflict = revision > edit.seen_at && stored != edit.from;
+            if is_conflict {
+                warning = Some(resolve_conflict(id.kind, edit, object, stored));
             }
-            (edit.from, edit.seen_at) = (stored, meta.revision);
+
+            edit.from = stored;
+            edit.seen_at = revision;
             edit.to != stored
         });
         warning
     }
 
-    /// The pending changes for the staged cells, each with the cells that it contains.
-    fn derive(&self, may_apply: bool) -> Option<Vec<(Staged, Vec<CellId>)>> {
-        let mut by_object: BTreeMap<&ObjectId, Vec<Entry<'_>>> = BTreeMap::new();
-        for (id, edit) in &self.cells {
-            by_object.entry(&edit.object).or_default().push((id, edit));
-        }
-        let (mut parts, mut changes) = (Vec::new(), Vec::new());
-        for (id, cells) in by_object {
+    /// The pending changes for the staged cells. Returns `None` if an ID is invalid.
+    fn derive(&self, may_apply: bool) -> Option<Vec<DerivedChange>> {
+        // The cells of each command, and the same edits as changes of whole objects.
+        let mut parts = Vec::new();
+        let mut changes = Vec::new();
+        for (id, cells) in self.cells_by_object() {
             let object = self.objects.get(id)?;
-            let after = grants::edited(object, &cells);
-            changes
-                .push(Change { before: Some(object.clone().into()), after: Some(after?.into()) });
+            let after = grants::edited(object, &cells)?;
+            changes.push(Change { before: Some(object.clone().into()), after: Some(after.into()) });
+
             if grants::fit_one_command(object, &cells) {
                 parts.push((object, cells));
             } else {
@@ -143,21 +138,31 @@ impl Draft {
                 parts.extend([(object, added), (object, removed)]);
             }
         }
+
         if parts.len() > 1 && may_apply {
             let org = changes.first()?.org()?.clone();
             let cells: Vec<Entry<'_>> = self.cells.iter().collect();
-            return Some(vec![self.change(Command::Apply { org, changes }, &cells)]);
+            return Some(vec![self.build_change(Command::Apply { org, changes }, &cells)]);
         }
         parts
             .iter()
-            .map(|(object, cells)| Some(self.change(grants::command(object, cells)?, cells)))
+            .map(|(object, cells)| Some(self.build_change(grants::command(object, cells)?, cells)))
             .collect()
     }
 
-    fn change(&self, command: Command, cells: &[Entry<'_>]) -> (Staged, Vec<CellId>) {
+    fn cells_by_object(&self) -> BTreeMap<&ObjectId, Vec<Entry<'_>>> {
+        let mut by_object: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (id, edit) in &self.cells {
+            by_object.entry(&edit.object).or_default().push((id, edit));
+        }
+        by_object
+    }
+
+    fn build_change(&self, command: Command, cells: &[Entry<'_>]) -> DerivedChange {
         let ids = cells.iter().map(|(id, _)| (*id).clone()).collect();
         let mut staged = Staged::new(self.title(cells), command);
-        // The preview then shows the conflict with the colleague's edit.
+
+        // With the original as its baseline, the preview shows the conflict with the other edit.
         for (_, edit) in cells.iter().filter(|(_, edit)| edit.overwrites.is_some()) {
             if let Some(original) = self.originals.get(&edit.object) {
                 staged.baseline.record(original.clone());
@@ -170,25 +175,47 @@ impl Draft {
         let first_object = cells.first().and_then(|(_, edit)| self.objects.get(&edit.object));
         let mut title = match (cells, first_object) {
             ([cell], Some(object)) => grants::sentence(object, *cell),
-            _ => {
-                let columns: BTreeMap<&ObjectId, String> = cells
-                    .iter()
-                    .map(|(_, edit)| (&edit.object, edit.column_name.clone()))
-                    .collect();
-                let columns = describe::listed(&Vec::from_iter(columns.into_values()), 0);
-                format!("Change {} of {columns}", counted(cells.len() as u64, "grant"))
-            }
+            _ => summarise_cells(cells),
         };
-        let overwritten = |(_, edit): &Entry<'_>| {
-            let (by, revision) = edit.overwrites.as_ref()?;
-            Some(format!("{} × {} (set by {by} in r{revision})", edit.column_name, edit.row_name))
-        };
-        let overwritten: Vec<String> = cells.iter().filter_map(overwritten).collect();
+
+        let overwritten =
+            Vec::from_iter(cells.iter().filter_map(|(_, edit)| describe_overwritten(edit)));
         if !overwritten.is_empty() {
-            title.push_str(&format!(", overwriting {}", describe::listed(&overwritten, 0)));
+            title.push_str(&format!(", overwriting {}", describe::join_names(&overwritten, 0)));
         }
         title
     }
+}
+
+/// Adapts an edit to a cell that somebody else has set to `stored`, and returns a warning.
+fn resolve_conflict(kind: MatrixKind, edit: &mut CellEdit, object: &Stored, stored: u8) -> String {
+    let meta = object.meta();
+    if kind == MatrixKind::SetsModules {
+        // Actions are independent, so the colleague's and the user's both apply.
+        let added = edit.to & !edit.from;
+        let removed = edit.from & !edit.to;
+        edit.to = (stored & !removed) | added;
+    } else {
+        edit.overwrites = Some((meta.updated_by.clone(), meta.revision));
+    }
+
+    format!(
+        "{} has changed the staged cell {} × {} in r{}",
+        meta.updated_by, edit.column_name, edit.row_name, meta.revision
+    )
+}
+
+/// Describes several edits, as in `Change 3 grants of POS and Kiosk`.
+fn summarise_cells(cells: &[Entry<'_>]) -> String {
+    let columns: BTreeMap<&ObjectId, String> =
+        cells.iter().map(|(_, edit)| (&edit.object, edit.column_name.clone())).collect();
+    let columns = describe::join_names(&Vec::from_iter(columns.into_values()), 0);
+    format!("Change {} of {columns}", counted(cells.len() as u64, "grant"))
+}
+
+fn describe_overwritten(edit: &CellEdit) -> Option<String> {
+    let (author, revision) = edit.overwrites.as_ref()?;
+    Some(format!("{} × {} (set by {author} in r{revision})", edit.column_name, edit.row_name))
 }
 
 /// Whether a pending change of the draft has been sent, so that its cells must stay as they are.
@@ -206,9 +233,11 @@ fn pending(model: &Model) -> impl Iterator<Item = &Staged> {
 pub fn put(model: &mut Model, edits: Vec<(CellId, CellEdit)>) -> Result<(), &'static str> {
     let draft = &mut model.matrices.draft;
     let all = draft.cells.values().chain(edits.iter().map(|(_, edit)| edit));
-    if all.map(|edit| &edit.object).collect::<BTreeSet<_>>().len() > STAGED_OBJECTS {
+    let objects: BTreeSet<_> = all.map(|edit| &edit.object).collect();
+    if objects.len() > STAGED_OBJECTS_MAX {
         return Err("too many columns are staged: press p to apply them first");
     }
+
     for (id, edit) in edits {
         if edit.to == edit.from {
             draft.cells.remove(&id);
@@ -217,13 +246,18 @@ pub fn put(model: &mut Model, edits: Vec<(CellId, CellEdit)>) -> Result<(), &'st
         }
     }
     draft.is_outdated = true;
-    // A frozen console would not read an outdated object again.
-    for (key, id) in needed(model) {
-        if model.matrices.draft.lacks(&id) && model.requests.since(key).is_none() {
+
+    reread_outdated_objects(model);
+    Ok(())
+}
+
+/// Repeats the queries for outdated objects, which a frozen console would not do by itself.
+fn reread_outdated_objects(model: &mut Model) {
+    for (key, id) in dependencies(model) {
+        if model.matrices.draft.needs_read(&id) && model.requests.since(key).is_none() {
             model.requests.forget(key);
         }
     }
-    Ok(())
 }
 
 /// The ID of the signed-in user, whose type decides whether several objects can change at once.
@@ -232,6 +266,7 @@ fn own_user(model: &Model) -> Option<ObjectId> {
     Some(ObjectId::User(who.org.clone()?, who.user.as_ref()?.parse().ok()?))
 }
 
+/// Whether the signed-in user may send `Command::Apply`.
 fn may_apply(model: &Model) -> bool {
     match own_user(model).and_then(|id| model.matrices.draft.objects.get(&id)) {
         Some(Stored::User(user)) => user.user_type == UserType::Owner,
@@ -240,13 +275,14 @@ fn may_apply(model: &Model) -> bool {
 }
 
 /// The objects that the draft depends on, each with the key of its query.
-fn needed(model: &Model) -> Vec<(QueryKey, ObjectId)> {
+fn dependencies(model: &Model) -> Vec<(QueryKey, ObjectId)> {
     let draft = &model.matrices.draft;
     let mut ids: BTreeSet<ObjectId> =
         draft.cells.values().map(|edit| edit.object.clone()).collect();
     if !ids.is_empty() && !draft.is_user_hidden {
         ids.extend(own_user(model));
     }
+
     (FIRST_QUERY..=u8::MAX)
         .map(|number| QueryKey::Data(View::GroupMatrix, number))
         .zip(ids)
@@ -257,44 +293,52 @@ fn needed(model: &Model) -> Vec<(QueryKey, ObjectId)> {
 /// stays up to date while it is previewed.
 pub fn draft_queries(model: &Model) -> Vec<Query> {
     let query = |(key, id)| Query::read(key, Read::Get(id, model.at()), Fresh::OnChange);
-    needed(model).into_iter().map(query).collect()
+    dependencies(model).into_iter().map(query).collect()
 }
 
 /// The query that the pending changes wait for before they contain all staged cells.
 pub fn awaited(model: &Model) -> Option<QueryKey> {
-    let mut needed = needed(model).into_iter();
-    needed.find(|(_, id)| model.matrices.draft.lacks(id)).map(|(key, _)| key)
+    let mut objects = dependencies(model).into_iter();
+    objects.find(|(_, id)| model.matrices.draft.needs_read(id)).map(|(key, _)| key)
 }
 
 pub fn on_object(model: &mut Model, id: &ObjectId, result: Result<Response, CallError>) {
-    let is_own_user = own_user(model).as_ref() == Some(id);
-    let draft = &mut model.matrices.draft;
     match result {
         Ok(Response::Get(reply)) => {
             if let Some(object) = object_of(reply.item) {
-                draft.learn(&object);
+                model.matrices.draft.store_object(&object);
             }
         }
         Err(error) if !error.is_temporary() && error != cancelled() => {
-            let before = draft.cells.len();
-            draft.cells.retain(|_, edit| edit.object != *id);
-            draft.is_user_hidden |= is_own_user;
-            draft.is_outdated = true;
-            if draft.cells.len() < before {
-                model.notify(Tone::Warn, format!("the cells of {id} were unstaged: {error}"));
-            }
+            unstage_unreadable(model, id, &error);
         }
         Ok(_) | Err(_) => {}
+    }
+}
+
+/// Unstages the cells of an object that cannot be read, and stops waiting for the object.
+fn unstage_unreadable(model: &mut Model, id: &ObjectId, error: &CallError) {
+    let is_own_user = own_user(model).as_ref() == Some(id);
+    let draft = &mut model.matrices.draft;
+    let count_before = draft.cells.len();
+
+    draft.cells.retain(|_, edit| edit.object != *id);
+    draft.is_user_hidden |= is_own_user;
+    draft.is_outdated = true;
+
+    if draft.cells.len() < count_before {
+        model.notify(Tone::Warn, format!("the cells of {id} were unstaged: {error}"));
     }
 }
 
 /// Keeps the staged cells and the pending changes in step. Called after each message.
 pub fn restage(model: &mut Model) {
     forget_finished(model);
-    learn_from_previews(model);
+    store_previewed_objects(model);
     if !model.matrices.draft.is_outdated || is_under_way(model) || awaited(model).is_some() {
         return;
     }
+
     let may_apply = may_apply(model);
     let draft = &mut model.matrices.draft;
     draft.is_outdated = false;
@@ -302,6 +346,7 @@ pub fn restage(model: &mut Model) {
     let changes = draft.derive(may_apply);
     let is_newly_split =
         draft.pending.len() <= 1 && changes.as_ref().is_some_and(|changes| changes.len() > 1);
+
     if changes.is_none() {
         draft.cells.clear();
         model.notify(Tone::Bad, "the cells were unstaged because one of their IDs is invalid");
@@ -311,18 +356,21 @@ pub fn restage(model: &mut Model) {
         let text = "staged as separate changes: only an owner can apply them as one";
         model.notify(Tone::Plain, text);
     }
+
     replace_pending(model, changes.unwrap_or_default());
 }
 
 /// Forgets the cells of pending changes that were applied or discarded.
 fn forget_finished(model: &mut Model) {
-    let (draft, edits) = (&mut model.matrices.draft, &model.stage.edits);
+    let draft = &mut model.matrices.draft;
+    let edits = &model.stage.edits;
     let is_gone = |(id, _): &mut (StagedId, _)| edits.iter().all(|staged| staged.id != *id);
     for (_, cells) in draft.pending.extract_if(.., is_gone) {
         for id in &cells {
             draft.cells.remove(id);
         }
     }
+
     if draft.cells.is_empty() {
         draft.objects.clear();
         draft.originals.clear();
@@ -330,43 +378,26 @@ fn forget_finished(model: &mut Model) {
 }
 
 /// A preview may have read a later version of an object than the draft has.
-fn learn_from_previews(model: &mut Model) {
-    let mut read = Vec::new();
+fn store_previewed_objects(model: &mut Model) {
+    let mut objects = Vec::new();
     for staged in pending(model) {
         if let Phase::Previewed(previewed) = &staged.phase {
-            read.extend(
-                previewed
-                    .reply
-                    .changes
-                    .iter()
-                    .filter_map(|change| change.before.clone())
-                    .map(Stored::from),
-            );
+            let changes = previewed.reply.changes.iter();
+            objects.extend(changes.filter_map(|change| change.before.clone()).map(Stored::from));
         }
     }
-    for object in &read {
-        model.matrices.draft.learn(object);
+
+    for object in &objects {
+        model.matrices.draft.store_object(object);
     }
 }
 
 /// Updates the pending changes. One that still has some of its cells keeps its place and reason.
-fn replace_pending(model: &mut Model, changes: Vec<(Staged, Vec<CellId>)>) {
+fn replace_pending(model: &mut Model, changes: Vec<DerivedChange>) {
     let mut old = std::mem::take(&mut model.matrices.draft.pending);
     for (new, cells) in changes {
-        let shares_a_cell =
-            |(_, had): &(StagedId, Vec<CellId>)| had.iter().any(|id| cells.contains(id));
-        let kept = old.iter().position(shares_a_cell).map(|at| old.remove(at).0);
-        let id = match kept.and_then(|id| model.stage.get_mut(id)) {
-            Some(staged) => {
-                if (&staged.command, &staged.title) != (&new.command, &new.title) {
-                    let reason = staged.reason.take();
-                    *staged = Staged { id: staged.id, propose: staged.propose, reason, ..new };
-                }
-                Ok(staged.id)
-            }
-            None => model.stage.put(new),
-        };
-        match id {
+        let predecessor = take_overlapping(&mut old, &cells);
+        match update_or_stage(model, predecessor, new) {
             Ok(id) => model.matrices.draft.pending.push((id, cells)),
             Err(why) => {
                 model.matrices.draft.retain(|id| !cells.contains(id));
@@ -374,7 +405,36 @@ fn replace_pending(model: &mut Model, changes: Vec<(Staged, Vec<CellId>)>) {
             }
         }
     }
+
     for (id, _) in old {
         pipeline::keeping_cursor(model, |stage| stage.remove(id));
     }
+}
+
+/// Removes the first pending change that contains any of these cells, and returns its ID.
+fn take_overlapping(
+    pending: &mut Vec<(StagedId, Vec<CellId>)>,
+    cells: &[CellId],
+) -> Option<StagedId> {
+    let index = pending.iter().position(|(_, own)| own.iter().any(|id| cells.contains(id)))?;
+    let (id, _) = pending.remove(index);
+    Some(id)
+}
+
+/// Puts a change in the place of its predecessor, or else stages it as a new one.
+fn update_or_stage(
+    model: &mut Model,
+    predecessor: Option<StagedId>,
+    new: Staged,
+) -> Result<StagedId, &'static str> {
+    let Some(staged) = predecessor.and_then(|id| model.stage.get_mut(id)) else {
+        return model.stage.put(new);
+    };
+
+    // An identical change is left alone, so that it keeps its preview.
+    if staged.command != new.command || staged.title != new.title {
+        let reason = staged.reason.take();
+        *staged = Staged { id: staged.id, propose: staged.propose, reason, ..new };
+    }
+    Ok(staged.id)
 }

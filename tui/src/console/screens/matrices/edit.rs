@@ -4,7 +4,9 @@ use bailiwick_policy::access::Levels;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::{Action, Actions};
 use bailiwick_policy::report::abilities::Ability;
-use bailiwick_policy::report::matrix::{Access, Editability, InactiveReason, MatrixKind};
+use bailiwick_policy::report::matrix::{
+    Access, Editability, InactiveReason, MatrixKind, NamedPlace,
+};
 
 use super::draft::{self, CellId};
 use super::grants::{CellEdit, column_object};
@@ -16,7 +18,7 @@ use crate::console::screens::prelude::*;
 use crate::console::stage::UNDER_WAY;
 use crate::console::widgets::grid::Point;
 
-/// Why a cell can't be edited, whoever asks.
+/// Checks that a cell can be edited at all, regardless of the user's permissions.
 pub fn check_editable(at: Located<'_>) -> Result<(), &'static str> {
     use MatrixKind::*;
     Err(match (at.cell.edit, at.kind) {
@@ -44,11 +46,18 @@ pub fn can_edit(model: &Model) -> Result<(), &'static str> {
     if current(model).range_start.is_some() { Ok(()) } else { check_permitted(model, at) }
 }
 
-/// Why the signed-in user can't edit a cell, as far as that is known before a preview.
+/// Checks that the signed-in user may edit a cell, as far as that is known before a preview.
 fn check_permitted(model: &Model, at: Located<'_>) -> Result<(), &'static str> {
-    use MatrixKind::*;
     check_editable(at)?;
-    let ability = match at.kind {
+    if !abilities::has(model, required_ability(at.kind)) {
+        return Err("you have no permission to make this change");
+    }
+    check_delegation(model, at)
+}
+
+fn required_ability(kind: MatrixKind) -> Ability {
+    use MatrixKind::*;
+    match kind {
         GroupsData | GroupsConfig => Ability::EditAccessGroup,
         SetsModules => Ability::EditSet,
         UsersSets | UsersModules => Ability::ManageUser,
@@ -56,17 +65,19 @@ fn check_permitted(model: &Model, at: Located<'_>) -> Result<(), &'static str> {
         UserGroupsControls => Ability::AssignControls,
         RolesPrivileges | RolesEndpoints => Ability::EditRole,
         ApplicationsRoles => Ability::EditApplication,
-    };
-    if !abilities::has(model, ability) {
-        return Err("you have no permission to make this change");
     }
+}
+
+/// Checks the further limits of a user who may assign only certain bundles.
+fn check_delegation(model: &Model, at: Located<'_>) -> Result<(), &'static str> {
     let Some(assignable) = abilities::assignable(model) else { return Ok(()) };
     if at.column.user_type.is_some_and(|user_type| user_type != UserType::Standard) {
         return Err("only owners can change admins and owners");
     }
+
     let bundles = match at.kind {
-        UsersSets => &assignable.sets,
-        UserGroupsControls => &assignable.controls,
+        MatrixKind::UsersSets => &assignable.sets,
+        MatrixKind::UserGroupsControls => &assignable.controls,
         _ => return Ok(()),
     };
     if committed_value(at) == 0 && !bundles.contains(&at.row.id) {
@@ -126,35 +137,41 @@ pub fn set_none(model: &mut Model, _: &mut Effects) {
 }
 
 pub fn set_all(model: &mut Model, _: &mut Effects) {
-    stage(model, |at, value| value | offered(at));
+    stage(model, |at, value| value | offered_bits(at));
 }
 
 /// Stages the value that follows that of the cell under the cursor, or toggles one action.
 pub fn cycle(model: &mut Model, _: &mut Effects) {
     let Some(at) = pane::selected(model) else { return };
-    let value = staged_value(model, at);
+
     match (at.kind, current(model).action) {
-        (MatrixKind::SetsModules, Some(action)) => {
-            let bit = Actions::from(action).bits();
-            if value & bit != 0 {
-                stage(model, |_, value| value & !bit);
-            } else if offered(at) & bit != 0 {
-                stage(model, |at, value| value | (bit & offered(at)));
-            } else {
-                model.notify(Tone::Warn, format!("{} does not offer {action}", at.row.name));
-            }
-        }
+        (MatrixKind::SetsModules, Some(action)) => toggle_action(model, action),
         (MatrixKind::SetsModules, None) => stage(model, add_next_action),
         _ => {
-            let next = (value + 1) % (offered(at) + 1);
+            let next = (staged_value(model, at) + 1) % (offered_bits(at) + 1);
             stage(model, |_, _| next);
         }
     }
 }
 
+/// Removes an action from the selected cells if the cell under the cursor has it. Otherwise, adds
+/// it to the cells that offer it.
+fn toggle_action(model: &mut Model, action: Action) {
+    let Some(at) = pane::selected(model) else { return };
+    let bit = Actions::from(action).bits();
+
+    if staged_value(model, at) & bit != 0 {
+        stage(model, |_, value| value & !bit);
+    } else if offered_bits(at) & bit != 0 {
+        stage(model, |at, value| value | (bit & offered_bits(at)));
+    } else {
+        model.notify(Tone::Warn, format!("{} does not offer {action}", at.row.name));
+    }
+}
+
 /// Adds the first action that is missing, or removes all if none is.
 fn add_next_action(at: Located<'_>, value: u8) -> u8 {
-    let missing = Actions::from_bits_truncate(offered(at) & !value).each().next();
+    let missing = Actions::from_bits_truncate(offered_bits(at) & !value).each().next();
     missing.map_or(0, |action| value | Actions::from(action).bits())
 }
 
@@ -173,13 +190,14 @@ pub fn unstage_all(model: &mut Model, _: &mut Effects) {
     if draft::is_under_way(model) {
         return model.notify(Tone::Warn, UNDER_WAY);
     }
+
     let cells = counted(model.matrices.draft.cell_count() as u64, "cell");
     model.matrices.draft.retain(|_| false);
     model.notify(Tone::Plain, format!("unstaged {cells}"));
 }
 
 /// The bits of everything that a cell can grant.
-fn offered(at: Located<'_>) -> u8 {
+fn offered_bits(at: Located<'_>) -> u8 {
     match at.kind {
         MatrixKind::GroupsData | MatrixKind::GroupsConfig => Levels::all().bits(),
         MatrixKind::SetsModules => at.row.offered.unwrap_or_default().bits(),
@@ -195,7 +213,10 @@ fn committed_value(at: Located<'_>) -> u8 {
         Access::Actions(actions) => actions.bits(),
         Access::Held => 1,
         Access::Inactive => {
-            u8::from(!sources.iter().any(|source| source.inactive == Some(InactiveReason::Inert)))
+            // An inactive assignment still counts, unless it is inert.
+            let is_inert =
+                sources.iter().any(|source| source.inactive == Some(InactiveReason::Inert));
+            u8::from(!is_inert)
         }
         Access::None | Access::Implied | Access::Summary(_) => 0,
     }
@@ -213,6 +234,7 @@ fn selection(model: &Model) -> Result<Vec<Located<'_>>, &'static str> {
     let loaded = pane::fresh(model).ok_or("no cell selected")?;
     let end = pane::viewport(model).cursor;
     let start = current(model).range_start.unwrap_or(end);
+
     let between = |one: usize, other: usize| one.min(other)..=one.max(other);
     between(start.row, end.row)
         .flat_map(|row| between(start.column, end.column).map(move |column| Point { row, column }))
@@ -222,29 +244,25 @@ fn selection(model: &Model) -> Result<Vec<Located<'_>>, &'static str> {
 
 /// Stages a new value for each selected cell, computed from the cell and its present value.
 fn stage(model: &mut Model, change: impl Fn(Located<'_>, u8) -> u8) {
-    let result = edits(model, change).and_then(|edits| draft::put(model, edits));
+    let result = plan_edits(model, change).and_then(|edits| draft::put(model, edits));
     match result {
         Ok(()) => current_mut(model).range_start = None,
         Err(why) => model.notify(Tone::Warn, why),
     }
 }
 
-fn edits(
+/// The edits of the selected cells. Cells that the user may not edit are skipped.
+fn plan_edits(
     model: &Model,
     change: impl Fn(Located<'_>, u8) -> u8,
 ) -> Result<Vec<(CellId, CellEdit)>, &'static str> {
     let org = model.org.as_ref().ok_or("no organisation selected")?;
+
     let mut edits = Vec::new();
     for at in selection(model)?.into_iter().filter(|at| check_permitted(model, *at).is_ok()) {
-        let (from, to) = (committed_value(at), change(at, staged_value(model, at)));
-        // Under a limit to a place, the cell doesn't show the assignment's other places.
-        let place = match (at.kind, &current(model).options.place) {
-            (MatrixKind::UsersSets, Some(place)) if to >= from => Some(place.clone()),
-            (MatrixKind::UsersSets | MatrixKind::UserGroupsControls, Some(_)) if to != from => {
-                return Err("this edit applies to all places: remove the limit to a place first");
-            }
-            _ => None,
-        };
+        let from = committed_value(at);
+        let to = change(at, staged_value(model, at));
+        let place = assignment_place(model, at.kind, from, to)?;
         let edit = CellEdit {
             object: column_object(org, at.column).ok_or("the column cannot be edited")?,
             column_name: at.column.name.clone(),
@@ -257,5 +275,25 @@ fn edits(
         };
         edits.push((CellId::new(at), edit));
     }
+
     if edits.is_empty() { Err("the range has no cells that can be edited") } else { Ok(edits) }
+}
+
+/// The place at which an edit assigns a permission set, if the matrix is limited to one. Such a
+/// matrix hides an assignment's other places, so edits that would affect them are refused.
+fn assignment_place(
+    model: &Model,
+    kind: MatrixKind,
+    from: u8,
+    to: u8,
+) -> Result<Option<NamedPlace>, &'static str> {
+    let Some(place) = &current(model).options.place else { return Ok(None) };
+
+    match kind {
+        MatrixKind::UsersSets if to >= from => Ok(Some(place.clone())),
+        MatrixKind::UsersSets | MatrixKind::UserGroupsControls if to != from => {
+            Err("this edit applies to all places: remove the limit to a place first")
+        }
+        _ => Ok(None),
+    }
 }

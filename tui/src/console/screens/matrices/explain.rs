@@ -26,6 +26,14 @@ const LABEL_WIDTH: u16 = 11;
 /// The width of the dialog, and the width from which the list stands beside the facts.
 const DIALOG_WIDTH: u16 = 92;
 const SIDE_BY_SIDE_WIDTH: u16 = 100;
+const DIALOG_HEIGHT_MAX: u16 = 28;
+/// The columns and the lines that the dialog's frame takes.
+const DIALOG_FRAME_WIDTH: u16 = 4;
+const DIALOG_FRAME_LINES: usize = 2;
+/// The maximum number of lines of one fact.
+const FACT_LINES_MAX: usize = 3;
+/// A longer name is shortened if that makes room for another column of entries.
+const ENTRY_WIDTH_MAX: u16 = 40;
 
 /// A label, a line of text and its style. The label of a continuation line is empty.
 type Fact = (&'static str, String, Style);
@@ -41,15 +49,26 @@ struct Breakdown {
     hint: String,
 }
 
+impl Breakdown {
+    /// The width of the widest signs of an entry.
+    fn signs_width(&self) -> u16 {
+        self.entries.iter().map(|(signs, _)| draw::spans_width(signs)).max().unwrap_or(0)
+    }
+
+    /// The width of the longest text of an entry.
+    fn text_width(&self) -> u16 {
+        self.entries.iter().map(|(_, (text, _))| width(text)).max().unwrap_or(0)
+    }
+}
+
 pub fn queries(model: &Model) -> Vec<Query> {
-    let Some((loaded, at)) = pane::fresh(model).zip(pane::selected(model)) else {
-        return Vec::new();
-    };
+    let Some(loaded) = pane::fresh(model) else { return Vec::new() };
+    let Some(at) = pane::selected(model) else { return Vec::new() };
     let is_open = current(model).is_explaining;
+    let is_visible = is_open || draw::panel_area(loaded, draw::grid_area(model)).is_some();
+
     let mut queries = Vec::new();
-    if at.row.children > 0
-        && (is_open || draw::panel_area(loaded, draw::grid_area(model)).is_some())
-    {
+    if is_visible && at.row.children > 0 {
         let key = QueryKey::Data(model.view, DETAILS);
         queries.push(Query::read(key, children_read(model, at), Fresh::OnChange));
     }
@@ -83,20 +102,24 @@ fn usage_read(model: &Model, at: Located<'_>) -> Read {
     Read::Usage(UsageRequest { org: model.org.clone(), of, ..UsageRequest::default() })
 }
 
-/// The answer to a query, if it answers this read.
-fn answer<'a>(model: &'a Model, number: u8, read: &Read) -> Option<&'a Response> {
+/// The stored response of a query, unless it belongs to another read.
+fn response_to<'a>(model: &'a Model, number: u8, read: &Read) -> Option<&'a Response> {
     let (asked, response) = model.requests.reply(QueryKey::Data(model.view, number))?;
     if asked == read { Some(response) } else { None }
 }
 
 /// When a cell of an access group was last used, if that has been loaded.
 pub fn last_use(model: &Model, at: Located<'_>) -> Option<String> {
-    let Response::Usage(usage) = answer(model, USAGE, &usage_read(model, at))? else { return None };
+    let Response::Usage(usage) = response_to(model, USAGE, &usage_read(model, at))? else {
+        return None;
+    };
     let group: GroupId = at.column.id.parse().ok()?;
-    let (resource, class): (ResourceId, _) = (at.row.id.parse().ok()?, at.kind.class()?);
+    let resource: ResourceId = at.row.id.parse().ok()?;
+    let class = at.kind.class()?;
     let grant = |level| Used::Cell(group.clone(), resource.clone(), class, level);
     let grants = [Level::Read, Level::Write].map(|level| grant(level).to_string());
     let rows = usage.rows.iter().filter(|row| grants.contains(&row.grant));
+
     Some(match rows.map(|row| row.last).max()? {
         Some(last) => ago(model.wall_ms, last.0),
         None => format!("never (recorded since {})", describe::day(model, usage.since)),
@@ -108,9 +131,10 @@ pub fn staged(model: &Model, at: Located<'_>) -> Option<TextLine> {
     let edit = model.matrices.draft.edit(at)?;
     let access = describe::access_in(at.kind, describe::staged_access(at.kind, edit.to));
     Some(match &edit.overwrites {
-        Some((by, revision)) => {
-            (format!("{access}, overwriting the change by {by} in r{revision}"), model.theme.warn)
-        }
+        Some((author, revision)) => (
+            format!("{access}, overwriting the change by {author} in r{revision}"),
+            model.theme.warn,
+        ),
         None => (access, model.theme.changed),
     })
 }
@@ -120,9 +144,11 @@ pub fn draw_below(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: Locate
     let has_breakdown = at.row.children > 0 || !at.cell.value.sources.is_empty();
     let is_wide = has_breakdown && area.width >= SIDE_BY_SIDE_WIDTH;
     let left = Rect { width: if is_wide { area.width / 2 } else { area.width }, ..area };
+
     canvas.lines(left, &[(describe::title(at), model.theme.title)]);
-    let facts = facts(model, at, left.width);
+    let facts = wrap_facts(facts(model, at), left.width);
     let rest = draw_facts(canvas, below(left, 1), &facts);
+
     let breakdown = breakdown(model, at);
     if !is_wide {
         draw_breakdown(canvas, below(rest, 1), &breakdown);
@@ -136,64 +162,88 @@ pub fn draw_below(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: Locate
 /// Draws the explanation on top of the grid.
 pub fn draw_dialog(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: Located<'_>) {
     let dialog_width = DIALOG_WIDTH.min(area.width);
-    let facts = facts(model, at, dialog_width.saturating_sub(4));
+    let facts = wrap_facts(facts(model, at), dialog_width.saturating_sub(DIALOG_FRAME_WIDTH));
     let breakdown = breakdown(model, at);
+
     // The height doesn't depend on children that are still loading.
     let entries = at.row.children.max(breakdown.entries.len());
-    let lines = facts.len() + if entries > 0 { entries + 2 } else { 0 };
-    let height = u16::try_from(lines + 2).unwrap_or(u16::MAX).min(28);
+    // The entries follow a blank line and their title.
+    let breakdown_lines = if entries > 0 { entries + 2 } else { 0 };
+    let lines = facts.len() + breakdown_lines + DIALOG_FRAME_LINES;
+    let height = u16::try_from(lines).unwrap_or(u16::MAX).min(DIALOG_HEIGHT_MAX);
     let inner = boxed(canvas, area, (dialog_width, height), &describe::title(at));
     let rest = draw_facts(canvas, inner, &facts);
     draw_breakdown(canvas, below(rest, 1), &breakdown);
+
     // A click anywhere closes the dialog.
     canvas.target(area, Target::Cursor { rows: 0, columns: 0 });
 }
 
+/// An area without its first lines.
 fn below(area: Rect, lines: u16) -> Rect {
     let lines = lines.min(area.height);
     Rect { y: area.y + lines, height: area.height - lines, ..area }
 }
 
-/// The facts about a cell, wrapped to a width.
-fn facts(model: &Model, at: Located<'_>, columns: u16) -> Vec<Fact> {
-    let (theme, value) = (&model.theme, &at.cell.value);
-    let style = match value.access {
+/// The facts about a cell.
+fn facts(model: &Model, at: Located<'_>) -> Vec<Fact> {
+    let theme = &model.theme;
+    let value = &at.cell.value;
+    let access_style = match value.access {
         Access::None => theme.dim,
         Access::Inactive => theme.warn,
         _ => theme.good,
     };
-    let mut facts = vec![("Access", describe::what(at.kind, value), style)];
-    if let Some((text, style)) = staged(model, at) {
-        let sentence = model.matrices.draft.sentence(at).filter(|_| style == theme.changed);
-        facts.push(("Staged", sentence.unwrap_or(text), style));
-    }
+
+    let mut facts = vec![("Access", describe::cell_access(at.kind, value), access_style)];
+    facts.extend(staged_fact(model, at));
     facts.extend(describe::earlier(model, at).map(|earlier| ("Before", earlier, theme.warn)));
-    facts.extend(
-        at.row.needs.map(|needs| ("Needs", needs.to_string().replace('+', " or "), theme.text)),
-    );
-    facts.extend(describe::places(at).map(|places| ("Where", places, theme.text)));
-    match value.until {
-        Some(until) => facts.push(("Until", describe::end(model, until), theme.warn)),
-        None if matches!(value.access, Access::Levels(_) | Access::Actions(_) | Access::Held) => {
-            facts.push(("Until", "no end date".to_owned(), theme.text))
-        }
-        None => {}
+    if let Some(needs) = at.row.needs {
+        facts.push(("Needs", needs.to_string().replace('+', " or "), theme.text));
     }
-    facts.extend(describe::through(at).map(|names| ("Through", names, theme.text)));
+
+    facts.extend(describe::places(at).map(|places| ("Where", places, theme.text)));
+    facts.extend(expiry_fact(model, at));
+    facts.extend(describe::source_names(at).map(|names| ("Through", names, theme.text)));
     facts.extend(last_use(model, at).map(|when| ("Last used", when, theme.text)));
     if let Err(why) = edit::check_editable(at) {
         facts.push(("Read-only", why.to_owned(), theme.dim));
     }
+
+    // Only the first description has a label.
     let mut label = "About";
-    for heading in [at.column, at.row].into_iter().filter(|heading| !heading.description.is_empty())
-    {
-        let text = format!("{}: {}", heading.name, heading.description);
-        facts.push((std::mem::take(&mut label), text, theme.dim));
+    for heading in [at.column, at.row] {
+        if !heading.description.is_empty() {
+            let text = format!("{}: {}", heading.name, heading.description);
+            facts.push((std::mem::take(&mut label), text, theme.dim));
+        }
     }
+    facts
+}
+
+/// The staged edit as a sentence. An edit that overwrites another change shows its warning instead.
+fn staged_fact(model: &Model, at: Located<'_>) -> Option<Fact> {
+    let (text, style) = staged(model, at)?;
+    let sentence = model.matrices.draft.sentence(at).filter(|_| style == model.theme.changed);
+    Some(("Staged", sentence.unwrap_or(text), style))
+}
+
+fn expiry_fact(model: &Model, at: Located<'_>) -> Option<Fact> {
+    let value = &at.cell.value;
+    let is_granted = matches!(value.access, Access::Levels(_) | Access::Actions(_) | Access::Held);
+    match value.until {
+        Some(until) => Some(("Until", describe::end(model, until), model.theme.warn)),
+        None if is_granted => Some(("Until", "no end date".to_owned(), model.theme.text)),
+        None => None,
+    }
+}
+
+/// Wraps facts to a width that includes their labels.
+fn wrap_facts(facts: Vec<Fact>, columns: u16) -> Vec<Fact> {
     let columns = usize::from(columns.saturating_sub(LABEL_WIDTH)).max(1);
     let mut lines = Vec::new();
     for (mut label, text, style) in facts {
-        for line in wrap(&text, columns).into_iter().take(3) {
+        for line in wrap(&text, columns).into_iter().take(FACT_LINES_MAX) {
             lines.push((std::mem::take(&mut label), line, style));
         }
     }
@@ -202,14 +252,10 @@ fn facts(model: &Model, at: Located<'_>, columns: u16) -> Vec<Fact> {
 
 /// Draws the facts, and returns the area below them.
 fn draw_facts(canvas: &mut Canvas<'_>, area: Rect, facts: &[Fact]) -> Rect {
+    let text_width = area.width.saturating_sub(LABEL_WIDTH);
     for ((label, text, style), y) in facts.iter().zip(area.top()..area.bottom()) {
         canvas.text((area.x, y), LABEL_WIDTH, label, canvas.theme.dim);
-        canvas.text(
-            (area.x + LABEL_WIDTH, y),
-            area.width.saturating_sub(LABEL_WIDTH),
-            text,
-            *style,
-        );
+        canvas.text((area.x + LABEL_WIDTH, y), text_width, text, *style);
     }
     below(area, u16::try_from(facts.len()).unwrap_or(u16::MAX))
 }
@@ -221,10 +267,11 @@ fn breakdown(model: &Model, at: Located<'_>) -> Breakdown {
 /// The children of the cell's row, those with a grant first.
 fn children(model: &Model, at: Located<'_>) -> Option<Breakdown> {
     let theme = &model.theme;
-    let Response::Matrix(reply) = answer(model, DETAILS, &children_read(model, at))? else {
+    let Response::Matrix(reply) = response_to(model, DETAILS, &children_read(model, at))? else {
         return None;
     };
     let window = &reply.window;
+
     let column = window.columns.iter().position(|column| column.id == at.column.id)?;
     let mut rows: Vec<_> = window
         .rows
@@ -233,6 +280,7 @@ fn children(model: &Model, at: Located<'_>) -> Option<Breakdown> {
         .filter_map(|row| Some((&row.heading, row.cells.get(column)?.value.access)))
         .collect();
     rows.sort_by_key(|(_, access)| *access == Access::None);
+
     let more = window.row_total.saturating_sub(window.rows.len());
     let granted = rows.iter().filter(|(_, access)| *access != Access::None).count();
     let noun =
@@ -241,6 +289,7 @@ fn children(model: &Model, at: Located<'_>) -> Option<Breakdown> {
         0 => format!("{noun}: {granted} of {} granted", rows.len()),
         _ => noun.to_owned(),
     };
+
     let entry = |(row, access): (&matrix::Heading, Access)| {
         let style = if access == Access::None { theme.dim } else { theme.text };
         (cells::signs(theme, row, access), (row.name.clone(), style))
@@ -252,13 +301,15 @@ fn children(model: &Model, at: Located<'_>) -> Option<Breakdown> {
 
 /// The assignments, privileges or scopes that give the cell its access.
 fn sources(model: &Model, at: Located<'_>) -> Breakdown {
-    let (theme, value) = (&model.theme, &at.cell.value);
+    let theme = &model.theme;
+    let value = &at.cell.value;
     let entry = |source: &matrix::Source| {
         let access = if source.inactive.is_some() { Access::Inactive } else { Access::Held };
         let parts =
             [vec![describe::source_name(source)], describe::source_limits(model, source)].concat();
         (cells::signs(theme, at.row, access), (parts.join(" · "), theme.text))
     };
+
     Breakdown {
         title: "Sources".to_owned(),
         entries: value.sources.iter().map(entry).collect(),
@@ -275,28 +326,41 @@ fn draw_breakdown(canvas: &mut Canvas<'_>, area: Rect, breakdown: &Breakdown) {
     }
     let theme = canvas.theme;
     canvas.text((area.x, area.y), area.width, title, theme.heading);
-    let area = below(area, 1);
-    let signs =
-        entries.iter().map(|(signs, _)| signs.iter().map(|sign| width(&sign.content)).sum());
-    let indent: u16 = signs.max().unwrap_or(0) + 1;
-    let texts = entries.iter().map(|(_, (text, _))| width(text)).max().unwrap_or(0);
-    let is_long = entries.len() > usize::from(area.height);
-    let columns = if is_long { (area.width / (indent + texts.min(40) + 2)).max(1) } else { 1 };
-    let column_width = area.width / columns;
-    let lines = |column: u16| {
-        let x = area.x + column * column_width;
-        (area.top()..area.bottom()).map(move |y| Rect { x, y, width: column_width, height: 1 })
-    };
-    let places: Vec<Rect> = (0..columns).flat_map(lines).collect();
-    let fits = *more == 0 && entries.len() <= places.len();
-    let shown = entries.len().min(places.len() - usize::from(!fits));
-    for ((signs, (text, style)), place) in entries.iter().take(shown).zip(&places) {
-        canvas.spans(*place, signs.clone());
-        let room = place.width.saturating_sub(indent + 1);
-        canvas.text((place.x + indent, place.y), room, &shorten(text, room), *style);
+
+    // If entries are left out, one slot is reserved for their number.
+    let indent = breakdown.signs_width() + 1;
+    let slots = entry_slots(below(area, 1), breakdown, indent);
+    let is_complete = *more == 0 && entries.len() <= slots.len();
+    let shown = entries.len().min(slots.len() - usize::from(!is_complete));
+
+    for ((signs, (text, style)), slot) in entries.iter().take(shown).zip(&slots) {
+        canvas.spans(*slot, signs.clone());
+        let room = slot.width.saturating_sub(indent + 1);
+        canvas.text((slot.x + indent, slot.y), room, &shorten(text, room), *style);
     }
-    if let Some(place) = places.get(shown).filter(|_| !fits) {
+
+    if !is_complete && let Some(slot) = slots.get(shown) {
         let text = format!("… {} more{hint}", count((entries.len() - shown + more) as u64));
-        canvas.lines(*place, &[(text, theme.dim)]);
+        canvas.lines(*slot, &[(text, theme.dim)]);
     }
+}
+
+/// Divides an area into lines for entries, column by column. Entries that fit in one column get
+/// the whole width.
+fn entry_slots(area: Rect, breakdown: &Breakdown, indent: u16) -> Vec<Rect> {
+    let columns = if breakdown.entries.len() > usize::from(area.height) {
+        let entry_width = indent + breakdown.text_width().min(ENTRY_WIDTH_MAX) + 2;
+        (area.width / entry_width).max(1)
+    } else {
+        1
+    };
+
+    let column_width = area.width / columns;
+    let mut slots = Vec::new();
+    for column in 0..columns {
+        let x = area.x + column * column_width;
+        let lines = area.top()..area.bottom();
+        slots.extend(lines.map(|y| Rect { x, y, width: column_width, height: 1 }));
+    }
+    slots
 }

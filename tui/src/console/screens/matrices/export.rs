@@ -1,4 +1,4 @@
-//! The `bailiwick policy matrix` command that is equivalent to a screen, which also saves it as CSV.
+//! The `bailiwick policy matrix` command that is equivalent to a screen, and saves it as CSV.
 
 use bailiwick_policy::report::matrix::MatrixKind;
 
@@ -15,34 +15,30 @@ pub fn command_line(model: &Model) -> Option<Vec<String>> {
 
 /// Asks for a file, and saves the matrix with its filters and switches.
 pub fn open(model: &mut Model, _: &mut Effects) {
-    let (kind, flags) = (pane::kind(model), flags(model));
+    let kind = pane::kind(model);
+    let flags = flags(model);
     let words = words(kind, &flags);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let file = format!("{}.csv", subcommand(kind).join("").replace("--", "-"));
     let note = "The file has all rows and columns that pass the filters. An existing file is \
                 never overwritten.";
+
     let build = move |[file]: [FormEntry; 1]| {
         let flags = MatrixFlags { out: Some(file.required()?.into()), ..flags.clone() };
         Ok(Subcommand::Matrix(AnyMatrix::Grants(Box::new(MatrixVerb::new(kind, flags)))))
     };
-    Form::command(
-        "Save the matrix as CSV",
-        note,
-        &words,
-        [(fields::NEW_FILE.flag("--out"), &file)],
-        build,
-    )
-    .open(model);
+    let lines = [(fields::NEW_FILE.flag("--out"), file.as_str())];
+    Form::command("Save the matrix as CSV", note, &words, lines, build).open(model);
 }
 
 /// The options of the screen. The command can't unfold single rows, so it unfolds all instead.
 fn flags(model: &Model) -> MatrixFlags {
     let request = pane::window_request(model);
     let query = request.query;
-    let folding = &query.folding;
+    let has_unfolded_rows = query.folding.all == Some(false) || !query.folding.toggled.is_empty();
+
     MatrixFlags {
-        unfold: query.kind.starts_folded()
-            && (folding.all == Some(false) || !folding.toggled.is_empty()),
+        unfold: query.kind.starts_folded() && has_unfolded_rows,
         rows: query.row_filter,
         columns: query.column_filter,
         granted_only: query.granted_only,
@@ -78,6 +74,7 @@ fn words(kind: MatrixKind, flags: &MatrixFlags) -> Vec<String> {
             words.push(format!("{flag}={terms}"));
         }
     }
+
     let switches = [
         ("--granted-only", flags.granted_only),
         ("--differences-only", flags.differences_only),
@@ -85,6 +82,7 @@ fn words(kind: MatrixKind, flags: &MatrixFlags) -> Vec<String> {
         ("--built-in", flags.built_in),
     ];
     words.extend(switches.into_iter().filter(|(_, is_on)| *is_on).map(|(flag, _)| flag.to_owned()));
+
     words.extend(flags.place.as_ref().map(|place| format!("--place={place}")));
     words.extend(flags.selector.as_ref().map(|selector| format!("--where={selector}")));
     words.extend(flags.compare_with.map(|revision| format!("--compare-with={revision}")));

@@ -1,6 +1,8 @@
 //! What the edit of a cell means for the column's object: the edited object, the commands that
 //! make the same change, and a sentence that describes it.
 
+use std::str::FromStr;
+
 use bailiwick_policy::access::{Grant, Levels};
 use bailiwick_policy::command::{Assign, Reference, Verb};
 use bailiwick_policy::ids::{OrgCode, Revision};
@@ -36,7 +38,8 @@ pub type Entry<'a> = (&'a CellId, &'a CellEdit);
 
 /// The object that a column stands for.
 pub fn column_object(org: &OrgCode, column: &Heading) -> Option<ObjectId> {
-    let (org, id) = (org.clone(), &column.id);
+    let org = org.clone();
+    let id = &column.id;
     Some(match column.kind {
         HeadingKind::AccessGroup => ObjectId::Group(org, id.parse().ok()?),
         HeadingKind::PermissionSet => ObjectId::Set(org, id.parse().ok()?),
@@ -58,18 +61,22 @@ pub fn stored_value(object: &Stored, (id, edit): Entry<'_>) -> Option<u8> {
             let grant = set.grants.iter().find(|grant| grant.module.as_str() == row);
             grant.map_or(0, |grant| grant.actions.bits())
         }
-        Stored::Control(control) => control.scopes.iter().any(|held| held.as_str() == row).into(),
-        Stored::Role(role) => role.rights.iter().any(|held| held.as_str() == row).into(),
+        Stored::Control(control) => control.scopes.iter().any(|scope| scope.as_str() == row).into(),
+        Stored::Role(role) => role.rights.iter().any(|right| right.as_str() == row).into(),
         Stored::User(user) => {
-            let is_there = |grant: &SetGrant| {
+            let is_at_place = |grant: &SetGrant| {
                 edit.place.as_ref().is_none_or(|named| grant.places.contains(&named.place))
             };
-            user.more().sets.iter().any(|held| held.set.as_str() == row && is_there(held)).into()
+            user.more()
+                .sets
+                .iter()
+                .any(|grant| grant.set.as_str() == row && is_at_place(grant))
+                .into()
         }
         Stored::UserGroup(group) => {
-            group.controls.iter().any(|held| held.control.as_str() == row).into()
+            group.controls.iter().any(|grant| grant.control.as_str() == row).into()
         }
-        Stored::Application(app) => app.roles.iter().any(|held| held.role.as_str() == row).into(),
+        Stored::Application(app) => app.roles.iter().any(|grant| grant.role.as_str() == row).into(),
         _ => return None,
     })
 }
@@ -83,8 +90,11 @@ pub fn edited(object: &Stored, cells: &[Entry<'_>]) -> Option<Stored> {
     Some(object)
 }
 
+/// Changes one cell of an object. Returns `None` if the row's ID is invalid, or if the object has
+/// no cells.
 fn apply(object: &mut Stored, (id, edit): Entry<'_>) -> Option<()> {
-    let (row, is_granted) = (id.row.as_str(), edit.to != 0);
+    let row = id.row.as_str();
+    let is_granted = edit.to != 0;
     match object {
         Stored::Group(group) => {
             let mut grant = level_grant((id, edit))?;
@@ -123,21 +133,32 @@ fn apply(object: &mut Stored, (id, edit): Entry<'_>) -> Option<()> {
 }
 
 /// Replaces or removes the entry with the same key in a sorted list.
-fn replace<T: Clone, K: Ord>(list: &mut Arc<Vec<T>>, entry: T, keep: bool, key: impl Fn(&T) -> K) {
-    let (list, wanted) = (Arc::make_mut(list), key(&entry));
+fn replace<T: Clone, K: Ord>(
+    list: &mut Arc<Vec<T>>,
+    entry: T,
+    is_granted: bool,
+    key: impl Fn(&T) -> K,
+) {
+    let list = Arc::make_mut(list);
+    let wanted = key(&entry);
+
     list.retain(|other| key(other) != wanted);
-    if keep {
+    if is_granted {
         list.insert(list.partition_point(|other| key(other) < wanted), entry);
     }
 }
 
+/// Returns the user with a permission set assigned or removed. New places are added to a permanent
+/// assignment of the set, if there is one.
 fn with_set(user: &User, (id, edit): Entry<'_>) -> Option<User> {
-    let (mut more, set) = (user.more().clone(), id.row.parse().ok()?);
+    let set = id.row.parse().ok()?;
+    let mut more = user.more().clone();
     if edit.to == 0 {
         more.sets.retain(|grant| grant.set != set);
         return Some(user.with_more(more));
     }
-    let places = set_places(user, edit);
+
+    let places = assigned_places(user, edit);
     match more.sets.iter_mut().find(|grant| grant.set == set && grant.bounds.is_always()) {
         Some(grant) => {
             grant.places.extend(places);
@@ -149,7 +170,7 @@ fn with_set(user: &User, (id, edit): Entry<'_>) -> Option<User> {
     Some(user.with_more(more))
 }
 
-fn set_places(user: &User, edit: &CellEdit) -> Vec<Place> {
+fn assigned_places(user: &User, edit: &CellEdit) -> Vec<Place> {
     match &edit.place {
         Some(named) => vec![named.place.clone()],
         None => user.more().places.clone(),
@@ -185,7 +206,10 @@ fn verb(cells: &[Entry<'_>]) -> Verb {
 
 /// The command that changes cells of one object. The cells must [`fit_one_command`].
 pub fn command(object: &Stored, cells: &[Entry<'_>]) -> Option<Command> {
-    let (org, verb, name, description) = (object.org()?.clone(), verb(cells), None, None);
+    let org = object.org()?.clone();
+    let verb = verb(cells);
+    let name = None;
+    let description = None;
     let rows = || cells.iter().map(|(id, _)| id.row.as_str());
     Some(match edited(object, cells)? {
         Stored::Group(group) => {
@@ -198,41 +222,26 @@ pub fn command(object: &Stored, cells: &[Entry<'_>]) -> Option<Command> {
             Command::EditSet { org, set: set.id.as_str().into(), name, description, grants }
         }
         Stored::Control(control) => {
-            let scopes = match verb {
-                Verb::Set => control.scopes.to_vec(),
-                Verb::Add | Verb::Remove => {
-                    rows().map(|row| row.parse().ok()).collect::<Option<_>>()?
-                }
-            };
+            let scopes = operands(verb, &control.scopes, cells)?;
             let control = Reference::from(control.id.as_str());
             Command::EditControl { org, control, name, description, verb, scopes, audience: None }
         }
         Stored::Role(role) => {
-            let rights = match verb {
-                Verb::Set => role.rights.to_vec(),
-                Verb::Add | Verb::Remove => {
-                    rows().map(|row| row.parse().ok()).collect::<Option<_>>()?
-                }
-            };
-            Command::EditRole {
-                org,
-                role: role.id.as_str().into(),
-                name,
-                description,
-                verb,
-                rights,
-            }
+            let rights = operands(verb, &role.rights, cells)?;
+            let role = role.id.as_str().into();
+            Command::EditRole { org, role, name, description, verb, rights }
         }
         Stored::User(user) => {
             let assign = |(id, edit): &Entry<'_>| {
-                let places = if edit.to == 0 { Vec::new() } else { set_places(&user, edit) };
+                let places = if edit.to == 0 { Vec::new() } else { assigned_places(&user, edit) };
                 Assign::new(id.row.as_str()).at(places)
             };
             let sets = cells.iter().map(assign).collect();
             Command::AssignSets { org, user: user.id.clone(), verb, sets, permissions: Vec::new() }
         }
         Stored::UserGroup(group) => {
-            let (group, controls) = (group.id.as_str().into(), rows().map(Assign::new).collect());
+            let group = group.id.as_str().into();
+            let controls = rows().map(Assign::new).collect();
             Command::AssignControls { org, group, verb, controls, users: Vec::new() }
         }
         Stored::Application(application) => {
@@ -243,10 +252,20 @@ pub fn command(object: &Stored, cells: &[Entry<'_>]) -> Option<Command> {
     })
 }
 
+/// The values that a command lists: the whole edited list for `Set`, and otherwise the rows of the
+/// added or removed cells.
+fn operands<T: Clone + FromStr>(verb: Verb, edited: &[T], cells: &[Entry<'_>]) -> Option<Vec<T>> {
+    match verb {
+        Verb::Set => Some(edited.to_vec()),
+        Verb::Add | Verb::Remove => cells.iter().map(|(id, _)| id.row.parse().ok()).collect(),
+    }
+}
+
 /// Describes the edit of one cell.
 pub fn sentence(object: &Stored, (id, edit): Entry<'_>) -> String {
     use MatrixKind::*;
-    let (column, row) = (&edit.column_name, describe::row_name(id.kind, &edit.row_name));
+    let column = &edit.column_name;
+    let row = describe::row_name(id.kind, &edit.row_name);
     match (id.kind, edit.to) {
         (UsersSets | UserGroupsControls | ApplicationsRoles, 0) => {
             format!("Take {row} away from {column}")
@@ -264,7 +283,7 @@ pub fn sentence(object: &Stored, (id, edit): Entry<'_>) -> String {
                 }
                 (None, _) => Vec::new(),
             };
-            format!("Give {column} {row} at {}", describe::listed(&places, 0))
+            format!("Give {column} {row} at {}", describe::join_names(&places, 0))
         }
         (UserGroupsControls | ApplicationsRoles, _) => format!("Give {column} {row}"),
         (ControlsScopes | RolesPrivileges | RolesEndpoints | UsersModules, _) => {

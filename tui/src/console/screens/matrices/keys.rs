@@ -118,6 +118,7 @@ pub const KEYS: &[Binding] = &[
     movement("last-column", "$", "Go to the last column", last_column),
 ];
 
+/// A key that moves the cursor.
 const fn movement(name: &'static str, keys: &'static str, help: &'static str, run: Run) -> Binding {
     let mut binding = Binding::new(name, keys, "", help, run);
     binding.moves = true;

@@ -107,7 +107,7 @@ fn variants(view: View) -> &'static [(&'static str, MatrixKind)] {
     }
 }
 
-/// Drops the current view's window, if it has one, so that keys wait for the next.
+/// Drops the current view's window, if it has one, so that key presses wait for the next window.
 pub fn unload(model: &mut Model) {
     if let Some(pane) = model.matrices.panes.get_mut(&model.view) {
         pane.loaded = None;

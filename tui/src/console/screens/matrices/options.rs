@@ -24,24 +24,29 @@ pub fn has_variants(model: &Model) -> Result<(), &'static str> {
 
 /// Shows the next variant. A filter stays only if its axis lists the same kind of object.
 pub fn next_variant(model: &mut Model, _: &mut Effects) {
-    let (before, count) = (pane::titles(model), variants(model.view).len());
-    let folded = pane::kind(model).rows_title();
+    let [old_rows, old_columns] = pane::titles(model);
+    // Folding applies to the rows of the matrix, even if they are shown as columns.
+    let old_folded_axis = pane::kind(model).rows_title();
+
+    let variant_count = variants(model.view).len();
     let options = &mut current_mut(model).options;
-    options.variant = (options.variant + 1) % count;
-    let after = pane::titles(model);
-    if before[0] != after[0] {
+    options.variant = (options.variant + 1) % variant_count;
+
+    let [new_rows, new_columns] = pane::titles(model);
+    if old_rows != new_rows {
         model.filters.remove(&model.view);
     }
-    if before[1] != after[1] {
+    if old_columns != new_columns {
         current_mut(model).options.column_filter.clear();
     }
-    if folded != pane::kind(model).rows_title() {
+    if old_folded_axis != pane::kind(model).rows_title() {
         current_mut(model).options.folding = Folding::default();
     }
 }
 
 pub fn filter_columns(model: &mut Model, _: &mut Effects) {
-    let title = format!("Filter {}", pane::titles(model)[1].to_lowercase());
+    let [_, columns] = pane::titles(model);
+    let title = format!("Filter {}", columns.to_lowercase());
     let note = "Enter parts of names, separated by commas, such as `POS,Kiosk`. `=NAME` matches \
                 the whole name. Leave the line empty to show all columns.";
     let filter = current(model).options.column_filter.clone();
@@ -64,17 +69,17 @@ pub fn toggle_differences(model: &mut Model, _: &mut Effects) {
 }
 
 /// The ID of the row under the cursor if it has children, or else of its parent.
-fn foldable(model: &Model) -> Option<String> {
+fn foldable_row(model: &Model) -> Option<String> {
     let row = pane::selected(model)?.row;
     if row.children > 0 { Some(row.id.clone()) } else { row.parent.clone() }
 }
 
 pub fn can_fold(model: &Model) -> Result<(), &'static str> {
-    foldable(model).map(|_| ()).ok_or("the row has nothing to fold")
+    foldable_row(model).map(|_| ()).ok_or("the row has nothing to fold")
 }
 
 pub fn fold(model: &mut Model, _: &mut Effects) {
-    if let Some(id) = foldable(model) {
+    if let Some(id) = foldable_row(model) {
         current_mut(model).options.folding.toggle(&id);
     }
 }
@@ -87,11 +92,11 @@ pub fn fold_all(model: &mut Model, _: &mut Effects) {
 }
 
 /// Explains the cell or closes the explanation. A row that only groups others is folded instead.
-pub fn open(model: &mut Model, fx: &mut Effects) {
+pub fn open(model: &mut Model, effects: &mut Effects) {
     let is_section = pane::selected(model).is_some_and(|at| at.row.kind == HeadingKind::Section);
     let pane = current_mut(model);
     if is_section && !pane.is_explaining {
-        return fold(model, fx);
+        return fold(model, effects);
     }
     pane.is_explaining = !pane.is_explaining;
 }
@@ -111,11 +116,11 @@ fn set_place(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Stri
     }
     text.parse::<PlaceName>().map_err(|error| format!("Place: {error}"))?;
 
-    lookup::submit(model, form, Name::Place(text.to_owned()), limit_to);
+    lookup::submit(model, form, Name::Place(text.to_owned()), on_place_resolved);
     Ok(())
 }
 
-fn limit_to(model: &mut Model, _: &Form, id: String) -> Result<(), String> {
+fn on_place_resolved(model: &mut Model, _: &Form, id: String) -> Result<(), String> {
     let place = id.parse::<Place>()?;
     let named = suggest::loaded(model).filter_map(named_place).find(|named| named.place == place);
     let named = named.unwrap_or_else(|| NamedPlace { name: place.code().to_string(), place });
@@ -131,13 +136,8 @@ pub fn has_stores(model: &Model) -> Result<(), &'static str> {
 pub fn limit_to_stores(model: &mut Model, _: &mut Effects) {
     let selector = current(model).options.stores.clone().unwrap_or_default();
     let note = "Only the access groups of these stores are shown.";
-    Form::new(
-        "Limit the matrix to some stores",
-        note,
-        &[(fields::STORE_SELECTOR, &selector)],
-        set_stores,
-    )
-    .reopen(model);
+    let lines = [(fields::STORE_SELECTOR, selector.as_str())];
+    Form::new("Limit the matrix to some stores", note, &lines, set_stores).reopen(model);
 }
 
 fn set_stores(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
@@ -165,6 +165,7 @@ pub fn compare_with_earlier(model: &mut Model, _: &mut Effects) {
         Some(Earlier::Revision(revision)) => revision,
         Some(Earlier::Time(_)) | None => Revision(last_change.0.saturating_sub(1).max(1)),
     };
+
     let note = "Enter a revision (r42), a date (2026-05-01, last monday) or an age (7d). Leave \
                 the line empty to stop comparing.";
     let lines = [(COMPARE_WITH, &*format!("r{suggested}"))];
@@ -173,20 +174,24 @@ pub fn compare_with_earlier(model: &mut Model, _: &mut Effects) {
 
 fn set_earlier(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     let text = form.text(0);
-    let earlier = match text.strip_prefix('r').unwrap_or(text).parse().map(Revision) {
-        _ if text.is_empty() => None,
-        Ok(revision) if revision > model.revision || revision == Revision(0) => {
-            return Err(format!(
-                "revision {revision} does not exist: enter one from r1 to r{}",
-                model.revision
-            ));
-        }
-        Ok(revision) => Some(Earlier::Revision(revision)),
-        Err(_) => Some(Earlier::Time(parse_past(text)?.in_utc(Tick(model.wall_ms))?)),
-    };
+    let earlier = if text.is_empty() { None } else { Some(parse_earlier(model, text)?) };
+
     model.requests.forget(QueryKey::Data(model.view, REVISION));
     current_mut(model).options.earlier = earlier;
     Ok(())
+}
+
+/// Parses a revision, with or without its `r`, or else a time in the past.
+fn parse_earlier(model: &Model, text: &str) -> Result<Earlier, String> {
+    let Ok(revision) = text.strip_prefix('r').unwrap_or(text).parse().map(Revision) else {
+        return Ok(Earlier::Time(parse_past(text)?.in_utc(Tick(model.wall_ms))?));
+    };
+
+    let latest = model.revision;
+    if revision > latest || revision == Revision(0) {
+        return Err(format!("revision {revision} does not exist: enter one from r1 to r{latest}"));
+    }
+    Ok(Earlier::Revision(revision))
 }
 
 /// The query for the revision at the time that the user entered.
@@ -201,6 +206,7 @@ pub fn on_revision(model: &mut Model, view: View, result: Result<Response, CallE
     if !matches!(earlier, Some(Earlier::Time(_))) {
         return;
     }
+
     match result {
         Ok(Response::RevisionAt(reply)) => *earlier = Some(Earlier::Revision(reply.revision)),
         Ok(_) => {}
@@ -221,8 +227,8 @@ pub fn is_restricted(options: &Options) -> bool {
         || options.earlier.is_some()
 }
 
-/// Esc: closes the explanation, ends a selection, or resets the options once the row filter is
-/// gone.
+/// Handles Esc: closes the explanation, ends a selection, or resets the options once the row filter
+/// is gone. Returns false if there was nothing to close.
 pub fn close(model: &mut Model) -> bool {
     let has_row_filter = !model.filter_text(model.view).is_empty();
     let pane = current_mut(model);
@@ -232,6 +238,7 @@ pub fn close(model: &mut Model) -> bool {
     {
         return true;
     }
+
     if has_row_filter || !is_restricted(&pane.options) {
         return false;
     }

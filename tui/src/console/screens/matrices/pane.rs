@@ -32,11 +32,12 @@ pub struct Pane {
     is_swapped: bool,
     /// The column of the cursor. Its row is in `Model::cursors`, where the global keys move it.
     column: usize,
+    /// The top left cell on the screen.
     first: Point,
     /// The rows and columns that are requested.
     spans: [Span; 2],
     /// Whether a node cut the window short, so that it is now requested without margins.
-    is_tight: bool,
+    omits_margins: bool,
     /// The row and column filters to which the cursor's position applies.
     filters: [String; 2],
 }
@@ -83,7 +84,7 @@ pub struct Located<'a> {
 }
 
 impl Pane {
-    /// Users run down the screen at first, as they are many.
+    /// The matrix of users starts transposed, because a screen has more room for rows.
     fn is_transposed(&self, view: View) -> bool {
         self.is_swapped != (view == View::UserMatrix)
     }
@@ -103,61 +104,59 @@ impl Loaded {
         self.orient(Point { row: self.window.row_total, column: self.window.column_total })
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.window.row_total == 0 || self.window.column_total == 0
+    }
+
     /// The titles of the screen's rows and columns.
     pub fn titles(&self) -> [&'static str; 2] {
         swapped(self.is_transposed, [self.kind().rows_title(), self.kind().columns_title()])
     }
 
     fn filters(&self) -> [&str; 2] {
-        swapped(
-            self.is_transposed,
-            [&self.request.query.row_filter, &self.request.query.column_filter],
-        )
+        let query = &self.request.query;
+        swapped(self.is_transposed, [&query.row_filter, &query.column_filter])
     }
 
     /// The loaded headings of the screen's rows and columns, each with the index of the first.
     pub fn headings(&self) -> [(usize, Vec<&Heading>); 2] {
-        let rows =
-            (self.window.row_offset, self.window.rows.iter().map(|row| &row.heading).collect());
-        swapped(
-            self.is_transposed,
-            [rows, (self.window.column_offset, self.window.columns.iter().collect())],
-        )
+        let window = &self.window;
+        let rows = (window.row_offset, window.rows.iter().map(|row| &row.heading).collect());
+        let columns = (window.column_offset, window.columns.iter().collect());
+        swapped(self.is_transposed, [rows, columns])
     }
 
-    fn heading(&self, is_window_row: bool, at: usize) -> Option<&Heading> {
-        if is_window_row {
-            Some(&self.window.rows.get(at.checked_sub(self.window.row_offset)?)?.heading)
-        } else {
-            self.window.columns.get(at.checked_sub(self.window.column_offset)?)
-        }
+    fn window_row(&self, index: usize) -> Option<&Heading> {
+        let row = self.window.rows.get(index.checked_sub(self.window.row_offset)?)?;
+        Some(&row.heading)
+    }
+
+    fn window_column(&self, index: usize) -> Option<&Heading> {
+        self.window.columns.get(index.checked_sub(self.window.column_offset)?)
     }
 
     pub fn row(&self, row: usize) -> Option<&Heading> {
-        self.heading(!self.is_transposed, row)
+        if self.is_transposed { self.window_column(row) } else { self.window_row(row) }
     }
 
     pub fn column(&self, column: usize) -> Option<&Heading> {
-        self.heading(self.is_transposed, column)
+        if self.is_transposed { self.window_row(column) } else { self.window_column(column) }
     }
 
     pub fn cell(&self, at: Point) -> Option<Located<'_>> {
         let at = self.orient(at);
         let row = self.window.rows.get(at.row.checked_sub(self.window.row_offset)?)?;
         let cell = row.cells.get(at.column.checked_sub(self.window.column_offset)?)?;
-        Some(Located {
-            kind: self.kind(),
-            row: &row.heading,
-            column: self.heading(false, at.column)?,
-            cell,
-        })
+        let column = self.window_column(at.column)?;
+        Some(Located { kind: self.kind(), row: &row.heading, column, cell })
     }
 
     pub fn geometry(&self, area: Rect) -> Geometry {
         Geometry::new(area, self.total(), self.extent)
     }
 
-    /// Whether the window belongs to the matrix that a request asks for.
+    /// Whether the window belongs to the matrix that a request asks for: the two requests differ at
+    /// most in their spans.
     fn is_part_of(&self, request: &MatrixRequest) -> bool {
         let MatrixQuery { rows, columns, .. } = self.request.query;
         let query = MatrixQuery { rows, columns, ..request.query.clone() };
@@ -166,10 +165,14 @@ impl Loaded {
 }
 
 /// The index of a heading, or of its parent if the heading is now hidden.
-fn find((first, headings): &(usize, Vec<&Heading>), wanted: &Heading) -> Option<usize> {
-    let is_parent = |it: &&Heading| it.children > 0 && Some(&it.id) == wanted.parent.as_ref();
-    let found = headings.iter().position(|it| (it.kind, &it.id) == (wanted.kind, &wanted.id));
-    Some(first + found.or_else(|| headings.iter().position(is_parent))?)
+fn find_heading((first, headings): &(usize, Vec<&Heading>), wanted: &Heading) -> Option<usize> {
+    let is_same = |heading: &&Heading| heading.kind == wanted.kind && heading.id == wanted.id;
+    let is_parent =
+        |heading: &&Heading| heading.children > 0 && Some(&heading.id) == wanted.parent.as_ref();
+
+    let position =
+        headings.iter().position(is_same).or_else(|| headings.iter().position(is_parent))?;
+    Some(first + position)
 }
 
 pub fn swapped<T>(is_swapped: bool, [one, other]: [T; 2]) -> [T; 2] {
@@ -188,19 +191,23 @@ pub fn titles(model: &Model) -> [&'static str; 2] {
 
 /// Swaps the rows and the columns, with their filters. The cursor stays on its cell.
 pub fn transpose(model: &mut Model, _: &mut Effects) {
-    let (rows, cursor) = (model.filter_text(model.view).to_owned(), viewport(model).cursor);
+    let cursor = viewport(model).cursor;
+    let new_column_filter = model.filter_text(model.view).to_owned();
     let pane = current_mut(model);
-    let columns = std::mem::replace(&mut pane.options.column_filter, rows.clone());
+    let new_row_filter =
+        std::mem::replace(&mut pane.options.column_filter, new_column_filter.clone());
+
     *pane = Pane {
         options: std::mem::take(&mut pane.options),
         is_swapped: !pane.is_swapped,
         column: cursor.row,
         first: Point { row: cursor.column, column: cursor.row },
-        filters: [columns.clone(), rows],
+        filters: [new_row_filter.clone(), new_column_filter],
         ..Pane::default()
     };
+
     model.requests.forget(QueryKey::Data(model.view, WINDOW));
-    model.set_filter(model.view, &columns);
+    model.set_filter(model.view, &new_row_filter);
     model.cursors.entry(model.view).or_default().at = cursor.column;
 }
 
@@ -233,6 +240,7 @@ pub fn window_request(model: &Model) -> MatrixRequest {
     let [rows, columns] = swapped(is_transposed(model), *spans);
     let [row_filter, column_filter] =
         swapped(is_transposed(model), [model.filter_text(model.view), &options.column_filter]);
+
     let query = MatrixQuery {
         kind: kind(model),
         rows,
@@ -246,6 +254,7 @@ pub fn window_request(model: &Model) -> MatrixRequest {
         stores: options.stores.clone(),
         complete: false,
     };
+
     let compare_with = match options.earlier {
         Some(Earlier::Revision(revision)) => Some(revision),
         Some(Earlier::Time(_)) | None => None,
@@ -279,8 +288,7 @@ pub fn focus(model: &Model) -> Focus {
 
 /// Keys wait for the window that has the cell under the cursor.
 pub fn awaits(model: &Model) -> Option<QueryKey> {
-    let is_empty = |loaded: &Loaded| loaded.total().row == 0 || loaded.total().column == 0;
-    if fresh(model).is_some_and(is_empty) || selected(model).is_some() {
+    if fresh(model).is_some_and(Loaded::is_empty) || selected(model).is_some() {
         return None;
     }
     Some(QueryKey::Data(model.view, WINDOW))
@@ -292,9 +300,9 @@ pub fn page(model: &Model) -> Point {
     loaded.map(|loaded| loaded.geometry(draw::grid_area(model)).page).unwrap_or_default()
 }
 
-pub fn move_columns(model: &mut Model, by: isize) {
+pub fn move_columns(model: &mut Model, delta: isize) {
     let pane = current_mut(model);
-    pane.column = pane.column.saturating_add_signed(by);
+    pane.column = pane.column.saturating_add_signed(delta);
     // The column can be clamped only once the number of columns is known.
     if let Some(total) = fresh(model).map(Loaded::total) {
         let pane = current_mut(model);
@@ -303,67 +311,91 @@ pub fn move_columns(model: &mut Model, by: isize) {
 }
 
 /// Moves to the next column, or to the next action within a cell.
-pub fn move_sideways(model: &mut Model, right: bool) {
-    let by = if right { 1 } else { -1 };
-    let Some(action) = current(model).action else { return move_columns(model, by) };
-    let at = Action::ALL.iter().position(|other| *other == action).unwrap_or(0);
-    if let Some(next) = at.checked_add_signed(by).and_then(|next| Action::ALL.get(next)) {
-        current_mut(model).action = Some(*next);
+pub fn move_sideways(model: &mut Model, is_right: bool) {
+    let delta = if is_right { 1 } else { -1 };
+    let Some(action) = current(model).action else { return move_columns(model, delta) };
+    if let Some(next) = adjacent_action(action, delta) {
+        current_mut(model).action = Some(next);
         return;
     }
-    let before = current(model).column;
-    move_columns(model, by);
+
+    // The cursor leaves the cell, and enters the next one at its nearest action.
+    let old_column = current(model).column;
+    move_columns(model, delta);
     let pane = current_mut(model);
-    if pane.column != before {
-        pane.action = Some(if right { Action::View } else { Action::Approval });
+    if pane.column != old_column {
+        pane.action = Some(if is_right { Action::View } else { Action::Approval });
     }
+}
+
+fn adjacent_action(action: Action, delta: isize) -> Option<Action> {
+    let index = Action::ALL.iter().position(|other| *other == action).unwrap_or(0);
+    Action::ALL.get(index.checked_add_signed(delta)?).copied()
 }
 
 /// Scrolls to the cursor, and moves the requested window when the screen nears its edge.
 pub fn follow_cursor(model: &mut Model) {
     restart_filtered_axes(model);
+
     let area = draw::grid_area(model);
-    let mut viewport = viewport(model);
-    let mut page = Point {
+    let (viewport, page) = match fresh(model) {
+        Some(loaded) => {
+            let geometry = loaded.geometry(area);
+            (geometry.follow(viewport(model)), geometry.page)
+        }
+        None => (viewport(model), estimate_page(area)),
+    };
+
+    let pane = current_mut(model);
+    pane.column = viewport.cursor.column;
+    pane.first = viewport.first;
+    update_spans(pane, page);
+}
+
+/// The rows and columns that are assumed to fit until a window has arrived.
+fn estimate_page(area: Rect) -> Point {
+    Point {
         row: usize::from(area.height),
         column: usize::from(area.width / ASSUMED_COLUMN_WIDTH).max(1),
-    };
-    if let Some(loaded) = fresh(model) {
-        let geometry = loaded.geometry(area);
-        viewport = geometry.follow(viewport);
-        page = geometry.page;
     }
-    let pane = current_mut(model);
-    (pane.column, pane.first) = (viewport.cursor.column, viewport.first);
-    let margin = if pane.is_tight {
+}
+
+/// Makes the requested spans cover the visible page, with a margin for scrolling.
+fn update_spans(pane: &mut Pane, page: Point) {
+    let margin = if pane.omits_margins {
         Point::default()
     } else {
         Point { row: page.row, column: page.column / 2 }
     };
+
     let [rows, columns] = pane.spans;
     pane.spans = [
-        covering(rows, pane.first.row, page.row, margin.row),
-        covering(columns, pane.first.column, page.column, margin.column),
+        covering_span(rows, pane.first.row, page.row, margin.row),
+        covering_span(columns, pane.first.column, page.column, margin.column),
     ];
 }
 
 /// Moves the cursor to the start of each axis whose filter has changed.
 fn restart_filtered_axes(model: &mut Model) {
-    let rows = model.filter_text(model.view).to_owned();
-    let is_effective = kind(model) == MatrixKind::UsersModules;
+    let row_filter = model.filter_text(model.view).to_owned();
+    let shows_effective_rights = kind(model) == MatrixKind::UsersModules;
     let is_transposed = is_transposed(model);
     let pane = current_mut(model);
-    let columns = pane.options.column_filter.clone();
-    let [old_rows, old_columns] = &pane.filters;
-    let (rows_changed, columns_changed) = (rows != *old_rows, columns != *old_columns);
+
+    let [old_row_filter, old_column_filter] = &pane.filters;
+    let rows_changed = row_filter != *old_row_filter;
+    let columns_changed = pane.options.column_filter != *old_column_filter;
+    pane.filters = [row_filter, pane.options.column_filter.clone()];
+
     let modules_changed = if is_transposed { columns_changed } else { rows_changed };
-    if is_effective && modules_changed {
+    if shows_effective_rights && modules_changed {
         // The default folding changes with the filter, which would invert the toggled rows.
         pane.options.folding = Folding::default();
     }
-    pane.filters = [rows, columns];
+
     if columns_changed {
-        (pane.column, pane.first.column) = (0, 0);
+        pane.column = 0;
+        pane.first.column = 0;
     }
     if rows_changed {
         pane.first.row = 0;
@@ -373,8 +405,9 @@ fn restart_filtered_axes(model: &mut Model) {
 
 /// Keeps a span while at least half of the margin remains on each side of the page, and otherwise
 /// centres a new one on the page.
-fn covering(span: Span, first: usize, page: usize, margin: usize) -> Span {
-    let (start, end) = (first.saturating_sub(margin / 2), first + page + margin / 2);
+fn covering_span(span: Span, first: usize, page: usize, margin: usize) -> Span {
+    let start = first.saturating_sub(margin / 2);
+    let end = first + page + margin / 2;
     if span.offset <= start && end <= span.offset + span.count {
         return span;
     }
@@ -384,39 +417,82 @@ fn covering(span: Span, first: usize, page: usize, margin: usize) -> Span {
 /// Stores a window. The cursor stays on its row and column, even if their indices have changed.
 pub fn on_window(model: &mut Model, view: View, request: &MatrixRequest, reply: MatrixReply) {
     let pane = model.matrices.panes.entry(view).or_default();
-    let is_transposed = pane.is_transposed(view);
     let row = &mut model.cursors.entry(view).or_default().at;
+    let old = pane.loaded.take();
     let mut new = Loaded {
         request: request.clone(),
         window: reply.window,
-        is_transposed,
+        is_transposed: pane.is_transposed(view),
         extent: Extent::default(),
     };
-    let old = pane.loaded.take();
+
     if let Some(old) = &old {
-        let selected = (old.row(*row), old.column(pane.column));
-        let cursors = [(row, selected.0), (&mut pane.column, selected.1)];
-        let titles = old.titles().into_iter().zip(new.titles());
-        let filters = old.filters().into_iter().zip(new.filters());
-        for ((((cursor, heading), headings), titles), filters) in
-            cursors.into_iter().zip(new.headings()).zip(titles).zip(filters)
-        {
-            if titles.0 != titles.1 {
-                *cursor = 0;
-            } else if filters.0 == filters.1 {
-                *cursor = heading.and_then(|heading| find(&headings, heading)).unwrap_or(*cursor);
-            }
-        }
+        let cursor = carry_cursor(old, &new, Point { row: *row, column: pane.column });
+        *row = cursor.row;
+        pane.column = cursor.column;
     }
+
+    // Within the same matrix the widths only grow, so that columns do not shift while scrolling.
     match old.filter(|old| old.is_part_of(request) && old.total() == new.total()) {
         Some(old) => new.extent = old.extent,
-        None => (pane.range_start, pane.is_tight) = (None, false),
+        None => {
+            pane.range_start = None;
+            pane.omits_margins = false;
+        }
     }
     new.extent = cells::measure(new.extent, &new);
-    if !pane.is_tight && is_cut_short(&new) {
-        (pane.is_tight, pane.spans) = (true, Default::default());
+
+    if !pane.omits_margins && is_cut_short(&new) {
+        pane.omits_margins = true;
+        pane.spans = Default::default();
     }
     pane.loaded = Some(new);
+}
+
+/// Finds the position in a new window that corresponds to the cursor in the old one.
+fn carry_cursor(old: &Loaded, new: &Loaded, cursor: Point) -> Point {
+    let [new_rows, new_columns] = new.headings();
+    let row = old.row(cursor.row).and_then(|row| find_heading(&new_rows, row));
+    let column = old.column(cursor.column).and_then(|column| find_heading(&new_columns, column));
+
+    let [row_change, column_change] = axis_changes(old, new);
+    Point {
+        row: row_change.cursor(cursor.row, row),
+        column: column_change.cursor(cursor.column, column),
+    }
+}
+
+/// How the rows and the columns of the screen differ between two windows.
+fn axis_changes(old: &Loaded, new: &Loaded) -> [AxisChange; 2] {
+    [0, 1].map(|axis| {
+        if old.titles().get(axis) != new.titles().get(axis) {
+            AxisChange::OtherKind
+        } else if old.filters().get(axis) != new.filters().get(axis) {
+            AxisChange::OtherFilter
+        } else {
+            AxisChange::Same
+        }
+    })
+}
+
+/// How an axis of the screen differs between two windows.
+enum AxisChange {
+    Same,
+    OtherFilter,
+    /// The axis lists another kind of object.
+    OtherKind,
+}
+
+impl AxisChange {
+    /// The cursor's new index, given its old index and the new index of its heading.
+    fn cursor(self, old_index: usize, heading_index: Option<usize>) -> usize {
+        match self {
+            Self::Same => heading_index.unwrap_or(old_index),
+            // `restart_filtered_axes` has already moved the cursor.
+            Self::OtherFilter => old_index,
+            Self::OtherKind => 0,
+        }
+    }
 }
 
 /// Whether a window lacks requested cells because of the node's size limits.
