@@ -36,9 +36,9 @@ pub static SCREEN: Screen = Screen {
             create,
         ),
         Binding::change("edit", "e enter", "Edit", "Edit these opening hours", edit)
-            .when(has_current),
+            .when(has_selection),
         Binding::change("remove", "d delete", "Delete", "Delete these opening hours", remove)
-            .when(has_current),
+            .when(has_selection),
     ],
     filter: Some("any text in a row"),
     age_query: Some(ROWS),
@@ -47,35 +47,42 @@ pub static SCREEN: Screen = Screen {
         Ok(vec![Query::read(ROWS, Read::Hours(request), Fresh::OnChange)])
     },
     focus: |model| Focus::Rows(rows(model).len()),
-    prose: |model| all(model).into_iter().map(|hours| (hours.place, model.theme.text)).collect(),
+    prose: |model| {
+        loaded_hours(model).into_iter().map(|hours| (hours.place, model.theme.text)).collect()
+    },
     draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["store", "hours", "list"])),
     ..BLANK
 };
 
-fn all(model: &Model) -> Vec<HoursRecord> {
+fn loaded_hours(model: &Model) -> Vec<HoursRecord> {
     let Some((_, Response::Hours(reply))) = model.requests.reply(ROWS) else { return Vec::new() };
 
     HoursList::from(reply.clone()).hours
 }
 
+/// The loaded hours that pass the filter.
 fn rows(model: &Model) -> Vec<HoursRecord> {
     let filter = search_form(model.filter_text(View::Hours));
-    let passes = |hours: &HoursRecord| {
-        has_words(&format!("{} {}", texts(model, hours).join(" "), hours.place), &filter)
+    let matches_filter = |hours: &HoursRecord| {
+        has_words(&format!("{} {}", cell_texts(model, hours).join(" "), hours.place), &filter)
     };
 
-    all(model).into_iter().filter(|hours| filter.is_empty() || passes(hours)).collect()
+    loaded_hours(model)
+        .into_iter()
+        .filter(|hours| filter.is_empty() || matches_filter(hours))
+        .collect()
 }
 
-fn current(model: &Model) -> Option<HoursRecord> {
+fn selected(model: &Model) -> Option<HoursRecord> {
     rows(model).into_iter().nth(model.cursor(View::Hours).at)
 }
 
-fn has_current(model: &Model) -> Result<(), &'static str> {
-    current(model).map(drop).ok_or("no hours selected")
+fn has_selection(model: &Model) -> Result<(), &'static str> {
+    selected(model).map(drop).ok_or("no hours selected")
 }
 
+/// Opens an empty form. A user who is limited to one place finds that place filled in.
 fn create(model: &mut Model, _: &mut Effects) {
     let place = match abilities::own_places(model) {
         [only] if abilities::is_limited(model) => only.to_string(),
@@ -86,7 +93,7 @@ fn create(model: &mut Model, _: &mut Effects) {
 }
 
 fn edit(model: &mut Model, _: &mut Effects) {
-    let Some(hours) = current(model) else { return };
+    let Some(hours) = selected(model) else { return };
 
     open_form(model, [&hours.place, hours.date.as_deref().unwrap_or_default(), &hours.describe()]);
 }
@@ -118,7 +125,7 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
 }
 
 fn remove(model: &mut Model, _: &mut Effects) {
-    let Some(HoursRecord { place, date, .. }) = current(model) else { return };
+    let Some(HoursRecord { place, date, .. }) = selected(model) else { return };
     let mut words = command_for("remove", place);
     words.extend(date.map(|date| format!("--date={date}")));
 
@@ -127,11 +134,12 @@ fn remove(model: &mut Model, _: &mut Effects) {
     }
 }
 
+/// The first words of a `store hours` command.
 fn command_for(verb: &str, place: String) -> Vec<String> {
     vec!["store".to_owned(), "hours".to_owned(), verb.to_owned(), place]
 }
 
-fn texts(model: &Model, hours: &HoursRecord) -> [String; 3] {
+fn cell_texts(model: &Model, hours: &HoursRecord) -> [String; 3] {
     let place = match hours.place.as_str() {
         "org" => "everywhere".to_owned(),
         place => names::in_text(model, place),
@@ -145,13 +153,13 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if rows.is_empty() {
         let inner = canvas.titled(area, SCREEN.title, "", true);
         let empty = ("No opening hours", "A rule that tests `store is open` needs them.");
-        return absent(canvas, inner, &model.load(ROWS), !all(model).is_empty(), empty);
+        return absent(canvas, inner, &model.load(ROWS), !loaded_hours(model).is_empty(), empty);
     }
 
     let cursor = model.cursor(View::Hours);
     let note = format!("{} of {}", cursor.at + 1, rows.len());
     let table = Table { note, ..Table::new(SCREEN.title, COLUMNS, true) };
     table.rows(canvas, area, &rows, Some(cursor), |_, hours| {
-        Vec::from(texts(model, hours).map(Cell::from)).into()
+        Vec::from(cell_texts(model, hours).map(Cell::from)).into()
     });
 }

@@ -21,41 +21,53 @@ pub const COLUMN: Field = own(text("labels", 18, 60, 8), label_cell);
 pub const EDIT_LABELS: Binding =
     Binding::change_record("labels", "#", "Labels", "Set and remove the store's labels", open_form);
 
-/// The tabs use the low numbers, and the selected record's attachments a higher one.
-fn key(model: &Model) -> QueryKey {
-    QueryKey::Data(model.view, u8::MAX - 3)
+/// The number of the query for labels. The tabs use the low numbers, and the selected record's
+/// attachments a higher one.
+const LABELS_QUERY: u8 = u8::MAX - 3;
+
+fn query_key(model: &Model) -> QueryKey {
+    QueryKey::Data(model.view, LABELS_QUERY)
 }
 
 /// The queries of a list of stores, with the labels of its loaded rows.
 pub fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
+
     let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().take(PAGE_ROWS_MAX);
-    let targets: Vec<ObjectId> = rows.filter_map(target).collect();
+    let targets: Vec<ObjectId> = rows.filter_map(store_id).collect();
     if !targets.is_empty() {
-        let (org, kind, at) = (model.org.clone(), AttachmentKind::Labels.released(), model.at());
-        let request =
-            AttachmentsRequest { org, targets, kind, at, ..AttachmentsRequest::default() };
-        queries.push(Query::read(key(model), Read::Attachments(request), Fresh::OnChange));
+        let request = AttachmentsRequest {
+            org: model.org.clone(),
+            targets,
+            kind: AttachmentKind::Labels.released(),
+            at: model.at(),
+            ..AttachmentsRequest::default()
+        };
+        queries.push(Query::read(query_key(model), Read::Attachments(request), Fresh::OnChange));
     }
     Ok(queries)
 }
 
-fn target(item: &Item) -> Option<ObjectId> {
+fn store_id(item: &Item) -> Option<ObjectId> {
     stores::as_store(item).map(|store| ObjectId::Store(store.org.clone(), store.code.clone()))
 }
 
 /// The labels of a listed store, if it has any and they have been read.
 fn labels_of<'a>(model: &'a Model, item: &Item) -> Option<&'a Labels> {
-    let (_, Response::Attachments(all)) = model.requests.reply(key(model))? else { return None };
-    let target = target(item)?;
-    all.get(all.binary_search_by(|attachment| attachment.target.cmp(&target)).ok()?)?.labels()
+    let (_, Response::Attachments(attachments)) = model.requests.reply(query_key(model))? else {
+        return None;
+    };
+    let store = store_id(item)?;
+
+    let index = attachments.binary_search_by(|attachment| attachment.target.cmp(&store)).ok()?;
+    attachments.get(index)?.labels()
 }
 
 fn label_cell(model: &Model, item: &Item) -> Cell {
-    Cell::new(labels_of(model, item).map(line_of).unwrap_or_default(), model.theme.dim)
+    Cell::new(labels_of(model, item).map(format_line).unwrap_or_default(), model.theme.dim)
 }
 
-fn line_of(labels: &Labels) -> String {
+fn format_line(labels: &Labels) -> String {
     let label =
         |(key, value): (&LabelKey, &LabelValue)| cell::join([format!("{key}={value}")], SEPARATORS);
     labels.iter().map(label).collect::<Vec<_>>().join(", ")
@@ -70,7 +82,8 @@ fn parse_line(line: &str) -> Result<Labels, InvalidLabel> {
     Ok(labels)
 }
 
-/// The values of `--label` for an edited line. Labels that others have changed meanwhile stay.
+/// The values of `--label` for an edited line. They cover only the labels that differ, so that
+/// concurrent changes of other labels survive.
 pub fn edits(
     before: &str,
     after: &str,
@@ -79,22 +92,18 @@ pub fn edits(
 }
 
 fn open_form(model: &mut Model, _: &mut Effects) {
-    let before = record(model).and_then(|item| labels_of(model, item)).map(line_of);
+    let before = record(model).and_then(|item| labels_of(model, item)).map(format_line);
     let before = before.unwrap_or_default();
     let note = "Delete a label from the line to remove it.";
     let initial = before.clone();
+
     let build = move |code: String, [line]: [FormEntry; 1]| {
         let after = line.text.unwrap_or_default();
         let labels = edits(&before, &after).map_err(|error| format!("Labels: {error}"))?;
         let fields = Box::new(StoreFields { labels, ..StoreFields::default() });
         Ok(Subcommand::Store(StoreVerb::Edit { code, name: None, fields }))
     };
-    fill(
-        model,
-        "Labels",
-        note,
-        &["store", "edit", IT],
-        [(fields::LABELS, initial.as_str())],
-        build,
-    );
+
+    let lines = [(fields::LABELS, initial.as_str())];
+    fill(model, "Labels", note, &["store", "edit", IT], lines, build);
 }

@@ -29,7 +29,8 @@ pub struct Limits {
     viewport: Viewport,
     /// The filter that the lines were built for; `None` if they must be built again.
     filter: Option<String>,
-    /// The cell that the open picker is about. The lines may change meanwhile.
+    /// The cell for which a place is being picked. It is stored because the lines may change
+    /// meanwhile.
     edited: Option<Selection>,
 }
 
@@ -51,9 +52,9 @@ pub static SCREEN: Screen = Screen {
     filter: Some("text in an action or a place"),
     refresh_derived,
     focus: |model| Focus::Rows(model.limits.lines.len()),
-    sideways: |model, right| {
+    sideways: |model, is_right| {
         let column = &mut model.limits.viewport.cursor.column;
-        *column = column.saturating_add_signed(if right { 1 } else { -1 });
+        *column = column.saturating_add_signed(if is_right { 1 } else { -1 });
     },
     draw: draw::draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["policy", "matrix", "actions"])),
@@ -72,8 +73,14 @@ const KEYS: &[Binding] = &[
     )
     .when(has_amount),
     Binding::create("new", "n", "New rule", "Create a rule", |model, _| new_rule(model)),
-    Binding::new("open", "enter", "Who can", "List who may do this at the row's place", open_line)
-        .when(|model| current_line(model).map(drop).ok_or("no action selected")),
+    Binding::new(
+        "open",
+        "enter",
+        "Who can",
+        "List who may do this at the row's place",
+        open_who_can,
+    )
+    .when(|model| current_line(model).map(drop).ok_or("no action selected")),
     Binding::change(
         "edit-conditions",
         "E",
@@ -109,12 +116,14 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     queries.extend(places::queries(model));
 
     // Released nodes have no rules, and do not know this read.
-    let mut rights =
-        matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups).flat_map(|it| &it.rights);
-    if rights.any(|right| right.rule.is_some()) {
+    if matrix(model, MATRIX).is_some_and(has_rules) {
         queries.push(rules::query(model));
     }
     Ok(queries)
+}
+
+fn has_rules(matrix: &ActionMatrix) -> bool {
+    matrix.groups.iter().flat_map(|group| &group.rights).any(|right| right.rule.is_some())
 }
 
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
@@ -125,24 +134,18 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
 fn refresh_derived(model: &mut Model) {
     let filter = search_form(model.filter_text(View::LimitMatrix));
     if model.limits.filter.as_ref() != Some(&filter) {
-        arrange(model, &filter);
+        rebuild_lines(model, &filter);
         model.limits.filter = Some(filter);
     }
 
     model.limits.viewport = draw::follow_cursor(model);
 }
 
-/// Builds the lines. The first ones open on a cell that has a limit.
-fn arrange(model: &mut Model, filter: &str) {
-    let granted = matrix(model, MATRIX).filter(|it| !it.groups.is_empty());
-    let mut lines = granted.map(limit_table::lines).unwrap_or_default();
-
-    // A place's line means nothing without that of its action.
-    let passes = |Line { action: (entity, action), place, .. }: &Line| {
-        has_words(&format!("{entity}/{action} {} {}", place.name, place.place), filter)
-    };
-    let actions = Vec::from_iter(lines.iter().filter(|it| passes(it)).map(|it| it.action.clone()));
-    lines.retain(|it| passes(it) || (it.place.place == Place::Org && actions.contains(&it.action)));
+/// Builds the lines. When lines first appear, the cursor moves to a cell that has a limit.
+fn rebuild_lines(model: &mut Model, filter: &str) {
+    let matrix = matrix(model, MATRIX).filter(|matrix| !matrix.groups.is_empty());
+    let mut lines = matrix.map(limit_table::lines).unwrap_or_default();
+    apply_filter(&mut lines, filter);
 
     if model.limits.lines.is_empty() {
         let filled = lines.first().and_then(|line| line.cells.iter().position(Option::is_some));
@@ -150,6 +153,23 @@ fn arrange(model: &mut Model, filter: &str) {
     }
     model.limits.lines = lines;
     model.limits.extent = draw::measure(model);
+}
+
+/// Keeps the lines that match a filter. The line of a place means nothing without the line of its
+/// action, so that one is kept too.
+fn apply_filter(lines: &mut Vec<Line>, filter: &str) {
+    let matching = lines.iter().filter(|line| matches_filter(line, filter));
+    let actions = Vec::from_iter(matching.map(|line| line.action.clone()));
+
+    lines.retain(|line| {
+        let is_action_line = line.place.place == Place::Org;
+        matches_filter(line, filter) || (is_action_line && actions.contains(&line.action))
+    });
+}
+
+fn matches_filter(line: &Line, filter: &str) -> bool {
+    let Line { action: (entity, action), place, .. } = line;
+    has_words(&format!("{entity}/{action} {} {}", place.name, place.place), filter)
 }
 
 fn viewport(model: &Model) -> Viewport {
@@ -194,17 +214,18 @@ fn is_rule(model: &Model) -> Result<(), &'static str> {
     right.rule.map(drop).ok_or("this limit is a row of an action table, not a rule")
 }
 
-fn open_line(model: &mut Model, _: &mut Effects) {
+fn open_who_can(model: &mut Model, _: &mut Effects) {
     let Some(Line { action: (entity, action), place, .. }) = current_line(model).cloned() else {
         return;
     };
+
     let resource = ActionResource::new(entity.as_str(), &action).to_string();
     let place = (place.place != Place::Org).then(|| (place.place.to_string(), place.name));
     who_can::open_for(model, action.to_string(), resource, place);
 }
 
 impl Selection {
-    /// Such as `Cashiers may issue refund at North`.
+    /// Describes the cell, as in `Cashiers may issue refund at North`.
     fn describe(&self) -> String {
         let ActionRight { entity, action, .. } = &self.right;
         let permitted = format!("{} may {action} {entity}", self.group_name);

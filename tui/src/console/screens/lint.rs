@@ -10,6 +10,10 @@ use crate::console::{built_ins, names};
 use crate::sentence::capitalised;
 
 const FINDINGS: QueryKey = QueryKey::Data(View::Lint, 0);
+
+const TITLE: &str = "Possible mistakes";
+const COLUMNS: &[Column] =
+    &[text("kind", 10, 16, 1), text("object", 16, 36, 0), text("finding", 30, 140, 0)];
 /// The lines below the table, for the whole text of the selected finding.
 const DETAIL_LINES: u16 = 4;
 
@@ -21,23 +25,10 @@ pub static SCREEN: Screen = Screen {
     queries: |model| {
         Ok(vec![Query::read(FINDINGS, Read::Lint(model.org.clone()), Fresh::OnChange)])
     },
-    prose: |model| {
-        findings(model)
-            .0
-            .iter()
-            .map(|it| (format!("{} {}", it.place, it.text), model.theme.text))
-            .collect()
-    },
-    focus: |model| Focus::Rows(findings(model).0.len()),
+    prose,
+    focus: |model| Focus::Rows(findings(model).len()),
     draw,
-    command_line: |model| {
-        Some(
-            of_org(model.org.as_ref(), &["lint"])
-                .into_iter()
-                .chain(built_ins::flag(model))
-                .collect(),
-        )
-    },
+    command_line: equivalent_command,
     ..BLANK
 };
 
@@ -49,66 +40,82 @@ const OPEN_OBJECT: Binding =
     })
     .when(|model| selected_object(model).map(drop).ok_or("no finding selected"));
 
-fn selected_object(model: &Model) -> Option<String> {
-    let (findings, _) = findings(model);
-    findings.get(model.cursor(View::Lint).at).map(|finding| finding.place.clone())
+fn prose(model: &Model) -> Vec<TextLine> {
+    let line =
+        |finding: &Finding| (format!("{} {}", finding.place, finding.text), model.theme.text);
+    findings(model).into_iter().map(line).collect()
 }
 
-/// The loaded findings that pass the filter, and the number of all findings.
-fn findings(model: &Model) -> (Vec<&Finding>, u64) {
+fn equivalent_command(model: &Model) -> Option<Vec<String>> {
+    let mut words = of_org(model.org.as_ref(), &["lint"]);
+    words.extend(built_ins::flag(model));
+    Some(words)
+}
+
+fn selected_object(model: &Model) -> Option<String> {
+    findings(model).get(model.cursor(View::Lint).at).map(|finding| finding.place.clone())
+}
+
+/// The loaded findings that pass the filter.
+fn findings(model: &Model) -> Vec<&Finding> {
     let Some((_, Response::Lint(reply))) = model.requests.reply(FINDINGS) else {
-        return (Vec::new(), 0);
+        return Vec::new();
     };
+
     let filter = fold(model.filter_text(View::Lint));
-    let passes = |finding: &&Finding| {
-        let text = fold(&format!("{} {} {}", finding.place, finding.code, finding.text));
-        filter.split_whitespace().all(|word| text.contains(word))
-    };
-    (reply.findings.iter().filter(passes).collect(), reply.counts.values().sum())
+    reply.findings.iter().filter(|finding| matches_filter(finding, &filter)).collect()
+}
+
+fn matches_filter(finding: &Finding, filter: &str) -> bool {
+    let text = fold(&format!("{} {} {}", finding.place, finding.code, finding.text));
+    filter.split_whitespace().all(|word| text.contains(word))
+}
+
+/// The number of all findings, whether or not they are listed.
+fn total_findings(model: &Model) -> u64 {
+    match model.requests.reply(FINDINGS) {
+        Some((_, Response::Lint(reply))) => reply.counts.values().sum(),
+        _ => 0,
+    }
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const COLUMNS: &[Column] =
-        &[text("kind", 10, 16, 1), text("object", 16, 36, 0), text("finding", 30, 140, 0)];
-    const TITLE: &str = "Possible mistakes";
-    let (theme, (findings, total), cursor) =
-        (&model.theme, findings(model), model.cursor(View::Lint));
+    let findings = findings(model);
+    let total = total_findings(model);
     if findings.is_empty() {
         let inner = canvas.titled(area, TITLE, "", true);
-        return absent(
-            canvas,
-            inner,
-            &model.load(FINDINGS),
-            total > 0,
-            ("No likely mistakes were found", ""),
-        );
+        let empty = ("No likely mistakes were found", "");
+        return absent(canvas, inner, &model.load(FINDINGS), total > 0, empty);
     }
+
     let [list, below] =
         Layout::vertical([Constraint::Min(1), Constraint::Length(DETAIL_LINES)]).areas(area);
+    let cursor = model.cursor(View::Lint);
     let note = format!("showing {} of {}", count(findings.len() as u64), count(total));
-    Table { note, ..Table::new(TITLE, COLUMNS, true) }.rows(
-        canvas,
-        list,
-        &findings,
-        Some(cursor),
-        |_, finding| {
-            let (kind, object) = finding.place.split_once(':').unwrap_or(("", &finding.place));
-            let name = names::in_text(model, &finding.place);
-            let object = if name == finding.place { object } else { name.as_str() };
-            vec![
-                Cell::new(kind.replace('-', " "), theme.dim),
-                object.into(),
-                capitalised(&names::in_text(model, &finding.text)).into(),
-            ]
-            .into()
-        },
-    );
-    let below = padded(below, 1);
-    let detail = findings.get(cursor.at).map(|finding| {
-        (format!("▲ {}", capitalised(&names::in_text(model, &finding.text))), theme.warn)
-    });
-    canvas.lines(
-        below,
-        &folded([(String::new(), theme.text)].into_iter().chain(detail), below.width.into()),
-    );
+    let table = Table { note, ..Table::new(TITLE, COLUMNS, true) };
+    table.rows(canvas, list, &findings, Some(cursor), |_, finding| finding_row(model, finding));
+
+    draw_detail(model, canvas, padded(below, 1), findings.get(cursor.at).copied());
+}
+
+fn finding_row(model: &Model, finding: &Finding) -> Row {
+    let (kind, id) = finding.place.split_once(':').unwrap_or(("", &finding.place));
+    // `in_text` leaves an ID unchanged if the object's name is unknown.
+    let name = names::in_text(model, &finding.place);
+    let object = if name == finding.place { id } else { name.as_str() };
+
+    let kind = Cell::new(kind.replace('-', " "), model.theme.dim);
+    vec![kind, object.into(), describe(model, finding).into()].into()
+}
+
+/// Draws a blank line, and then the whole text of the selected finding.
+fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect, finding: Option<&Finding>) {
+    let theme = &model.theme;
+    let detail = finding.map(|finding| (format!("▲ {}", describe(model, finding)), theme.warn));
+    let lines = [(String::new(), theme.text)].into_iter().chain(detail);
+    canvas.lines(area, &folded(lines, area.width.into()));
+}
+
+fn describe(model: &Model, finding: &Finding) -> String {
+    capitalised(&names::in_text(model, &finding.text))
 }

@@ -1,5 +1,5 @@
-//! Marks: the records of a list that the next change is about. A range marks all between its start
-//! and the cursor.
+//! Marks: the records of a list that the next change applies to. A range marks all records between
+//! its start and the cursor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,6 +8,7 @@ use bailiwick_policy::report::list::{Anchor, ListQuery};
 
 use super::prelude::*;
 use crate::console::effect::Effects;
+use crate::console::listing::Listing;
 use crate::console::navigation::step;
 
 /// Maximum number of records that one key marks: ten allocations of the largest size.
@@ -32,30 +33,19 @@ pub const MARK_ALL: Binding =
     Binding::new("mark-all", "*", "Mark all", "Mark all rows that match the filter", mark_all)
         .when(|model| {
             is_in_list(model)?;
-            matching(model).map(drop).ok_or("the filter is invalid")
+            matching_query(model).map(drop).ok_or("the filter is invalid")
         });
 
 pub const RANGE: Binding =
-    Binding::new("range", "v", "Range", "Start or end a range of marks", |model, _| {
-        let (here, reaches) = (record(model).map(Item::key), in_reach(model));
-        let marks = model.marks.entry(model.view).or_default();
-        marks.range =
-            if marks.range.is_some() { None } else { here.map(|from| (from, BTreeSet::new())) };
-        if let Err(why) = reaches {
-            model.notify(Tone::Warn, format!("no range was marked: {why}"));
-        }
-    })
-    .when(is_in_list);
+    Binding::new("range", "v", "Range", "Start or end a range of marks", toggle_range)
+        .when(is_in_list);
 
 pub const UNMARK: Binding = Binding::new(
     "unmark",
     "u",
     "Unmark",
     "Clear all marks, including those hidden by the filter",
-    |model, _| {
-        let marks = model.marks.remove(&model.view).unwrap_or_default();
-        model.notify(Tone::Plain, format!("{} cleared", counted(marks.rows.len() as u64, "mark")));
-    },
+    unmark_all,
 )
 .when(|model| if model.marks(model.view).is_empty() { Err("no rows are marked") } else { Ok(()) })
 .rowless();
@@ -67,13 +57,36 @@ fn toggle_mark(model: &mut Model, _: &mut Effects) {
     if marks.range.take().is_some() {
         return;
     }
+
     if marks.rows.remove(&item.key()).is_none() {
         marks.rows.insert(item.key(), item);
     }
     step(model, 1);
 }
 
-fn matching(model: &Model) -> Option<ListQuery> {
+fn toggle_range(model: &mut Model, _: &mut Effects) {
+    // The range must be checked before it is ended.
+    let completeness = in_reach(model);
+    let cursor_key = record(model).map(Item::key);
+
+    let marks = model.marks.entry(model.view).or_default();
+    marks.range = match marks.range {
+        Some(_) => None,
+        None => cursor_key.map(|start| (start, BTreeSet::new())),
+    };
+
+    if let Err(why) = completeness {
+        model.notify(Tone::Warn, format!("no range was marked: {why}"));
+    }
+}
+
+fn unmark_all(model: &mut Model, _: &mut Effects) {
+    let marks = model.marks.remove(&model.view).unwrap_or_default();
+    model.notify(Tone::Plain, format!("{} cleared", counted(marks.rows.len() as u64, "mark")));
+}
+
+/// The query for the records that match the filter. Returns `None` if the filter is invalid.
+fn matching_query(model: &Model) -> Option<ListQuery> {
     let (list, text) = (model.view.screen().list)(model.filter_text(model.view)).ok()?;
     Some(ListQuery {
         org: model.org.clone(),
@@ -85,8 +98,8 @@ fn matching(model: &Model) -> Option<ListQuery> {
 }
 
 fn mark_all(model: &mut Model, _: &mut Effects) {
-    // The filter may change before the answer is there.
-    model.marks.entry(model.view).or_default().loading = matching(model);
+    // The query is stored, because the filter may change before the response arrives.
+    model.marks.entry(model.view).or_default().loading = matching_query(model);
     model.requests.forget(QueryKey::Data(model.view, 0));
 }
 
@@ -100,26 +113,36 @@ pub fn awaits(model: &Model) -> Option<QueryKey> {
     query(model).map(|query| query.key)
 }
 
-/// Marks the records that [`query`] has loaded, and keeps any other answer.
+/// Marks the records that [`query`] has loaded. Any other response is stored as usual.
 pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let QueryKey::Data(view, 0) = key else { return (BLANK.respond)(model, key, read, result) };
-    let (marks, noun) = (model.marks.entry(view).or_default(), view.screen().noun);
-    match (marks.loading.take(), result) {
-        (Some(_), Ok(Response::ListAll(rows, more))) => {
-            let before = marks.rows.len();
-            // An open range would take them back.
-            marks.range = None;
-            marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
-            let added = counted((marks.rows.len() - before) as u64, noun);
-            let (tone, rest) = if more {
-                (Tone::Warn, format!("; more than {MARKS_MAX} match, so narrow the filter"))
-            } else {
-                (Tone::Plain, String::new())
-            };
-            model.notify(tone, format!("{added} marked{rest}"));
+
+    let was_loading = model.marks.entry(view).or_default().loading.take().is_some();
+    match result {
+        Ok(Response::ListAll(rows, has_more)) if was_loading => {
+            mark_loaded(model, view, rows, has_more)
         }
-        (_, Ok(_)) => {}
-        (_, Err(error)) => model.notify(Tone::Bad, format!("cannot mark the {noun}s: {error}")),
+        Ok(_) => {}
+        Err(error) => {
+            let noun = view.screen().noun;
+            model.notify(Tone::Bad, format!("cannot mark the {noun}s: {error}"));
+        }
+    }
+}
+
+fn mark_loaded(model: &mut Model, view: View, rows: Vec<Item>, has_more: bool) {
+    let marks = model.marks.entry(view).or_default();
+    let count_before = marks.rows.len();
+    // An open range would unmark some of these rows when it shrinks.
+    marks.range = None;
+    marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
+
+    let added = counted((marks.rows.len() - count_before) as u64, view.screen().noun);
+    if has_more {
+        let text = format!("{added} marked; more than {MARKS_MAX} match, so narrow the filter");
+        model.notify(Tone::Warn, text);
+    } else {
+        model.notify(Tone::Plain, format!("{added} marked"));
     }
 }
 
@@ -132,34 +155,26 @@ pub fn in_reach(model: &Model) -> Result<(), &'static str> {
     if awaits(model).is_some() {
         return Err("rows are still being marked");
     }
+
     let range = model.marks.get(&model.view).and_then(|marks| marks.range.as_ref());
-    let reaches = |from: &str| {
-        model
-            .lists
-            .get(&QueryKey::Rows(model.view, 0))
-            .is_some_and(|list| list.range_from(from).is_some())
-    };
-    if range.is_none_or(|(from, _)| reaches(from)) {
-        Ok(())
-    } else {
-        Err("the range is too long; use a filter and press * to mark all")
+    let Some((start, _)) = range else { return Ok(()) };
+    let list = model.lists.get(&QueryKey::Rows(model.view, 0));
+    if list.and_then(|list| list.range_from(start)).is_none() {
+        return Err("the range is too long; use a filter and press * to mark all");
     }
+    Ok(())
 }
 
-/// Marks what lies in the range now, and updates what is known of the marked records. While a
-/// dialog asks what to do with them, they stay as they are.
+/// Marks the records that lie in the range now, and updates the copies of the marked records. The
+/// marks do not change while a dialog is open, because the dialog may refer to them.
 pub fn refresh(model: &mut Model) {
-    let list = model.lists.get(&QueryKey::Rows(model.view, 0)).filter(|_| model.overlay.is_none());
-    let (Some(list), Some(marks)) = (list, model.marks.get_mut(&model.view)) else { return };
-    if let Some((from, added)) = &mut marks.range {
-        std::mem::take(added).iter().for_each(|key| drop(marks.rows.remove(key)));
-        for row in list.range_from(from).and_then(|range| list.rows.get(range)).unwrap_or_default()
-        {
-            if marks.rows.insert(row.key(), row.clone()).is_none() {
-                added.insert(row.key());
-            }
-        }
+    if model.overlay.is_some() {
+        return;
     }
+    let Some(list) = model.lists.get(&QueryKey::Rows(model.view, 0)) else { return };
+    let Some(marks) = model.marks.get_mut(&model.view) else { return };
+
+    update_range(marks, list);
     for row in &list.rows {
         if let Some(marked) = marks.rows.get_mut(&row.key()) {
             marked.clone_from(row);
@@ -167,13 +182,31 @@ pub fn refresh(model: &mut Model) {
     }
 }
 
-/// Gives up a range, with what it has marked. Returns false if there is none.
-pub fn cancel_range(model: &mut Model) -> bool {
-    let Some(marks) = model.marks.get_mut(&model.view) else { return false };
-    marks.range.take().map(|(_, added)| marks.rows.retain(|key, _| !added.contains(key))).is_some()
+/// Replaces the marks of the range with the rows between its start and the cursor.
+fn update_range(marks: &mut Marks, list: &Listing) {
+    let Some((start, added)) = &mut marks.range else { return };
+    for key in std::mem::take(added) {
+        marks.rows.remove(&key);
+    }
+
+    let rows = list.range_from(start).and_then(|range| list.rows.get(range)).unwrap_or_default();
+    for row in rows {
+        if marks.rows.insert(row.key(), row.clone()).is_none() {
+            added.insert(row.key());
+        }
+    }
 }
 
-/// The marks that an action applies to. In an open record, it applies only to what is shown.
+/// Cancels the range and removes the marks that it added. Returns false if there is no range.
+pub fn cancel_range(model: &mut Model) -> bool {
+    let Some(marks) = model.marks.get_mut(&model.view) else { return false };
+    let Some((_, added)) = marks.range.take() else { return false };
+
+    marks.rows.retain(|key, _| !added.contains(key));
+    true
+}
+
+/// The marks that an action applies to. While a record is open, no marks apply.
 pub fn in_effect(model: &Model) -> &BTreeMap<String, Item> {
     static NONE: BTreeMap<String, Item> = BTreeMap::new();
     if pane(model) > 0 { &NONE } else { model.marks(model.view) }
@@ -185,7 +218,7 @@ pub fn chosen(model: &Model) -> impl Iterator<Item = &Item> {
     marks.values().chain(record(model).filter(|_| marks.is_empty()))
 }
 
-/// Shows the result of staging something for the marked records. They are no longer marked then.
+/// Shows the result of staging a change for the marked records, and unmarks them on success.
 pub fn staged(model: &mut Model, result: Result<(), &'static str>, text: String) {
     if result.is_ok() && pane(model) == 0 {
         model.marks.remove(&model.view);

@@ -42,7 +42,7 @@ pub mod users;
 pub mod who_can;
 pub mod zone_groups;
 
-/// What screens are made with.
+/// The imports that most screens need.
 mod prelude {
     pub use std::sync::Arc;
 
@@ -90,35 +90,43 @@ use super::{sign_in, signed_out, tour};
 /// Draws a screen, or a part of one.
 pub type Draw = fn(&Model, &mut Canvas<'_>, Rect);
 
-/// Draws two panes side by side, with these shares of the width. Where there is no room for both,
-/// only the one with the focus.
+/// Draws two panes side by side, with widths in the ratio of `weights`. A narrow terminal shows
+/// only the pane that has the focus.
 pub fn panes(
     model: &Model,
     canvas: &mut Canvas<'_>,
     area: Rect,
-    shares: [u16; 2],
-    [left, right]: [Draw; 2],
+    weights: [u16; 2],
+    [draw_left, draw_right]: [Draw; 2],
 ) {
     if model.is_narrow() {
-        let shown = if pane(model) > 0 { right } else { left };
-        return shown(model, canvas, area);
+        let draw_focused = if pane(model) > 0 { draw_right } else { draw_left };
+        return draw_focused(model, canvas, area);
     }
-    let [one, other] = Layout::horizontal(shares.map(Constraint::Fill)).areas(area);
-    left(model, canvas, one);
-    let other = canvas.left_border(other);
-    right(model, canvas, other);
+
+    let [left, right] = Layout::horizontal(weights.map(Constraint::Fill)).areas(area);
+    draw_left(model, canvas, left);
+    let right = canvas.left_border(right);
+    draw_right(model, canvas, right);
 }
 
 pub fn view(model: &Model, frame: &mut Frame<'_>) {
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.theme);
     draw_all(model, &mut canvas);
-    for cell in canvas.buffer.content.iter_mut().filter(|_| model.theme.is_ascii) {
-        if let Some(plain) = ascii(cell.symbol()) {
-            cell.set_char(plain);
-        }
+
+    if model.theme.is_ascii {
+        convert_to_ascii(&mut canvas);
     }
     if let Some(cursor) = canvas.cursor {
         frame.set_cursor_position(cursor);
+    }
+}
+
+fn convert_to_ascii(canvas: &mut Canvas<'_>) {
+    for cell in &mut canvas.buffer.content {
+        if let Some(plain) = ascii(cell.symbol()) {
+            cell.set_char(plain);
+        }
     }
 }
 
@@ -126,42 +134,53 @@ pub fn view(model: &Model, frame: &mut Frame<'_>) {
 pub fn draw_all(model: &Model, canvas: &mut Canvas<'_>) {
     let area = canvas.buffer.area;
     if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
-        let text = format!(
-            "Terminal too small: {}x{} (minimum {}x{})",
-            area.width, area.height, SMALLEST.0, SMALLEST.1
-        );
-        let told = if dialog::asks_to_quit(model) {
-            "Press ctrl-c again to quit and discard pending changes."
-        } else {
-            "Enlarge the window to continue."
-        };
-        canvas.centered(area, &text, model.theme.warn, told);
-        return;
+        return draw_too_small(model, canvas, area);
     }
+
     let line = Constraint::Length(1);
-    let touring = Constraint::Length(if model.tour.is_some() { tour::LINES } else { 0 });
-    let menu = Constraint::Length(u16::from(model.shows_sections()));
-    let [top, sections, views, body, next, toast, bar] =
-        Layout::vertical([line, menu, line, Constraint::Min(1), touring, line, line]).areas(area);
-    tour::draw(model, canvas, next);
+    let tour_height = Constraint::Length(if model.tour.is_some() { tour::LINES } else { 0 });
+    let sections_height = Constraint::Length(u16::from(model.shows_sections()));
+    let heights = [line, sections_height, line, Constraint::Min(1), tour_height, line, line];
+    let [top, sections, views, body, tour_area, toast, bar] = Layout::vertical(heights).areas(area);
+
+    tour::draw(model, canvas, tour_area);
     header::header(model, canvas, top);
     tabs::sections(model, canvas, sections);
     tabs::views(model, canvas, views);
-    let screen = model.view.screen();
-    if model.sign_in.is_required {
-        sign_in::draw(model, canvas, body);
-    } else if let Some(cause) = signed_out::cause(model) {
-        signed_out::draw(model, cause, canvas, body);
-    } else if model.no_org && screen.needs_org {
-        getting_started::draw(model, canvas, body);
-    } else {
-        (screen.draw)(model, canvas, body);
-    }
+    draw_body(model, canvas, body);
     header::toast(model, canvas, toast);
     key_bar::draw(model, canvas, bar);
+
     if model.overlay.is_some() {
         // Only the dialog can be clicked.
         canvas.targets.clear();
     }
     dialog::draw(model, canvas, body);
+}
+
+fn draw_too_small(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let text = format!(
+        "Terminal too small: {}x{} (minimum {}x{})",
+        area.width, area.height, SMALLEST.0, SMALLEST.1
+    );
+    let hint = if dialog::asks_to_quit(model) {
+        "Press ctrl-c again to quit and discard pending changes."
+    } else {
+        "Enlarge the window to continue."
+    };
+    canvas.centered(area, &text, model.theme.warn, hint);
+}
+
+/// Draws the current screen, unless the user must first sign in or create an organisation.
+fn draw_body(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let screen = model.view.screen();
+    if model.sign_in.is_required {
+        sign_in::draw(model, canvas, area);
+    } else if let Some(cause) = signed_out::cause(model) {
+        signed_out::draw(model, cause, canvas, area);
+    } else if model.no_org && screen.needs_org {
+        getting_started::draw(model, canvas, area);
+    } else {
+        (screen.draw)(model, canvas, area);
+    }
 }

@@ -29,21 +29,7 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let heading = "Actions and places × User groups".to_owned();
     canvas.lines(padded(title, 1), &[(heading, model.theme.title)]);
 
-    let Some(source) = Cells::new(model) else {
-        let hint = if !model.read_only && abilities::allows(model, View::LimitMatrix, "new") {
-            "Press n to create a rule, such as: cashiers may refund up to 50."
-        } else {
-            "No user group has a rule that is in force."
-        };
-        let is_filtered = !model.filter_text(View::LimitMatrix).is_empty();
-        return absent(
-            canvas,
-            grid,
-            &model.load(MATRIX),
-            is_filtered,
-            model.none(("No limits", hint)),
-        );
-    };
+    let Some(source) = Cells::new(model) else { return draw_empty(model, canvas, grid) };
 
     // The details follow a short matrix directly.
     let needed = u16::try_from(source.geometry(grid).full_height()).unwrap_or(u16::MAX);
@@ -56,9 +42,23 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     canvas.lines(details, &folded(detail_lines(model, source.matrix), details.width.into()));
 }
 
+fn draw_empty(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let can_create = !model.read_only && abilities::allows(model, View::LimitMatrix, "new");
+    let hint = if can_create {
+        "Press n to create a rule, such as: cashiers may refund up to 50."
+    } else {
+        "No user group has a rule that is in force."
+    };
+
+    let is_filtered = !model.filter_text(View::LimitMatrix).is_empty();
+    absent(canvas, area, &model.load(MATRIX), is_filtered, model.none(("No limits", hint)));
+}
+
+/// The viewport, scrolled so that the cursor is visible.
 pub(super) fn follow_cursor(model: &Model) -> Viewport {
+    let Some(source) = Cells::new(model) else { return Viewport::default() };
     let [_, grid, _] = split(model.body());
-    Cells::new(model).map(|it| it.geometry(grid).follow(viewport(model))).unwrap_or_default()
+    source.geometry(grid).follow(viewport(model))
 }
 
 pub(super) fn measure(model: &Model) -> Extent {
@@ -87,7 +87,7 @@ fn detail_lines(model: &Model, matrix: &ActionMatrix) -> Vec<TextLine> {
         if !rest.is_empty() {
             lines.push((format!("Also: {}", rest.join(" · ")), theme.text));
         }
-        lines.push((origin(model, matrix, &selection), theme.dim));
+        lines.push((describe_origin(model, matrix, &selection), theme.dim));
     } else {
         lines.push(("· not granted   ( ) inherited from a wider place".to_owned(), theme.dim));
     }
@@ -101,7 +101,7 @@ fn detail_lines(model: &Model, matrix: &ActionMatrix) -> Vec<TextLine> {
 }
 
 /// Names the rule or the row behind a cell, with its places and its end.
-fn origin(model: &Model, matrix: &ActionMatrix, selection: &Selection) -> String {
+fn describe_origin(model: &Model, matrix: &ActionMatrix, selection: &Selection) -> String {
     let right = &selection.right;
     let source = match right.written_rule() {
         Some(rule) if right.limit_of.is_some() => format!("Local limit of rule {rule}"),
@@ -120,11 +120,12 @@ fn origin(model: &Model, matrix: &ActionMatrix, selection: &Selection) -> String
     text
 }
 
-/// The exceptions of a right, without the places that it excepts only for their lower limits.
+/// The exceptions of a right, without the places that are excepted only because they have a local
+/// limit.
 fn written_exceptions(model: &Model, right: &ActionRight) -> Vec<Place> {
     let written = rules::written(model);
-    let rule = written.iter().find(|it| Some(&it.rule.id) == right.written_rule());
-    let limited = rule.map(|it| it.limits.places()).unwrap_or_default();
+    let rule = written.iter().find(|written| Some(&written.rule.id) == right.written_rule());
+    let limited = rule.map(|rule| rule.limits.places()).unwrap_or_default();
 
     right.except.iter().filter(|place| !limited.contains(place)).cloned().collect()
 }

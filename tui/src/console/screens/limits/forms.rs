@@ -15,7 +15,7 @@ use crate::console::screens::rules::forms::{FROM, UNTIL, UP_TO};
 use crate::console::screens::rules::staging::{check_not_pending, seen};
 use crate::limit_table::{applies_at, ceiling, granted_at};
 
-/// The fields over which the tests of a table's row are spread.
+/// The number of form fields over which the tests of a table's row are spread.
 const ROW_LINES: usize = 4;
 
 const CONDITION: FormField = FormField::new(
@@ -33,27 +33,29 @@ pub fn new_rule(model: &mut Model) {
 
 /// Asks for the amount at the row's place. A limit without one, and a row of an action table at
 /// its own place, have their conditions edited instead.
-pub(super) fn edit(model: &mut Model, fx: &mut Effects) {
+pub(super) fn edit(model: &mut Model, effects: &mut Effects) {
     let Some(selection) = selected(model) else { return };
     let right = &selection.right;
     let is_own_row = right.rule.is_none() && granted_at(right).contains(&selection.place.place);
 
     if is_own_row || ceiling(right).is_none() {
-        edit_conditions(model, fx);
+        edit_conditions(model, effects);
     } else {
-        ask_amount(model, selection);
+        open_amount_form(model, selection);
     }
 }
 
 pub(super) fn pick_place(model: &mut Model, _: &mut Effects) {
     model.limits.edited = selected(model);
     let lists = [View::Zones, View::Allocate, View::Concepts];
-    Picker::open(model, "Where does the limit differ?", &lists, |model, item| {
-        match (model.limits.edited.take(), locate(model, item)) {
-            (Some(selection), Some(place)) => ask_amount(model, Selection { place, ..selection }),
-            _loading => model.notify(Tone::Warn, "the places are still loading: try again"),
-        }
-    });
+    Picker::open(model, "Where does the limit differ?", &lists, on_place_picked);
+}
+
+fn on_place_picked(model: &mut Model, item: &Item) {
+    match (model.limits.edited.take(), locate(model, item)) {
+        (Some(selection), Some(place)) => open_amount_form(model, Selection { place, ..selection }),
+        _loading => model.notify(Tone::Warn, "the places are still loading: try again"),
+    }
 }
 
 pub(super) fn edit_conditions(model: &mut Model, _: &mut Effects) {
@@ -84,6 +86,7 @@ pub(super) fn export(model: &mut Model, _: &mut Effects) {
     Form::command("Save the limits as CSV", note, &["matrix", "actions"], lines, build).open(model);
 }
 
+/// Calls `open` with the rule behind a right, if the rules are loaded.
 fn with_rule(model: &mut Model, right: &ActionRight, open: fn(&mut Model, &AccessRule)) {
     match rules::all(model).iter().find(|rule| Some(&rule.id) == right.written_rule()) {
         Some(rule) => open(model, rule),
@@ -91,8 +94,9 @@ fn with_rule(model: &mut Model, right: &ActionRight, open: fn(&mut Model, &Acces
     }
 }
 
-fn ask_amount(model: &mut Model, selection: Selection) {
-    let amount = ceiling(&selection.right).map(|it| it.amount.to_string()).unwrap_or_default();
+fn open_amount_form(model: &mut Model, selection: Selection) {
+    let amount =
+        ceiling(&selection.right).map(|ceiling| ceiling.amount.to_string()).unwrap_or_default();
     let note = "Other conditions stay, as do the limits of places within this one.";
     let mut lines = vec![(UP_TO, amount.as_str())];
     if selection.right.rule.is_some() {
@@ -112,6 +116,8 @@ fn submit_amount(model: &mut Model, form: &Form, selection: &Selection) -> Resul
     let Some(rule) = right.written_rule() else { return raise_row(model, form, selection, amount) };
     check_not_pending(model, rule, Some(form))?;
 
+    // The rule itself is edited only if the place is its whole scope, and the change is permanent.
+    // Any other change becomes a local limit.
     let is_whole_rule = right.limit_of.is_none()
         && right.at == std::slice::from_ref(&place.place)
         && !has_wider_rule(model, selection);
@@ -124,14 +130,14 @@ fn submit_amount(model: &mut Model, form: &Form, selection: &Selection) -> Resul
         ["rule", "limit", rule.as_str(), &place].map(str::to_owned).to_vec()
     };
     words.push(format!("--up-to={amount}"));
-    ask_for_amount(model, form, [words, period].concat(), selection, amount)
+    stage_amount(model, form, [words, period].concat(), selection, amount)
 }
 
-/// Whether another rule of the group is granted around the selected place, so that the selected
-/// rule may be an unlinked copy of it.
+/// Whether another rule of the group applies at a place that contains the selected one. The
+/// selected rule may then be an unlinked copy of it.
 fn has_wider_rule(model: &Model, Selection { group, right, place, .. }: &Selection) -> bool {
-    let groups = matrix(model, MATRIX).into_iter().flat_map(|it| &it.groups);
-    let mut rights = groups.filter(|it| it.id == *group).flat_map(|it| &it.rights);
+    let groups = matrix(model, MATRIX).into_iter().flat_map(|matrix| &matrix.groups);
+    let mut rights = groups.filter(|other| other.id == *group).flat_map(|group| &group.rights);
 
     rights.any(|other| {
         other.rule.is_some()
@@ -156,18 +162,18 @@ fn raise_row(
             .to_owned());
     }
 
-    let words = format!("{} {group} {}", place.place.code(), right.entity);
-    let id = rules::forms::new_id(model, form, &words)?;
+    let id_words = format!("{} {group} {}", place.place.code(), right.entity);
+    let id = rules::forms::new_id(model, form, &id_words)?;
     let mut words = ["rule", "create", id.as_str()].map(str::to_owned).to_vec();
     words.push(format!("--group={group}"));
     words.push(format!("--allow={}", right.rule_action()));
     words.push(format!("--place={}", place.place));
     words.extend(ceiling.tests_up_to(amount)?.iter().map(|test| format!("--if={test}")));
-    ask_for_amount(model, form, words, selection, amount)
+    stage_amount(model, form, words, selection, amount)
 }
 
 /// Stages a command under a title with the old and the new amount.
-fn ask_for_amount(
+fn stage_amount(
     model: &mut Model,
     form: &Form,
     words: Vec<String>,
@@ -176,15 +182,21 @@ fn ask_for_amount(
 ) -> Result<(), String> {
     command_line::ask_in_words(model, words, form)?;
 
-    // With a period, the command's own sentence says more. A picked place may have another amount.
+    // With a period, the command's own description is more informative.
     let has_period = [FROM, UNTIL].into_iter().any(|field| form.flag(field).is_some());
-    let before =
-        ceiling(&selection.right).filter(|_| applies_at(&selection.right, &selection.place));
-    let before = before.map(|it| format!("{} → ", it.amount)).unwrap_or_default();
-    if let Some(asked) = model.asked.get_mut(&QueryKey::Words).filter(|_| !has_period) {
-        asked.title.get_or_insert(format!("{}: up to {before}{amount}", selection.describe()));
+    if !has_period && let Some(asked) = model.asked.get_mut(&QueryKey::Words) {
+        asked.title.get_or_insert(describe_new_amount(selection, amount));
     }
     Ok(())
+}
+
+fn describe_new_amount(selection: &Selection, amount: Decimal) -> String {
+    // The old amount is unknown at a picked place where the selected limit does not apply.
+    let old = ceiling(&selection.right).filter(|_| applies_at(&selection.right, &selection.place));
+    match old {
+        Some(old) => format!("{}: up to {} → {amount}", selection.describe(), old.amount),
+        None => format!("{}: up to {amount}", selection.describe()),
+    }
 }
 
 fn edit_row(model: &mut Model, right: &ActionRight) {
@@ -207,7 +219,7 @@ fn edit_row(model: &mut Model, right: &ActionRight) {
     Form::command(title, note, &words, lines, build).open(model);
 }
 
-/// Finds the zones and concepts above a picked place. `None` until they are loaded.
+/// Finds the zones and concepts above a picked place. Returns `None` until they are loaded.
 fn locate(model: &Model, item: &Item) -> Option<LimitPlace> {
     let (zone, concept) = match item {
         Item::Zone { zone, .. } => (zone.parent.as_ref(), None),
@@ -216,7 +228,7 @@ fn locate(model: &Model, item: &Item) -> Option<LimitPlace> {
         _other => return None,
     };
 
-    // A store's admin sees neither its zone nor its concept.
+    // The direct parents are taken from the item, because a store's admin cannot list them.
     let parents =
         zone.cloned().map(Place::Zone).into_iter().chain(concept.cloned().map(Place::Concept));
     let mut within = Vec::from_iter(parents);
@@ -225,8 +237,8 @@ fn locate(model: &Model, item: &Item) -> Option<LimitPlace> {
     let concept = concept.map(|code| (QueryKey::Concepts, code.as_str()));
 
     for (tree, parent) in zone.into_iter().chain(concept) {
-        let all = places::loaded(model, tree)?.iter().filter_map(as_place);
-        within.extend(all.filter(|it| places::is_within(model, tree, parent, it.code())));
+        let loaded = places::loaded(model, tree)?.iter().filter_map(as_place);
+        within.extend(loaded.filter(|place| places::is_within(model, tree, parent, place.code())));
     }
     Some(LimitPlace::new(as_place(item)?, name_of(item), within))
 }
