@@ -68,7 +68,7 @@ pub fn written(model: &Model) -> Vec<WrittenRule> {
     WrittenRule::all(reply.rows.iter().cloned())
 }
 
-/// Like [`written`], without the limits.
+/// The rules that have been read, without their local limits.
 pub fn all(model: &Model) -> Vec<Arc<AccessRule>> {
     written(model).into_iter().map(|written| written.rule).collect()
 }
@@ -79,16 +79,18 @@ pub fn limit_of(tests: &[RuleTest]) -> Limit {
 
 fn rows(model: &Model) -> Vec<WrittenRule> {
     let filter = search_form(model.filter_text(View::Rules));
-    let passes = |rule: &WrittenRule| {
-        let text = [texts(model, rule).join(" "), describe(model, rule)].join(" ");
-        has_words(&text, &filter)
-    };
-
     let mut rules = written(model);
-    rules.retain(|rule| filter.is_empty() || passes(rule));
-    // The palette leads here with an ID, which may be a part of others.
+    rules.retain(|rule| filter.is_empty() || matches_filter(model, rule, &filter));
+
+    // The palette opens this screen with an ID as the filter. Other IDs may contain that one, so
+    // the exact match comes first.
     rules.sort_by_key(|written| written.rule.id.as_str() != filter);
     rules
+}
+
+fn matches_filter(model: &Model, rule: &WrittenRule, filter: &str) -> bool {
+    let text = [cell_texts(model, rule).join(" "), describe(model, rule)].join(" ");
+    has_words(&text, filter)
 }
 
 fn current(model: &Model) -> Option<Arc<AccessRule>> {
@@ -119,10 +121,9 @@ fn remove(model: &mut Model, _: &mut Effects) {
     }
 }
 
-/// The texts of a rule's cells.
-fn texts(model: &Model, WrittenRule { rule, limits }: &WrittenRule) -> [String; 6] {
+fn cell_texts(model: &Model, WrittenRule { rule, limits }: &WrittenRule) -> [String; 6] {
     let terms = &rule.terms;
-    let local = match limits.limits.len() {
+    let local_limits = match limits.limits.len() {
         0 => String::new(),
         count => format!(", {count} local"),
     };
@@ -132,12 +133,12 @@ fn texts(model: &Model, WrittenRule { rule, limits }: &WrittenRule) -> [String; 
         names::in_cell(model, &format!("user-group:{}", terms.group)),
         terms.allow.to_string(),
         limit_of(&terms.tests).to_string(),
-        names::in_cell(model, &extent(rule)) + &local,
+        names::in_cell(model, &describe_places(rule)) + &local_limits,
         styled::period(model.wall_ms, terms.bounds),
     ]
 }
 
-fn extent(rule: &AccessRule) -> String {
+fn describe_places(rule: &AccessRule) -> String {
     let list = |places: &[Place]| Vec::from_iter(places.iter().map(Place::to_string)).join(", ");
     let terms = &rule.terms;
     let at = if terms.at.is_empty() { "everywhere".to_owned() } else { list(&terms.at) };
@@ -152,41 +153,42 @@ fn describe(model: &Model, WrittenRule { rule, limits }: &WrittenRule) -> String
     let mut parts = vec![
         format!("user-group:{} may {action} {entity}", terms.group),
         limit_of(&terms.tests).to_string(),
-        extent(rule),
+        describe_places(rule),
         styled::period(model.wall_ms, terms.bounds),
     ];
     for LocalLimit { place, bounds, amount } in &limits.limits {
         let period = styled::period(model.wall_ms, *bounds);
         parts.push(format!("up to {amount} at {place} {period}").trim_end().to_owned());
     }
+
     parts.retain(|part| !part.is_empty());
     parts.join(" · ")
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
     let rows = rows(model);
     let cursor = model.cursor(View::Rules);
     let Some(selected) = rows.get(cursor.at) else {
         let inner = canvas.titled(area, SCREEN.title, "", true);
         let empty = ("No rules", "A rule lets a user group do something, within limits.");
-        return absent(canvas, inner, &model.load(RULES), !all(model).is_empty(), empty);
+        let is_filtered = !all(model).is_empty();
+        return absent(canvas, inner, &model.load(RULES), is_filtered, empty);
     };
 
     let heights = [Constraint::Min(1), Constraint::Length(DETAIL_LINES.min(area.height / 4))];
     let [list, below] = Layout::vertical(heights).areas(area);
     let note = format!("{} of {}", cursor.at + 1, rows.len());
     let table = Table { note, ..Table::new(SCREEN.title, COLUMNS, true) };
-    table.rows(canvas, list, &rows, Some(cursor), |_, written| {
-        let style = if written.rule.terms.bounds.hold(Tick(model.wall_ms)) {
-            theme.text
-        } else {
-            theme.dim
-        };
-        Vec::from(texts(model, written).map(|text| Cell::new(text, style))).into()
-    });
+    table.rows(canvas, list, &rows, Some(cursor), |_, written| cells(model, written));
 
     let below = padded(below, 2);
-    let details = [(names::in_text(model, &describe(model, selected)), theme.text)];
+    let details = [(names::in_text(model, &describe(model, selected)), model.theme.text)];
     canvas.lines(below, &folded(details, below.width.into()));
+}
+
+fn cells(model: &Model, written: &WrittenRule) -> Row {
+    let is_in_effect = written.rule.terms.bounds.hold(Tick(model.wall_ms));
+    let style = if is_in_effect { model.theme.text } else { model.theme.dim };
+
+    Vec::from(cell_texts(model, written).map(|text| Cell::new(text, style))).into()
 }

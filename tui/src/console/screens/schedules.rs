@@ -24,6 +24,8 @@ const ROWS: QueryKey = QueryKey::Data(View::Schedules, 0);
 /// What the schedule under the cursor will do, or has warned of.
 const OUTCOME: QueryKey = QueryKey::Data(View::Schedules, 1);
 
+const DETAIL_PANE: u8 = 1;
+
 pub static SCREEN: Screen = Screen {
     title: "Schedules",
     keys: KEYS,
@@ -33,7 +35,7 @@ pub static SCREEN: Screen = Screen {
     respond,
     focus: |model| if pane(model) > 0 { Focus::Text } else { Focus::Rows(rows(model).len()) },
     copied: |model| current(model).map(|schedule| schedule.id.to_string()),
-    pane: |model| (pane_mut(model), 1),
+    pane: |model| (pane_mut(model), DETAIL_PANE),
     close: |model| std::mem::take(pane_mut(model)) > 0,
     prose: preview_lines,
     draw,
@@ -42,10 +44,8 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("open", "enter", "Details", "Show what the schedule would do", |model, _| {
-        *pane_mut(model) = 1;
-    })
-    .when(|model| current(model).map(drop).ok_or("no schedule selected")),
+    Binding::new("open", "enter", "Details", "Show what the schedule would do", focus_details)
+        .when(has_current),
     Binding::change(
         "cancel-schedule",
         "d delete",
@@ -77,13 +77,18 @@ fn reply(model: &Model, key: QueryKey) -> Option<&SchedulesReply> {
 
 fn rows(model: &Model) -> Vec<&ScheduleSummary> {
     let filter = model.filter_text(View::Schedules).to_lowercase();
-    let matches = |it: &&ScheduleSummary| {
-        let reason = it.reason.as_deref().unwrap_or_default();
-        let text = [it.status.as_str(), it.change.as_str(), it.author.as_str(), reason].join(" ");
-        let text = text.to_lowercase();
-        filter.split_whitespace().all(|word| text.contains(word) || word == it.id.to_string())
-    };
-    reply(model, ROWS).into_iter().flat_map(|reply| &reply.schedules).filter(matches).collect()
+    let schedules = reply(model, ROWS).into_iter().flat_map(|reply| &reply.schedules);
+    schedules.filter(|schedule| matches_filter(schedule, &filter)).collect()
+}
+
+/// Whether every word of a lower-case filter is the schedule's ID or occurs in its text.
+fn matches_filter(schedule: &ScheduleSummary, filter: &str) -> bool {
+    let reason = schedule.reason.as_deref().unwrap_or_default();
+    let parts =
+        [schedule.status.as_str(), schedule.change.as_str(), schedule.author.as_str(), reason];
+    let text = parts.join(" ").to_lowercase();
+
+    filter.split_whitespace().all(|word| text.contains(word) || word == schedule.id.to_string())
 }
 
 fn current(model: &Model) -> Option<&ScheduleSummary> {
@@ -94,10 +99,11 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let all = SchedulesRequest { org: model.org.clone(), id: None, at: model.at() };
     let mut queries = vec![Query::read(ROWS, Read::Schedules(all), Fresh::OnChange)];
 
-    queries.extend(read_outcome(model).map(|read| {
+    if let Some(read) = read_outcome(model) {
+        // A forecast depends on the current state, but the warnings of a past run are final.
         let fresh = if matches!(read, Read::Forecast(_)) { Fresh::OnChange } else { Fresh::Once };
-        Query::read(OUTCOME, read, fresh)
-    }));
+        queries.push(Query::read(OUTCOME, read, fresh));
+    }
     Ok(queries)
 }
 
@@ -118,10 +124,19 @@ fn read_outcome(model: &Model) -> Option<Read> {
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let selected = current(model).map(|schedule| schedule.id);
     (BLANK.respond)(model, key, read, result);
-    let at = rows(model).iter().position(|schedule| Some(schedule.id) == selected);
-    if let Some(at) = at {
-        model.cursors.entry(View::Schedules).or_default().at = at;
+
+    let new_row = rows(model).iter().position(|schedule| Some(schedule.id) == selected);
+    if let Some(row) = new_row {
+        model.cursors.entry(View::Schedules).or_default().at = row;
     }
+}
+
+fn has_current(model: &Model) -> Result<(), &'static str> {
+    current(model).map(drop).ok_or("no schedule selected")
+}
+
+fn focus_details(model: &mut Model, _: &mut Effects) {
+    *pane_mut(model) = DETAIL_PANE;
 }
 
 fn can_cancel(model: &Model) -> Result<(), &'static str> {
@@ -133,7 +148,9 @@ fn can_cancel(model: &Model) -> Result<(), &'static str> {
 }
 
 fn cancel(model: &mut Model, _: &mut Effects) {
-    let (Some(schedule), Some(org)) = (current(model), &model.org) else { return };
+    let Some(schedule) = current(model) else { return };
+    let Some(org) = &model.org else { return };
+
     let id = schedule.id;
     let title = format!("cancel schedule {id}: {}", schedule.change);
     let staged = Staged {
@@ -152,7 +169,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let (rows, cursor) = (rows(model), model.cursor(View::Schedules));
+    let rows = rows(model);
     if rows.is_empty() {
         let inner = canvas.titled(area, "Schedules", "", true);
         let empty =
@@ -160,6 +177,8 @@ fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let is_filtered = !model.filter_text(View::Schedules).is_empty();
         return absent(canvas, inner, &model.load(ROWS), is_filtered, empty);
     }
+
+    let cursor = model.cursor(View::Schedules);
     let note = format!("{} of {}", cursor.at + 1, rows.len());
     let table = Table { note, ..Table::new("Schedules", COLUMNS, pane(model) == 0) };
     table.rows(canvas, area, &rows, Some(cursor), |_, schedule| cells(model, schedule));
@@ -187,9 +206,11 @@ fn status_style(theme: &Theme, status: ScheduleStatus) -> Style {
 }
 
 fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let (theme, Some(schedule)) = (&model.theme, current(model)) else { return };
+    let Some(schedule) = current(model) else { return };
+    let theme = &model.theme;
     let title = format!("Schedule {}", schedule.id);
     let inner = padded(canvas.titled(area, &title, "", pane(model) > 0), 1);
+
     let mut sheet = Sheet::new(inner.width);
     for (label, value) in details(&schedule.clone().into(), Tick(model.wall_ms)) {
         let style = match label {
@@ -208,6 +229,7 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     for (line, style) in lines {
         sheet.line(line, style);
     }
+
     sheet.draw(canvas, inner, model.cursor(View::Schedules).scroll);
 }
 
@@ -235,6 +257,7 @@ fn forecast_lines(theme: &Theme, reply: &DeferredPreviewReply) -> Vec<TextLine> 
         lines.push((format!("✗ It would be rejected: {}", reasons::refusal(rejection)), theme.bad));
         return lines;
     }
+
     lines.extend(summary::headline(theme, &preview.impact));
     lines.extend(summary::warnings(theme, &preview.warnings));
     lines.extend(summary::details(theme, &preview.impact, false));

@@ -71,17 +71,12 @@ pub fn edit(model: &mut Model, rule: &AccessRule) {
     Form { only_changed: true, seen: seen(model), ..form }.open(model);
 }
 
-/// Stages the removal of a rule. An unlinked copy that fills an exception goes with that exception.
+/// Stages the removal of a rule. If the rule is an unlinked copy that fills an exception of another
+/// rule, that exception is removed too.
 pub fn remove(model: &mut Model, rule: &AccessRule) {
     let terms = &rule.terms;
-    let is_filled = |other: &Arc<AccessRule>| {
-        let ceilings = Ceiling::of(&other.terms.tests).zip(Ceiling::of(&terms.tests));
-        (&other.terms.group, &other.terms.allow) == (&terms.group, &terms.allow)
-            && terms.at.iter().all(|place| other.terms.except.contains(place))
-            && ceilings.is_some_and(|(wider, own)| own.is_variant_of(&wider))
-    };
     if let [place] = terms.at.as_slice()
-        && all(model).iter().any(is_filled)
+        && all(model).iter().any(|general| fills_exception(rule, general))
     {
         return remove_limit(model, &rule.id, place, terms.bounds);
     }
@@ -93,22 +88,33 @@ pub fn remove(model: &mut Model, rule: &AccessRule) {
     }
 }
 
-/// Stages the removal of a place's limit. Without an end, that of all its limits.
+/// Whether `local` is a variant of `general` for places that `general` excludes.
+fn fills_exception(local: &AccessRule, general: &AccessRule) -> bool {
+    let ceilings = Ceiling::of(&general.terms.tests).zip(Ceiling::of(&local.terms.tests));
+
+    general.terms.group == local.terms.group
+        && general.terms.allow == local.terms.allow
+        && local.terms.at.iter().all(|place| general.terms.except.contains(place))
+        && ceilings.is_some_and(|(general, local)| local.is_variant_of(&general))
+}
+
+/// Stages the removal of a place's limit, or of all its limits if `bounds` has no end.
 pub fn remove_limit(model: &mut Model, rule: &RuleId, place: &Place, bounds: Bounds) {
+    if let Err(error) = check_not_pending(model, rule, None) {
+        return model.notify(Tone::Warn, error);
+    }
+
     let mut words = ["rule", "limit", rule.as_str(), "--remove"].map(str::to_owned).to_vec();
     words.push(format!("--place={place}"));
 
-    // The right also ends with its rule, and such an end selects no limit.
-    let general = all(model).into_iter().find(|it| it.id == *rule);
-    let end = bounds
-        .not_after
-        .filter(|end| general.is_none_or(|it| it.terms.bounds.not_after != Some(*end)));
-    words.extend(end.map(|end| format!("--until={}", moment(end))));
+    // A right also ends when its rule does. That end belongs to no limit, so it cannot select one.
+    let general = all(model).into_iter().find(|general| general.id == *rule);
+    let rule_end = general.and_then(|general| general.terms.bounds.not_after);
+    let limit_end = bounds.not_after.filter(|end| Some(*end) != rule_end);
+    words.extend(limit_end.map(|end| format!("--until={}", moment(end))));
 
-    match (check_not_pending(model, rule, None), Invocation::parse(words)) {
-        (Err(error), _) => model.notify(Tone::Warn, error),
-        (Ok(()), Ok(Parsed::Command(command))) => command_line::ask(model, command, None, None),
-        (Ok(()), _unparsed) => {}
+    if let Ok(Parsed::Command(command)) = Invocation::parse(words) {
+        command_line::ask(model, command, None, None);
     }
 }
 
@@ -129,19 +135,19 @@ fn submit_new(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Str
 
     // The place keeps the ID apart from those of other places' rules, which may be hidden.
     let places = form.entry_for(AT).parse_list(str::parse)?;
-    let place = places.first().filter(|it| **it != Place::Org).map_or("", Place::code);
+    let place = places.first().filter(|place| **place != Place::Org).map_or("", Place::code);
     let id = new_id(model, form, &format!("{place} {group} {allow}"))?;
 
     let mut words = ["rule", "create", id.as_str()].map(str::to_owned).to_vec();
     words.push(format!("--allow={allow}"));
     words.extend(range.iter().chain(&tests).map(|test| format!("--if={test}")));
-    words.extend([GROUP, AT, EXCEPT, FROM, UNTIL].into_iter().filter_map(|it| form.flag(it)));
+    words.extend([GROUP, AT, EXCEPT, FROM, UNTIL].into_iter().filter_map(|field| form.flag(field)));
     command_line::ask_in_words(model, words, form)
 }
 
 /// The flags of `rule edit` for the fields that were changed.
 fn edit_flags(form: &Form) -> Result<Vec<String>, String> {
-    let clearing = [
+    let clearing_flags = [
         (TESTS, "--no-if"),
         (AT, "--place=org"),
         (EXCEPT, "--no-except-place"),
@@ -150,11 +156,11 @@ fn edit_flags(form: &Form) -> Result<Vec<String>, String> {
     ];
 
     let mut flags = Vec::new();
-    for (field, cleared) in clearing {
+    for (field, clearing_flag) in clearing_flags {
         let entry = form.entry_for(field);
         match entry.text.as_deref() {
             None => {}
-            Some("") => flags.push(cleared.to_owned()),
+            Some("") => flags.push(clearing_flag.to_owned()),
             Some(_) if field == TESTS => {
                 let tests = entry.parse_required(parse_tests)?;
                 flags.extend(tests.iter().map(|test| format!("--if={test}")));

@@ -16,12 +16,15 @@ pub fn stage_removal(model: &mut Model, title: String, id: &RuleId) -> Result<()
 
     let removal = Mutation::Rule { org, id: id.clone(), request: RuleCommand::Remove };
     let mut staged = Staged::new(title, removal.into_command());
-    seen(model).into_iter().for_each(|rule| staged.baseline.record(rule));
+    for rule in seen(model) {
+        staged.baseline.record(rule);
+    }
+
     pipeline::stage(model, [staged]);
     Ok(())
 }
 
-/// Whether the node plans a change from the rule as it is then, so that it overwrites nothing.
+/// Whether the node plans the mutation from the rule's latest state, so that it overwrites nothing.
 pub fn is_intent(mutation: &Mutation) -> bool {
     matches!(
         mutation,
@@ -29,7 +32,7 @@ pub fn is_intent(mutation: &Mutation) -> bool {
     )
 }
 
-/// The rules as the user sees them, by which a preview notices edits by others.
+/// The rules as the user sees them. A preview compares against these to detect concurrent edits.
 pub fn seen(model: &Model) -> Vec<Stored> {
     all(model).into_iter().map(Stored::Rule).collect()
 }
