@@ -18,8 +18,10 @@ use crate::console::filter::{self, STORE_COLUMNS, parse_stores, with_column};
 use crate::console::places;
 use crate::parse::parse_lifetime;
 
-/// The pane of the tills.
+/// The first tab of a record. Pane 0 is the list.
+const OVERVIEW_PANE: u8 = 1;
 const TILLS_PANE: u8 = 3;
+const STORES: QueryKey = QueryKey::Rows(View::Allocate, 0);
 /// All stores that a selector matches, if the list does not hold them all.
 const MATCHING: QueryKey = QueryKey::Data(View::Allocate, u8::MAX);
 
@@ -61,22 +63,11 @@ pub static SCREEN: Screen = Screen {
     fields: &[
         own(text("store", 12, 20, 0), |_, item| item.key().into()),
         own(text("name", 16, 32, 3), name_cell),
-        own(text("zone", 7, 14, 2), zone),
-        own(text("concept", 11, 14, 5), |_, item| {
-            as_store(item)
-                .and_then(|store| store.concept.as_ref())
-                .map_or("", |concept| concept.as_str())
-                .into()
-        }),
+        own(text("zone", 7, 14, 2), zone_cell),
+        own(text("concept", 11, 14, 5), concept_cell),
         own(text("group", 16, 34, 1), |model, item| group_cells(model, item).0),
         own(text("from", 9, 18, 4), |model, item| group_cells(model, item).1),
-        own(figure("tills", 5, 7), |_, item| {
-            if let Item::Store { tills, .. } = item {
-                count(*tills).into()
-            } else {
-                Cell::default()
-            }
-        }),
+        own(figure("tills", 5, 7), tills_cell),
         own(text("status", 9, 9, 6), status),
         labels::COLUMN,
     ],
@@ -184,7 +175,7 @@ pub fn open_record(model: &mut Model, view: View, key: &str) {
         _ => key.to_owned(),
     };
     show_filtered(model, view, &filter);
-    *pane_mut(model) = 1;
+    *pane_mut(model) = OVERVIEW_PANE;
 }
 
 /// The number of marked stores that the filter hides.
@@ -194,40 +185,48 @@ pub fn marks_hidden(model: &Model) -> usize {
     if filter.as_ref().is_ok_and(|(list, _)| list.as_selection().is_some()) {
         return marks_not_selected(model).unwrap_or_default();
     }
+
     let is_hidden =
         |store: &&Item| !filter.as_ref().is_ok_and(|filter| filter::matches(filter, store, model));
     model.marks(View::Allocate).values().filter(is_hidden).count()
 }
 
-/// Only a node can evaluate a selector, so this is `None` until its answer has come.
+/// The number of marked stores that the filter's selector does not match. Only a node can evaluate
+/// a selector, so the result is `None` until the node has answered.
 fn marks_not_selected(model: &Model) -> Option<usize> {
-    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0))?;
+    let list = model.lists.get(&STORES)?;
     let matching = match model.requests.reply(MATCHING) {
+        // A complete list already holds every match, and `MATCHING` is not requested for it.
         _ if list.is_whole() => &list.rows,
         Some((Read::ListAll(query, ..), Response::ListAll(rows, _))) if *query == list.query => {
             rows
         }
         _ => return None,
     };
+
     let marks = model.marks(View::Allocate);
-    let is_marked =
-        |row: &&Item| as_store(row).is_some_and(|it| marks.contains_key(it.code.as_str()));
-    Some(marks.len().saturating_sub(matching.iter().filter(is_marked).count()))
+    let matching_stores = matching.iter().filter_map(as_store);
+    let matching_marks = matching_stores.filter(|store| marks.contains_key(store.code.as_str()));
+    Some(marks.len().saturating_sub(matching_marks.count()))
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = labels::queries(model)?;
-    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0));
-    if let Some(list) =
-        list.filter(|list| list.query.list.as_selection().is_some() && !list.is_whole())
-        && !model.marks(View::Allocate).is_empty()
+    let has_marks = !model.marks(View::Allocate).is_empty();
+
+    // Counting the marks that a selector hides takes all of its matches, not only the loaded ones.
+    if has_marks
+        && let Some(list) = model.lists.get(&STORES)
+        && list.query.list.as_selection().is_some()
+        && !list.is_whole()
     {
         let read = Read::ListAll(list.query.clone(), model.at(), MARKS_MAX);
         queries.push(Query::read(MATCHING, read, Fresh::OnChange));
     }
     queries.extend(marks::query(model));
+
     // To tell which marks a filter by a place hides, the places below it must be known.
-    if !model.marks(View::Allocate).is_empty() && model.filter_text(View::Allocate).contains(':') {
+    if has_marks && model.filter_text(View::Allocate).contains(':') {
         queries.extend(places::queries(model));
     }
     Ok(queries)
@@ -238,56 +237,71 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         return (RECORDS.draw)(model, canvas, area);
     }
 
-    let [list, foot] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
+    let [list, footer] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
     draw_rows(model, canvas, list, 0, "Stores");
-    footer(model, canvas, foot);
+    draw_footer(model, canvas, footer);
 }
 
-fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
-    let marks = model.marks(View::Allocate).len();
+fn draw_footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let marked = model.marks(View::Allocate).len();
     let hidden = marks_hidden(model);
     let unknown = unknown_codes(model);
-    let staged: usize = model
-        .stage
-        .commands()
-        .map(
-            |command| if let Command::Allocate { stores, .. } = command { stores.len() } else { 0 },
-        )
-        .sum();
-    let parts = [
-        Some(if marks == 0 {
-            "0 marked".to_owned()
-        } else {
-            format!("● {} marked", count(marks as u64))
-        }),
-        (hidden > 0).then(|| format!("{} hidden by the filter", count(hidden as u64))),
-        (!unknown.is_empty())
-            .then(|| format!("▲ no store: {}", among(&unknown, unknown.len() as u64))),
-        (staged > 0).then(|| format!("{} staged", count(staged as u64))),
-    ];
-    let style = if hidden > 0 || !unknown.is_empty() {
-        theme.warn
-    } else if marks > 0 {
-        theme.marked
-    } else {
-        theme.dim
+    let staged = count_staged_stores(model);
+
+    let mut line = match marked {
+        0 => "0 marked".to_owned(),
+        _ => format!("● {} marked", count(marked as u64)),
     };
-    let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
+    if hidden > 0 {
+        line += &format!(" · {} hidden by the filter", count(hidden as u64));
+    }
+    if !unknown.is_empty() {
+        line += &format!(" · ▲ no store: {}", among(&unknown, unknown.len() as u64));
+    }
+    if staged > 0 {
+        line += &format!(" · {} staged", count(staged as u64));
+    }
+
+    let style = if hidden > 0 || !unknown.is_empty() {
+        model.theme.warn
+    } else if marked > 0 {
+        model.theme.marked
+    } else {
+        model.theme.dim
+    };
     canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
+}
+
+/// The number of stores in staged allocations.
+fn count_staged_stores(model: &Model) -> usize {
+    let mut total = 0;
+    for command in model.stage.commands() {
+        if let Command::Allocate { stores, .. } = command {
+            total += stores.len();
+        }
+    }
+    total
 }
 
 /// The codes of a pasted column that match no store.
 fn unknown_codes(model: &Model) -> Vec<&str> {
     let codes = model.filter_text(View::Allocate).strip_prefix("store:").unwrap_or_default();
-    let is_plain = |code: &str| code.parse::<StoreCode>().is_ok() && !code.contains("..");
-    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0)).filter(|list| list.is_whole());
-    let Some(list) = list.filter(|_| codes.contains(',') && codes.split(',').all(is_plain)) else {
+    if !is_code_list(codes) {
+        return Vec::new();
+    }
+
+    // Only a complete list proves that a store does not exist.
+    let Some(list) = model.lists.get(&STORES).filter(|list| list.is_whole()) else {
         return Vec::new();
     };
-
     let listed = BTreeSet::from_iter(list.rows.iter().map(|row| search_form(&row.key())));
     codes.split(',').filter(|code| !listed.contains(&search_form(code))).collect()
+}
+
+/// Whether a text consists of several store codes separated by commas, without any range.
+fn is_code_list(text: &str) -> bool {
+    text.contains(',')
+        && text.split(',').all(|code| code.parse::<StoreCode>().is_ok() && !code.contains(".."))
 }
 
 /// Marks a closed store, because a narrow terminal has no room for the status.
@@ -301,7 +315,7 @@ fn name_cell(model: &Model, item: &Item) -> Cell {
 }
 
 /// The zone of a store, or the one that it is to be moved to.
-fn zone(model: &Model, item: &Item) -> Cell {
+fn zone_cell(model: &Model, item: &Item) -> Cell {
     let Some(store) = as_store(item) else { return Cell::default() };
     match model.stage.zone(&store.code) {
         Some(to) => {
@@ -311,13 +325,25 @@ fn zone(model: &Model, item: &Item) -> Cell {
     }
 }
 
-fn open_row_or_staff(model: &mut Model, fx: &mut Effects) {
-    let (Some(Tab::Overview), Some(store)) = (shown_tab(model), record(model).and_then(as_store))
-    else {
-        return (OPEN.run)(model, fx);
-    };
-    let filter = staff_filter(store);
-    show_filtered(model, View::Users, &filter);
+fn concept_cell(_: &Model, item: &Item) -> Cell {
+    let concept = as_store(item).and_then(|store| store.concept.as_ref());
+    concept.map_or("", |concept| concept.as_str()).into()
+}
+
+fn tills_cell(_: &Model, item: &Item) -> Cell {
+    let Item::Store { tills, .. } = item else { return Cell::default() };
+    count(*tills).into()
+}
+
+fn open_row_or_staff(model: &mut Model, effects: &mut Effects) {
+    if let Some(Tab::Overview) = shown_tab(model)
+        && let Some(store) = record(model).and_then(as_store)
+    {
+        let filter = staff_filter(store);
+        show_filtered(model, View::Users, &filter);
+    } else {
+        (OPEN.run)(model, effects);
+    }
 }
 
 /// The filter of users that selects a store's staff.
@@ -347,16 +373,18 @@ fn new_store(model: &mut Model) {
     let note = "Rules that test opening hours permit nothing at a store without a time zone.";
     let lines = [STORE_CODE, fields::NAME, ZONE, CONCEPT, TIME_ZONE, CURRENCY, fields::LABELS]
         .map(|field| (field, ""));
-    create(model, note, lines, |[code, name, zone, concept, time_zone, currency, line]| {
+
+    create(model, note, lines, |[code, name, zone, concept, time_zone, currency, label_edits]| {
         let fields = Box::new(StoreFields {
             zone: zone.text,
             concept: concept.text,
             time_zone: time_zone.text,
             currency: currency.text,
-            labels: line.parse(|text| labels::edits("", text))?.unwrap_or_default(),
+            labels: label_edits.parse(|text| labels::edits("", text))?.unwrap_or_default(),
             ..StoreFields::default()
         });
-        let (code, name) = (code.required()?, name.required()?);
+        let code = code.required()?;
+        let name = name.required()?;
         Ok(Subcommand::Store(StoreVerb::Create { code, name, fields }))
     });
 }
@@ -378,6 +406,7 @@ fn edit_store(model: &mut Model) {
         (LATITUDE, "latitude"),
         (LONGITUDE, "longitude"),
     ];
+
     edit(model, note, &["store", "edit", IT], lines, |code, entries| {
         let [name, zone, concept, external_ids, currency, language, time_zone, latitude, longitude] =
             entries.map(|entry| entry.text);
@@ -405,16 +434,12 @@ fn break_glass(model: &mut Model) {
         _ => "Enter an access group, a duration (such as 2h) and a reason.",
     };
     let lines = [(fields::ACCESS_GROUP, ""), (DURATION, "2h"), (fields::REASON, "")];
-    fill(
-        model,
-        "Break-glass",
-        note,
-        &["break-glass", IT],
-        lines,
-        |store, [group, lasts, reason]| {
-            let (group, lasts) = (group.required()?, lasts.parse_required(parse_lifetime)?);
-            let args = BreakGlass { stores: vec![store], selector: None, group, lasts };
-            Ok(Invocation::with_reason(reason.text, Subcommand::BreakGlass(args)))
-        },
-    );
+
+    let words = ["break-glass", IT];
+    fill(model, "Break-glass", note, &words, lines, |store, [group, duration, reason]| {
+        let group = group.required()?;
+        let lasts = duration.parse_required(parse_lifetime)?;
+        let args = BreakGlass { stores: vec![store], selector: None, group, lasts };
+        Ok(Invocation::with_reason(reason.text, Subcommand::BreakGlass(args)))
+    });
 }

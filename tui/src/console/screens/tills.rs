@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::ids::{Revision, StoreCode};
 use bailiwick_policy::report::list::Anchor;
+use bailiwick_rpc::api::ListReply;
 
 use super::allocate::group_cells;
 use super::prelude::*;
@@ -15,13 +16,21 @@ const TILLS: QueryKey = QueryKey::Rows(View::Tills, 0);
 /// The tabs of a till use the low numbers.
 const STORES: QueryKey = QueryKey::Data(View::Tills, u8::MAX);
 
-/// The stores that were read, each with the revision. A store that was not found has no row.
+/// The stores that have been read, by code.
 #[derive(Clone, Debug, Default)]
-pub struct TillStores(BTreeMap<StoreCode, (Revision, Option<Item>)>);
+pub struct TillStores(BTreeMap<StoreCode, CachedStore>);
+
+#[derive(Clone, Debug)]
+struct CachedStore {
+    /// The revision at which the store was read.
+    revision: Revision,
+    /// `None` if the store was not found.
+    row: Option<Item>,
+}
 
 /// The row of a till's store, once it has been read.
 pub fn store_of<'a>(model: &'a Model, till: &Item) -> Option<&'a Item> {
-    model.till_stores.0.get(store_code(till)?)?.1.as_ref()
+    model.till_stores.0.get(store_code(till)?)?.row.as_ref()
 }
 
 pub fn group_cell(model: &Model, till: &Item) -> Cell {
@@ -39,35 +48,55 @@ pub fn origin_cell(model: &Model, till: &Item) -> Cell {
 /// starts at the most outdated store near the cursor usually covers all others too.
 pub fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
-    let (cursor, height) = (model.lists.get(&TILLS).map_or(0, |list| list.cursor), model.size.1);
-    let last = cursor + usize::from(height);
-    let nearby = model.rows(TILLS).iter().take(last).skip(cursor.saturating_sub(height.into()));
-    let read_at = |code: &&StoreCode| model.till_stores.0.get(*code).map(|(revision, _)| *revision);
-    if let Some(code) = nearby.filter_map(store_code).min_by_key(read_at) {
+
+    if let Some(code) = most_outdated_store(model) {
         let query = Query::rows(model, STORES, all_stores(), "");
         queries.push(query.with(|query| query.anchor = Anchor::From(code.to_string())));
     }
     Ok(queries)
 }
 
+/// The least recently read store among the tills within one screen height of the cursor. A store
+/// that has never been read comes first.
+fn most_outdated_store(model: &Model) -> Option<&StoreCode> {
+    let cursor = model.lists.get(&TILLS).map_or(0, |list| list.cursor);
+    let height = usize::from(model.size.1);
+    let nearby = model.rows(TILLS).iter().take(cursor + height).skip(cursor.saturating_sub(height));
+
+    let cache = &model.till_stores.0;
+    nearby.filter_map(store_code).min_by_key(|code| cache.get(*code).map(|store| store.revision))
+}
+
 pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    let (STORES, Read::List(query, _), Ok(Response::List(reply))) = (key, read, &result) else {
-        return (BLANK.respond)(model, key, read, result);
-    };
+    match (key, read, &result) {
+        (STORES, Read::List(query, _), Ok(Response::List(reply))) => {
+            cache_page(model, &query.anchor, reply);
+        }
+        _ => (BLANK.respond)(model, key, read, result),
+    }
+}
+
+/// Caches a page of stores, and evicts the stores of tills that are no longer listed.
+fn cache_page(model: &mut Model, anchor: &Anchor, reply: &ListReply) {
     let listed: BTreeSet<StoreCode> =
         model.rows(TILLS).iter().filter_map(store_code).cloned().collect();
-    let known = &mut model.till_stores.0;
-    if let Anchor::From(first) = &query.anchor
+    let cache = &mut model.till_stores.0;
+    let revision = reply.revision;
+
+    // The requested store counts as read even if the page lacks it. Otherwise it would remain the
+    // most outdated one, and no other page would be requested.
+    if let Anchor::From(first) = anchor
         && let Ok(first) = first.parse()
     {
-        known.insert(first, (reply.revision, None));
+        cache.insert(first, CachedStore { revision, row: None });
     }
     for item in &reply.window.items {
         if let Some(store) = stores::as_store(item) {
-            known.insert(store.code.clone(), (reply.revision, Some(item.clone())));
+            cache.insert(store.code.clone(), CachedStore { revision, row: Some(item.clone()) });
         }
     }
-    known.retain(|code, _| listed.contains(code));
+
+    cache.retain(|code, _| listed.contains(code));
 }
 
 fn store_code(item: &Item) -> Option<&StoreCode> {

@@ -18,28 +18,45 @@ use crate::console::filter::{STORE_COLUMNS, parse_stores};
 use crate::console::listing::Listing;
 use crate::console::{built_ins, places};
 
-/// Children asked for at once. Stores in no zone are searched for among all stores, so a page is
-/// large. But it must stay smaller than what a list holds: otherwise each page pushes out the one
-/// before it, which is then read again.
+/// The number of children in one request. Stores in no zone are found by scanning all stores, so
+/// a page is large. It must stay below a list's capacity: otherwise each page evicts the previous
+/// one, which is then read again.
 const PAGE_ROWS: usize = 500;
-/// Rows below the screen whose children are loaded already.
+/// The number of rows below the screen whose branches are loaded in advance.
 const MARGIN_ROWS: usize = 20;
+/// The offset of a refresh error in the title line, which leaves room for the title.
+const ERROR_INDENT: u16 = 20;
 
-/// A row: an object, the heading of the stores in no zone, or what stands for the rest of a list.
+const COLUMNS: &[Column] = &[
+    text("place", 24, 36, 0),
+    text("name", 14, 40, 3),
+    text("contains", 20, 34, 2),
+    text("status", 10, 12, 1),
+];
+
+/// A row: an object, the heading of the stores in no zone, or a placeholder for a list that is
+/// empty or not fully loaded.
 #[derive(Clone, Debug, Default)]
 struct TreeRow {
     depth: u16,
     item: Option<Item>,
-    /// The branch that the row opens. That of the stores in no zone is the org.
+    /// The branch that the row opens. For the stores in no zone, this is the organisation.
     opens: Option<ObjectId>,
-    /// The branch whose list has the row; none for the org and for zones, which are loaded anyway.
-    of: Option<ObjectId>,
+    /// The branch whose list contains the row. The organisation, zones and concepts have none,
+    /// because they are always loaded.
+    listed_in: Option<ObjectId>,
 }
 
 impl TreeRow {
-    /// The branch of which the row says that it has more children, or why it has none.
-    fn rest(&self) -> Option<&ObjectId> {
-        self.of.as_ref().filter(|_| self.item.is_none())
+    /// The branch whose missing children this row stands for, if the row is a placeholder.
+    fn placeholder_for(&self) -> Option<&ObjectId> {
+        self.listed_in.as_ref().filter(|_| self.item.is_none())
+    }
+
+    /// Whether two rows, from before and after a rebuild, stand for the same thing.
+    fn is_same_as(&self, other: &Self) -> bool {
+        self.item.as_ref().map(id) == other.item.as_ref().map(id)
+            && self.placeholder_for() == other.placeholder_for()
     }
 }
 
@@ -56,11 +73,11 @@ enum Grouping {
 #[derive(Clone, Debug, Default)]
 pub struct Tree {
     grouping: Grouping,
-    open: BTreeSet<ObjectId>,
+    expanded: BTreeSet<ObjectId>,
     rows: Vec<TreeRow>,
     /// The filter that the rows were built for.
     filter: String,
-    /// Whether something has changed that the rows are made of.
+    /// Whether the rows must be rebuilt because their data has changed.
     pub outdated: bool,
 }
 
@@ -74,16 +91,17 @@ impl Tree {
         }
     }
 
-    /// The query that loads all of those places.
+    /// The query that loads all zones or all concepts, according to the grouping.
     fn places_key(&self) -> QueryKey {
         if self.grouping == Grouping::Concept { QueryKey::Concepts } else { QueryKey::Zones }
     }
 }
 
 /// The list of a branch's children. It has no zones or concepts, which are all loaded anyway.
-fn list(model: &Model, branch: &ObjectId) -> List {
+fn child_list(model: &Model, branch: &ObjectId) -> List {
     let stores =
         |zone, concept, group| List::Stores { zone, concept, group, active: None, below: false };
+
     match branch {
         ObjectId::Zone(_, zone) => stores(Some(zone.clone()), None, None),
         ObjectId::Concept(_, concept) => stores(None, Some(concept.clone()), None),
@@ -96,8 +114,8 @@ fn list(model: &Model, branch: &ObjectId) -> List {
     }
 }
 
-/// The key of that list.
-fn key(model: &Model, branch: &ObjectId) -> QueryKey {
+/// The query key of the list of a branch's children.
+fn branch_key(model: &Model, branch: &ObjectId) -> QueryKey {
     let is_filtered = matches!(branch, ObjectId::Org(_)) && !model.tree.filter.is_empty();
     let identity = (model.tree.grouping, built_ins::are_hidden(model), is_filtered, branch);
     QueryKey::Branch(BuildHasherDefault::<DefaultHasher>::default().hash_one(identity))
@@ -122,7 +140,7 @@ pub static SCREEN: Screen = Screen {
 
 const KEYS: &[Binding] = &[
     Binding::new("open", "enter", "Open", "Expand or collapse a branch, or open a till", open_row)
-        .when(|model| current(model).map(|_| ()).ok_or("no row selected")),
+        .when(|model| current(model).map(drop).ok_or("no row selected")),
     Binding::new(
         "tree-mode",
         "~",
@@ -135,13 +153,9 @@ const KEYS: &[Binding] = &[
         "a",
         "Stores",
         "List the stores of the selection, to allocate a group",
-        |model, _| {
-            if let Some(filter) = filter_of(model) {
-                show_filtered(model, View::Allocate, &filter);
-            }
-        },
+        list_stores,
     )
-    .when(|model| filter_of(model).map(|_| ()).ok_or("select a place or a group")),
+    .when(|model| store_filter(model).map(drop).ok_or("select a place or a group")),
     Binding::create(
         "new",
         "n",
@@ -175,35 +189,48 @@ fn is_on_zone_or_concept(model: &Model) -> Result<(), &'static str> {
 
 fn awaits(model: &Model) -> Option<QueryKey> {
     // Keys that are typed ahead wait for the matches of a new filter.
-    if let Some(matches) = filtered_root(model).map(|root| key(model, &root))
+    if let Some(matches) = filtered_root(model).map(|root| branch_key(model, &root))
         && model.lists.get(&matches).is_some_and(Listing::is_expected)
     {
         return Some(matches);
     }
-    let opened =
-        |row: &TreeRow| row.opens.clone().filter(|branch| model.tree.open.contains(branch));
-    let branch = current(model).and_then(|row| row.rest().cloned().or_else(|| opened(row)));
-    let keys = [Some(model.tree.places_key()), branch.map(|branch| key(model, &branch))];
+
+    // Otherwise they wait for the places, and then for the children of the selected branch.
+    let branch =
+        current(model).and_then(|row| row.placeholder_for().or(expanded_branch(model, row)));
+    let keys = [Some(model.tree.places_key()), branch.map(|branch| branch_key(model, branch))];
     keys.into_iter().flatten().find(|key| model.requests.answered(*key).is_none())
+}
+
+/// The branch of a row, if that branch is expanded.
+fn expanded_branch<'a>(model: &Model, row: &'a TreeRow) -> Option<&'a ObjectId> {
+    row.opens.as_ref().filter(|branch| model.tree.expanded.contains(*branch))
+}
+
+/// Whether a list continues after its loaded rows.
+fn has_more_rows(model: &Model, key: QueryKey) -> bool {
+    model.lists.get(&key).is_some_and(|list| list.more_after)
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = Vec::from(places::queries(model));
+
     let root = filtered_root(model);
-    let mut lists = Vec::new();
     if let Some(root) = &root {
-        lists.push((root, parse_stores(&model.tree.filter)?));
+        let (list, text) = parse_stores(&model.tree.filter)?;
+        queries.push(branch_query(model, root, list, text));
     }
-    for branch in
-        visible_branches(model).into_iter().filter(|branch| Some(*branch) != root.as_ref())
-    {
-        lists.push((branch, (list(model, branch), String::new())));
-    }
-    for (branch, (list, text)) in lists {
-        let query = Query::rows(model, key(model, branch), list, text);
-        queries.push(query.with(|query| query.limit = PAGE_ROWS));
+
+    for branch in visible_branches(model) {
+        if Some(branch) != root.as_ref() {
+            queries.push(branch_query(model, branch, child_list(model, branch), String::new()));
+        }
     }
     Ok(queries)
+}
+
+fn branch_query(model: &Model, branch: &ObjectId, list: List, text: String) -> Query {
+    Query::rows(model, branch_key(model, branch), list, text).with(|query| query.limit = PAGE_ROWS)
 }
 
 fn refresh_derived(model: &mut Model) {
@@ -212,93 +239,101 @@ fn refresh_derived(model: &mut Model) {
         model.tree.rows.clear();
         model.cursors.remove(&View::Tree);
     }
+
     if std::mem::take(&mut model.tree.outdated) || model.tree.rows.is_empty() {
         rebuild(model);
     }
-    // A list loads the rows around its cursor.
-    let of = current(model).and_then(|row| row.of.as_ref()).map(|branch| key(model, branch));
-    if let (Some(key), Some(here)) = (of, model.item().map(Item::key))
-        && let Some(list) = model.lists.get_mut(&key)
-    {
-        list.go_to(&here);
+
+    sync_list_cursor(model);
+    rewind_branches_below_cursor(model);
+}
+
+/// Moves the cursor of the selected row's list to that row, because a list loads the rows around
+/// its own cursor.
+fn sync_list_cursor(model: &mut Model) {
+    let Some(branch) = current(model).and_then(|row| row.listed_in.as_ref()) else { return };
+    let Some(selected) = model.item().map(Item::key) else { return };
+
+    let key = branch_key(model, branch);
+    if let Some(list) = model.lists.get_mut(&key) {
+        list.go_to(&selected);
     }
-    // Whatever opens at the cursor or below it is shown from its start.
+}
+
+/// Shows each expanded branch at or below the cursor from its first child.
+fn rewind_branches_below_cursor(model: &mut Model) {
     let rows = model.tree.rows.iter().skip(model.cursor(View::Tree).at).take(model.list_rows());
-    let below = rows
-        .filter_map(|row| row.opens.as_ref())
-        .filter(|branch| model.tree.open.contains(*branch))
-        .map(|branch| key(model, branch));
-    // An edge that is being read, or couldn't be, isn't asked for again at each message.
-    let is_idle = |key: &QueryKey| {
-        model.requests.since(*key).is_none() && model.requests.error(*key).is_none()
-    };
-    let below: Vec<QueryKey> = below.filter(is_idle).collect();
-    model
-        .lists
-        .iter_mut()
-        .filter(|(key, _)| below.contains(key))
-        .for_each(|(_, list)| list.go_to_edge(true));
+    let keys: Vec<QueryKey> = rows
+        .filter_map(|row| expanded_branch(model, row))
+        .map(|branch| branch_key(model, branch))
+        // A read that is in progress or has failed must not be repeated after every message.
+        .filter(|key| model.requests.since(*key).is_none() && model.requests.error(*key).is_none())
+        .collect();
+
+    for (key, list) in &mut model.lists {
+        if keys.contains(key) {
+            list.go_to_edge(true);
+        }
+    }
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const COLUMNS: &[Column] = &[
-        text("place", 24, 36, 0),
-        text("name", 14, 40, 3),
-        text("contains", 20, 34, 2),
-        text("status", 10, 12, 1),
-    ];
-    let (title, other) = match model.tree.grouping {
+    let root = filtered_root(model);
+    let (title, hint) = match model.tree.grouping {
+        _ if root.is_some() => ("Matching places", ""),
         Grouping::Zone => ("By zone", "~: by group"),
         Grouping::AccessGroup => ("By access group", "~: by concept"),
         Grouping::Concept => ("By concept", "~: by zone"),
     };
-    let (title, other) =
-        if filtered_root(model).is_some() { ("Matching places", "") } else { (title, other) };
-    if let Some(root) = filtered_root(model).filter(|_| model.tree.rows.is_empty()) {
+
+    if let Some(root) = root
+        && model.tree.rows.is_empty()
+    {
         let load = match parse_stores(&model.tree.filter) {
-            Ok(_) => model.load(key(model, &root)),
-            Err(why) => Load::Refused(why),
+            Ok(_) => model.load(branch_key(model, &root)),
+            Err(error) => Load::Refused(error),
         };
         let inner = canvas.titled(area, title, "", true);
         return absent(canvas, inner, &load, true, ("", ""));
     }
-    let branches = visible_branches(model).into_iter().map(|branch| key(model, branch));
-    let error = std::iter::once(model.tree.places_key())
-        .chain(branches)
-        .find_map(|key| model.requests.error(key));
-    let table = Table {
-        note: if error.is_none() { other.to_owned() } else { String::new() },
-        ..Table::new(title, COLUMNS, true)
-    };
-    table.rows(canvas, area, &model.tree.rows, Some(model.cursor(View::Tree)), |_, row| {
-        line(model, row)
-    });
+
+    let error = refresh_error(model);
+    let note = if error.is_none() { hint.to_owned() } else { String::new() };
+    let table = Table { note, ..Table::new(title, COLUMNS, true) };
+    let cursor = model.cursor(View::Tree);
+    table.rows(canvas, area, &model.tree.rows, Some(cursor), |_, row| cells(model, row));
+
+    // The error is drawn beside the title, where it hides no row.
     if let Some(error) = error {
-        // It stands beside the title, where it hides no row.
-        canvas.text(
-            (area.x + 20, area.y),
-            area.width.saturating_sub(21),
-            &format!(" ▲ refresh failed: {error} "),
-            model.theme.warn,
-        );
+        let message = format!(" ▲ refresh failed: {error} ");
+        let width = area.width.saturating_sub(ERROR_INDENT + 1);
+        canvas.text((area.x + ERROR_INDENT, area.y), width, &message, model.theme.warn);
     }
+}
+
+/// The first error among the queries for the places and for the visible branches.
+fn refresh_error(model: &Model) -> Option<&CallError> {
+    let branches = visible_branches(model).into_iter().map(|branch| branch_key(model, branch));
+    let mut keys = std::iter::once(model.tree.places_key()).chain(branches);
+    keys.find_map(|key| model.requests.error(key))
 }
 
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
     let children =
-        current(model).and_then(|row| row.opens.as_ref()).map(|branch| list(model, branch));
+        current(model).and_then(|row| row.opens.as_ref()).map(|branch| child_list(model, branch));
     let screen = model.tree.places_screen();
     let (all, _) = (screen.list)("").ok()?;
     list_words(model, screen.noun, &children.unwrap_or(all), "")
 }
 
 fn open_row(model: &mut Model, _: &mut Effects) {
-    let rest = current(model).and_then(TreeRow::rest).map(|branch| key(model, branch));
-    if let Some(list) = rest.and_then(|key| model.lists.get_mut(&key)) {
-        // At its end, a list loads more.
+    let incomplete_list =
+        current(model).and_then(TreeRow::placeholder_for).map(|branch| branch_key(model, branch));
+    if let Some(list) = incomplete_list.and_then(|key| model.lists.get_mut(&key)) {
+        // A list loads its next page when its cursor reaches the end.
         list.step(isize::MAX);
     } else if let Some(branch) = current(model).and_then(|row| row.opens.clone()) {
-        toggle(model, branch);
+        toggle_branch(model, branch);
     } else {
         show_record(model);
     }
@@ -323,6 +358,7 @@ fn toggle_grouping(model: &mut Model, _: &mut Effects) {
         Grouping::AccessGroup => Grouping::Concept,
         Grouping::Concept => Grouping::Zone,
     };
+
     model.tree.rows.clear();
     model.cursors.remove(&View::Tree);
     model.filters.remove(&View::Tree);
@@ -335,37 +371,47 @@ fn filtered_root(model: &Model) -> Option<ObjectId> {
 
 /// The rows for a filter: the zones or concepts that match, then the matching stores outside them.
 fn matching_rows(model: &Model, root: &ObjectId) -> Vec<TreeRow> {
-    let mut rows = Vec::new();
     if parse_stores(&model.tree.filter).is_err() {
-        return rows;
+        return Vec::new();
     }
+
     let words = search_form(&model.tree.filter);
-    let is_match = |code: &str, name: &str| has_words(code, &words) || has_words(name, &words);
-    let found: Vec<&Item> = places::loaded(model, model.tree.places_key())
-        .unwrap_or_default()
-        .iter()
-        .filter(|item| match item {
-            Item::Zone { zone, .. } => is_match(zone.code.as_str(), zone.name.as_str()),
-            Item::Concept { concept, .. } => is_match(concept.code.as_str(), concept.name.as_str()),
-            _ => false,
-        })
-        .collect();
-    let codes: BTreeSet<String> = found.iter().map(|place| place.key()).collect();
-    let is_in_match = |item: &Item| {
-        let above = successors(parent_of(model, item), |code| {
-            parent_of(model, places::place(model, model.tree.places_key(), code)?)
-        });
-        above.take(TREE_LEVELS_MAX + 1).any(|code| codes.contains(code))
-    };
-    for place in found.iter().filter(|place| !is_in_match(place)) {
+    let all_places = places::loaded(model, model.tree.places_key()).unwrap_or_default();
+    let matches: Vec<&Item> =
+        all_places.iter().filter(|place| place_matches(place, &words)).collect();
+    let codes: BTreeSet<String> = matches.iter().map(|place| place.key()).collect();
+
+    // Whatever lies within a matching place appears in that place's branch, not at the top level.
+    let is_within_match = |item: &Item| is_within_any(model, item, &codes);
+    let mut rows = Vec::new();
+    for place in matches.iter().filter(|place| !is_within_match(place)) {
         add_place(model, place, 0, &mut rows);
     }
-    add_children_except(model, root, 0, &mut rows, &is_in_match);
-    // Only a list that continues needs a row for its rest.
-    if !model.lists.get(&key(model, root)).is_some_and(|list| list.more_after) {
-        rows.pop_if(|row| row.rest() == Some(root));
+    add_children_except(model, root, 0, &mut rows, &is_within_match);
+
+    // Only a list that continues needs a placeholder.
+    if !has_more_rows(model, branch_key(model, root)) {
+        rows.pop_if(|row| row.placeholder_for() == Some(root));
     }
     rows
+}
+
+/// Whether the code or the name of a zone or a concept contains the search words.
+fn place_matches(place: &Item, words: &str) -> bool {
+    let (code, name) = match place {
+        Item::Zone { zone, .. } => (zone.code.as_str(), zone.name.as_str()),
+        Item::Concept { concept, .. } => (concept.code.as_str(), concept.name.as_str()),
+        _ => return false,
+    };
+    has_words(code, words) || has_words(name, words)
+}
+
+/// Whether an item lies, at any depth, in one of the zones or concepts with these codes.
+fn is_within_any(model: &Model, item: &Item, codes: &BTreeSet<String>) -> bool {
+    let ancestors = successors(parent_of(model, item), |code| {
+        parent_of(model, places::place(model, model.tree.places_key(), code)?)
+    });
+    ancestors.take(TREE_LEVELS_MAX + 1).any(|code| codes.contains(code))
 }
 
 /// The code of the zone or concept that a place lies in, according to the grouping.
@@ -389,14 +435,14 @@ fn direct_stores(item: &Item) -> u64 {
     }
 }
 
-fn toggle(model: &mut Model, branch: ObjectId) {
+fn toggle_branch(model: &mut Model, branch: ObjectId) {
     model.tree.outdated = true;
-    if !model.tree.open.remove(&branch) {
-        model.tree.open.insert(branch);
+    if !model.tree.expanded.remove(&branch) {
+        model.tree.expanded.insert(branch);
     }
 }
 
-/// Adds the zones or concepts below one, or directly under the org, with what is open in them.
+/// Adds the zones or concepts below `parent`, or the top-level ones, with their expanded branches.
 fn add_places(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<TreeRow>) {
     // Trees have a maximum depth, so this recursion ends.
     if usize::from(depth) > TREE_LEVELS_MAX + 1 {
@@ -409,25 +455,37 @@ fn add_places(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<Tr
 
 fn add_place(model: &Model, item: &Item, depth: u16, rows: &mut Vec<TreeRow>) {
     let Some(branch) = id(item) else { return };
-    rows.push(TreeRow { depth, item: Some(item.clone()), opens: Some(branch.clone()), of: None });
-    if model.tree.open.contains(&branch) {
-        let before = rows.len();
-        add_places(model, Some(item.key().as_str()), depth + 1, rows);
-        // A zone that has only zones below it needs no note that it has no stores.
-        if rows.len() == before || direct_stores(item) > 0 {
-            add_children(model, &branch, depth + 1, rows);
-        }
+    rows.push(TreeRow {
+        depth,
+        item: Some(item.clone()),
+        opens: Some(branch.clone()),
+        listed_in: None,
+    });
+    if !model.tree.expanded.contains(&branch) {
+        return;
+    }
+
+    let rows_before = rows.len();
+    add_places(model, Some(item.key().as_str()), depth + 1, rows);
+    let has_child_places = rows.len() > rows_before;
+
+    // A zone that has only zones below it needs no note that it has no stores.
+    if !has_child_places || direct_stores(item) > 0 {
+        add_children(model, &branch, depth + 1, rows);
     }
 }
 
-/// Adds the loaded children of a branch, with what is open in them.
+/// Adds the loaded children of a branch, with their expanded branches.
 fn add_children(model: &Model, branch: &ObjectId, depth: u16, rows: &mut Vec<TreeRow>) {
-    let is_shown_in_place = |item: &Item| {
-        matches!(branch, ObjectId::Org(_))
-            && parent_of(model, item)
-                .is_some_and(|code| places::place(model, model.tree.places_key(), code).is_some())
-    };
-    add_children_except(model, branch, depth, rows, &is_shown_in_place);
+    // The organisation's list has all stores, including those that appear under their own place.
+    let is_org = matches!(branch, ObjectId::Org(_));
+    let is_shown_elsewhere = |item: &Item| is_org && has_visible_parent(model, item);
+    add_children_except(model, branch, depth, rows, &is_shown_elsewhere);
+}
+
+fn has_visible_parent(model: &Model, item: &Item) -> bool {
+    parent_of(model, item)
+        .is_some_and(|code| places::place(model, model.tree.places_key(), code).is_some())
 }
 
 fn add_children_except(
@@ -435,23 +493,27 @@ fn add_children_except(
     branch: &ObjectId,
     depth: u16,
     rows: &mut Vec<TreeRow>,
-    is_left_out: &dyn Fn(&Item) -> bool,
+    is_excluded: &dyn Fn(&Item) -> bool,
 ) {
-    let (before, key) = (rows.len(), key(model, branch));
-    for item in model.rows(key).iter().filter(|item| !is_left_out(item)) {
+    let key = branch_key(model, branch);
+    let rows_before = rows.len();
+
+    for item in model.rows(key).iter().filter(|item| !is_excluded(item)) {
         let opens = id(item).filter(|id| !matches!(id, ObjectId::Till(..)));
         rows.push(TreeRow {
             depth,
             item: Some(item.clone()),
             opens: opens.clone(),
-            of: Some(branch.clone()),
+            listed_in: Some(branch.clone()),
         });
-        if let Some(below) = opens.filter(|below| model.tree.open.contains(below)) {
-            add_children(model, &below, depth + 1, rows);
+        if let Some(child) = opens.filter(|child| model.tree.expanded.contains(child)) {
+            add_children(model, &child, depth + 1, rows);
         }
     }
-    if rows.len() == before || model.lists.get(&key).is_some_and(|list| list.more_after) {
-        rows.push(TreeRow { depth, of: Some(branch.clone()), ..TreeRow::default() });
+
+    let needs_placeholder = rows.len() == rows_before || has_more_rows(model, key);
+    if needs_placeholder {
+        rows.push(TreeRow { depth, listed_in: Some(branch.clone()), ..TreeRow::default() });
     }
 }
 
@@ -459,64 +521,96 @@ fn current(model: &Model) -> Option<&TreeRow> {
     model.tree.rows.get(model.cursor(View::Tree).at)
 }
 
-/// The branches whose children are on the screen. Only these are loaded, and read again.
+/// The branches whose children are on the screen. Only these are loaded and refreshed.
 fn visible_branches(model: &Model) -> BTreeSet<&ObjectId> {
     let rows = model.tree.rows.iter().skip(model.cursor(View::Tree).top);
-    rows.take(model.list_rows() + MARGIN_ROWS).filter_map(|row| row.of.as_ref()).collect()
+    rows.take(model.list_rows() + MARGIN_ROWS).filter_map(|row| row.listed_in.as_ref()).collect()
 }
 
 /// The number of stores that are in none of the zones, or of the concepts.
-fn unplaced(model: &Model) -> u64 {
+fn count_unplaced_stores(model: &Model) -> u64 {
     let all = places::loaded(model, model.tree.places_key()).unwrap_or_default();
-    model.org_counts.0.saturating_sub(all.iter().map(direct_stores).sum())
+    let (stores, _tills) = model.org_counts;
+    stores.saturating_sub(all.iter().map(direct_stores).sum())
 }
 
-/// Computes the rows. The cursor stays on its object, and that in its place on the screen.
+/// Rebuilds the rows. The cursor stays on its object, and on the same line of the screen.
 fn rebuild(model: &mut Model) {
-    let (Some(org), (stores, tills)) = (model.org_record.clone(), model.org_counts) else { return };
-    let branch = ObjectId::Org(org.org.clone());
+    let Some(rows) = build_rows(model) else { return };
+    let new_position =
+        current(model).and_then(|selected| rows.iter().position(|row| row.is_same_as(selected)));
+    model.tree.rows = rows;
+
+    if let Some(position) = new_position {
+        let cursor = model.cursors.entry(View::Tree).or_default();
+        cursor.top = (cursor.top + position).saturating_sub(cursor.at);
+        cursor.at = position;
+    }
+}
+
+/// Builds the rows for the current filter or grouping, once the organisation has been read.
+fn build_rows(model: &Model) -> Option<Vec<TreeRow>> {
+    let org = model.org_record.clone()?;
+    if let Some(root) = filtered_root(model) {
+        return Some(matching_rows(model, &root));
+    }
+
+    let root = ObjectId::Org(org.org.clone());
+    let (stores, tills) = model.org_counts;
     let mut rows =
         vec![TreeRow { item: Some(Item::Org { org, stores, tills }), ..TreeRow::default() }];
-    if let Some(root) = filtered_root(model) {
-        rows = matching_rows(model, &root);
-    } else if model.tree.grouping == Grouping::AccessGroup {
-        add_children(model, &branch, 1, &mut rows);
+
+    if model.tree.grouping == Grouping::AccessGroup {
+        add_children(model, &root, 1, &mut rows);
     } else {
         add_places(model, None, 1, &mut rows);
-        if places::loaded(model, model.tree.places_key()).is_some() && unplaced(model) > 0 {
-            rows.push(TreeRow { depth: 1, opens: Some(branch.clone()), ..TreeRow::default() });
-            if model.tree.open.contains(&branch) {
-                add_children(model, &branch, 2, &mut rows);
-            }
-        }
+        add_unplaced_stores(model, &root, &mut rows);
     }
-    let what = |row: &TreeRow| (row.item.as_ref().map(id), row.rest().cloned());
-    let same =
-        current(model).map(what).and_then(|here| rows.iter().position(|row| what(row) == here));
-    model.tree.rows = rows;
-    if let Some(at) = same {
-        let cursor = model.cursors.entry(View::Tree).or_default();
-        (cursor.top, cursor.at) = ((cursor.top + at).saturating_sub(cursor.at), at);
+    Some(rows)
+}
+
+/// Adds the branch of the stores that are in no zone or concept, if there are any.
+fn add_unplaced_stores(model: &Model, root: &ObjectId, rows: &mut Vec<TreeRow>) {
+    let are_places_loaded = places::loaded(model, model.tree.places_key()).is_some();
+    if !are_places_loaded || count_unplaced_stores(model) == 0 {
+        return;
+    }
+
+    rows.push(TreeRow { depth: 1, opens: Some(root.clone()), ..TreeRow::default() });
+    if model.tree.expanded.contains(root) {
+        add_children(model, root, 2, rows);
     }
 }
 
-/// Right opens a branch, and then enters it. Left closes a branch, and then leaves it.
+/// Right expands a branch, and then enters it. Left collapses a branch, and then leaves it.
 fn sideways(model: &mut Model, right: bool) {
     let at = model.cursor(View::Tree).at;
     let Some(TreeRow { depth, opens, .. }) = model.tree.rows.get(at) else { return };
-    if let Some(branch) = opens.clone().filter(|branch| model.tree.open.contains(branch) != right) {
-        return toggle(model, branch);
+
+    if let Some(branch) = opens {
+        let is_expanded = model.tree.expanded.contains(branch);
+        let should_toggle = if right { !is_expanded } else { is_expanded };
+        if should_toggle {
+            return toggle_branch(model, branch.clone());
+        }
     }
-    let to = if right {
+
+    let child_or_parent = if right {
         model.tree.rows.get(at + 1).filter(|next| next.depth > *depth).map(|_| at + 1)
     } else {
         model.tree.rows.iter().take(at).rposition(|row| row.depth < *depth)
     };
-    model.cursors.entry(View::Tree).or_default().at = to.unwrap_or(at);
+    model.cursors.entry(View::Tree).or_default().at = child_or_parent.unwrap_or(at);
+}
+
+fn list_stores(model: &mut Model, _: &mut Effects) {
+    if let Some(filter) = store_filter(model) {
+        show_filtered(model, View::Allocate, &filter);
+    }
 }
 
 /// The filter of stores that matches the row under the cursor.
-fn filter_of(model: &Model) -> Option<String> {
+fn store_filter(model: &Model) -> Option<String> {
     match model.item()? {
         Item::Zone { zone, .. } => Some(format!("zone:{}", zone.code)),
         Item::Concept { concept, .. } => Some(format!("concept:{}", concept.code)),
@@ -527,81 +621,96 @@ fn filter_of(model: &Model) -> Option<String> {
     }
 }
 
-fn line(model: &Model, row: &TreeRow) -> Row {
-    let theme = &model.theme;
-    let noun = model.tree.places_screen().noun;
-    // `+` and `-` are used because a triangle would look like the cursor.
-    let sign = match &row.opens {
-        Some(branch) if model.tree.open.contains(branch) => "- ",
-        Some(_) => "+ ",
-        None => "  ",
-    };
-    let (place, style) = match (&row.item, row.rest()) {
-        (Some(Item::Till { till, .. }), _) => (till.code.to_string(), theme.text),
-        (Some(item @ Item::Store { .. }), _) => (item.key(), theme.text),
-        (Some(item), _) => (item.key(), theme.accent),
-        (None, None) => (format!("no {noun}"), theme.text),
-        (None, Some(branch)) => match model.load(key(model, branch)) {
-            Load::Failed(error) => (format!("✗ {error}"), theme.bad),
-            Load::Ready
-                if model.lists.get(&key(model, branch)).is_some_and(|list| list.more_after) =>
-            {
-                ("Press enter to load more".to_owned(), theme.dim)
-            }
-            Load::Ready => ("(empty)".to_owned(), theme.dim),
-            _ => ("Loading…".to_owned(), theme.dim),
-        },
-    };
-    let mut cells =
-        vec![Cell::new(format!("{}{sign}{place}", "  ".repeat(usize::from(row.depth))), style)];
+fn cells(model: &Model, row: &TreeRow) -> Row {
+    let mut cells = vec![place_cell(model, row)];
+
     if let Some(item) = &row.item {
         let default = Some(default_word(model, item)).filter(|word| !word.text.is_empty());
         cells.extend([
             Cell::from(value(item, "name")),
-            holds(model, item),
+            contents_cell(model, item),
             default.unwrap_or_else(|| status(model, item)),
         ]);
     } else if row.opens.is_some() {
-        let name = if model.sees_all() {
-            format!("not assigned to a {noun}")
-        } else {
-            format!("not in a visible {noun}")
-        };
-        cells.extend([Cell::from(name), Cell::new(counted(unplaced(model), "store"), theme.dim)]);
+        cells.extend(unplaced_heading_cells(model));
     }
     cells.into()
 }
 
-fn holds(model: &Model, item: &Item) -> Cell {
-    let holds = match item {
+/// The first cell of a row: its indentation, whether it is expanded, and its label.
+fn place_cell(model: &Model, row: &TreeRow) -> Cell {
+    let theme = &model.theme;
+    let indent = "  ".repeat(usize::from(row.depth));
+
+    // `+` and `-` are used because a triangle would look like the cursor.
+    let sign = match &row.opens {
+        Some(branch) if model.tree.expanded.contains(branch) => "- ",
+        Some(_) => "+ ",
+        None => "  ",
+    };
+
+    let (label, style) = match (&row.item, row.placeholder_for()) {
+        (Some(Item::Till { till, .. }), _) => (till.code.to_string(), theme.text),
+        (Some(item @ Item::Store { .. }), _) => (item.key(), theme.text),
+        (Some(item), _) => (item.key(), theme.accent),
+        (None, None) => (format!("no {}", model.tree.places_screen().noun), theme.text),
+        (None, Some(branch)) => placeholder_label(model, branch),
+    };
+    Cell::new(format!("{indent}{sign}{label}"), style)
+}
+
+fn placeholder_label(model: &Model, branch: &ObjectId) -> TextLine {
+    let theme = &model.theme;
+    let key = branch_key(model, branch);
+
+    match model.load(key) {
+        Load::Failed(error) => (format!("✗ {error}"), theme.bad),
+        Load::Ready if has_more_rows(model, key) => {
+            ("Press enter to load more".to_owned(), theme.dim)
+        }
+        Load::Ready => ("(empty)".to_owned(), theme.dim),
+        Load::Loading | Load::Refused(_) => ("Loading…".to_owned(), theme.dim),
+    }
+}
+
+/// The name and the contents of the heading of the stores in no zone or concept.
+fn unplaced_heading_cells(model: &Model) -> [Cell; 2] {
+    let noun = model.tree.places_screen().noun;
+    let name = if model.sees_all() {
+        format!("not assigned to a {noun}")
+    } else {
+        format!("not in a visible {noun}")
+    };
+
+    [Cell::from(name), Cell::new(counted(count_unplaced_stores(model), "store"), model.theme.dim)]
+}
+
+fn contents_cell(model: &Model, item: &Item) -> Cell {
+    let lacks_group = matches!(item, Item::Store { group: None, .. });
+    let style = if lacks_group { model.theme.warn } else { model.theme.dim };
+    Cell::new(describe_contents(item), style)
+}
+
+fn describe_contents(item: &Item) -> String {
+    match item {
         Item::Org { stores, tills, .. } => {
             format!("{}, {}", counted(*stores, "store"), counted(*tills, "till"))
         }
         Item::Zone { stores, below, .. } | Item::Concept { stores, below, .. } => {
-            let below = below.saturating_sub(*stores);
-            let below =
-                if below > 0 { format!(" and {} below", count(below)) } else { String::new() };
-            format!("{}{below}", counted(*stores, "store"))
+            let direct = counted(*stores, "store");
+            match below.saturating_sub(*stores) {
+                0 => direct,
+                indirect => format!("{direct} and {} below", count(indirect)),
+            }
         }
         Item::Group { explicit, inherited, .. } => {
             format!("{} explicit, {} inherited", count(*explicit), count(*inherited))
         }
         Item::Store { group, via, tills, .. } => {
-            let from = if *via == Some(Via::Default) { " (inherited)" } else { "" };
-            format!(
-                "{}, {}{from}",
-                counted(*tills, "till"),
-                group.as_ref().map_or("no group", |(_, name)| name)
-            )
+            let group = group.as_ref().map_or("no group", |(_, name)| name);
+            let origin = if *via == Some(Via::Default) { " (inherited)" } else { "" };
+            format!("{}, {group}{origin}", counted(*tills, "till"))
         }
         _ => String::new(),
-    };
-    Cell::new(
-        holds,
-        if matches!(item, Item::Store { group: None, .. }) {
-            model.theme.warn
-        } else {
-            model.theme.dim
-        },
-    )
+    }
 }

@@ -8,6 +8,7 @@ use ratatui::text::Span;
 use super::matrices;
 use super::prelude::*;
 use super::records::styled::padded;
+use crate::console::effect::Effects;
 use crate::console::widgets::grid::{
     ColumnHeader, Extent, Geometry, Grid, GridCell, Point, RowHeader, RowKind, Source, Viewport,
 };
@@ -22,11 +23,7 @@ pub static SCREEN: Screen = Screen {
             "enter",
             "Stores",
             "List the cell's stores, to allocate them",
-            |model, _| {
-                if let Some(filter) = selected_filter(model) {
-                    show_filtered(model, View::Allocate, &filter);
-                }
-            },
+            list_stores,
         )
         .when(|model| selected_filter(model).map(drop).ok_or("no cell selected")),
         matrices::MORE,
@@ -36,12 +33,8 @@ pub static SCREEN: Screen = Screen {
         let read = Read::ZoneGroups(ZoneGroupsRequest::new(model.org.clone(), model.at()));
         Ok(vec![Query::read(COUNTS, read, Fresh::OnChange)])
     },
-    refresh_derived: |model| {
-        if let Some(source) = counts(model) {
-            model.zone_groups = source.geometry(split(model.body())[1]).follow(viewport(model));
-        }
-    },
-    focus: |model| Focus::Rows(counts(model).map_or(0, |it| it.counts.zones.len())),
+    refresh_derived,
+    focus: |model| Focus::Rows(counts(model).map_or(0, |source| source.counts.zones.len())),
     sideways: |model, right| {
         let column = &mut model.zone_groups.cursor.column;
         *column = column.saturating_add_signed(if right { 1 } else { -1 });
@@ -68,10 +61,26 @@ fn viewport(model: &Model) -> Viewport {
     Viewport { cursor: Point { row: model.cursor(View::ZoneMatrix).at, ..cursor }, first }
 }
 
+/// Scrolls the grid so that the cursor is visible.
+fn refresh_derived(model: &mut Model) {
+    if let Some(source) = counts(model) {
+        let [_, grid, _, _] = split(model.body());
+        model.zone_groups = source.geometry(grid).follow(viewport(model));
+    }
+}
+
+fn list_stores(model: &mut Model, _: &mut Effects) {
+    if let Some(filter) = selected_filter(model) {
+        show_filtered(model, View::Allocate, &filter);
+    }
+}
+
 /// The filter for the stores of the selected cell, or of its zone if the cell has none.
 fn selected_filter(model: &Model) -> Option<String> {
-    let (counts, Point { row, column }) = (counts(model)?.counts, viewport(model).cursor);
-    let (zone, group) = (counts.zones.get(row)?, counts.groups.get(column)?);
+    let counts = counts(model)?.counts;
+    let Point { row, column } = viewport(model).cursor;
+    let zone = counts.zones.get(row)?;
+    let group = counts.groups.get(column)?;
     let has_stores = zone.stores.get(column).is_some_and(|stores| *stores > 0);
 
     let zone = zone.code.as_ref().map_or("!zone:*".to_owned(), |code| format!("zone:{code}"));
@@ -86,39 +95,44 @@ fn split(area: Rect) -> [Rect; 4] {
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let (theme, [title, grid, detail, legend]) = (&model.theme, split(area));
+    let theme = &model.theme;
+    let [title, grid, detail, legend] = split(area);
     canvas.lines(padded(title, 1), &[("Zones × Access groups".to_owned(), theme.title)]);
-    let Some(source) = counts(model).filter(|it| !it.counts.zones.is_empty()) else {
+
+    let Some(source) = counts(model).filter(|source| !source.counts.zones.is_empty()) else {
         return absent(canvas, grid, &model.load(COUNTS), false, model.none(("No stores", "")));
     };
     let geometry = source.geometry(grid);
     let viewport = geometry.follow(viewport(model));
     Grid { source: &source, geometry, viewport, corner: "Zones", unit: "stores" }.draw(canvas);
-    let Point { row, column } = viewport.cursor;
-    if let Some((zone, group)) = source.counts.zones.get(row).zip(source.counts.groups.get(column))
-    {
-        let (stores, all) =
-            (zone.stores.get(column).copied().unwrap_or_default(), zone.stores.iter().sum());
-        let text = format!(
-            "{} × {}: {} of {}",
-            zone.name,
-            group.name,
-            count(stores),
-            counted(all, "store")
-        );
+
+    if let Some(text) = describe_cell(source.counts, viewport.cursor) {
         canvas.lines(padded(detail, 1), &[(text, theme.text)]);
     }
+
     let meaning = Span::styled(" fewer stores than another group in the zone", theme.dim);
     canvas.spans(padded(legend, 1), vec![Span::styled("▲", theme.warn), meaning]);
+}
+
+/// Describes a cell, as in `North × Standard: 3 of 12 stores`.
+fn describe_cell(counts: &ZoneGroups, Point { row, column }: Point) -> Option<String> {
+    let zone = counts.zones.get(row)?;
+    let group = counts.groups.get(column)?;
+
+    let in_cell = count(zone.stores.get(column).copied().unwrap_or_default());
+    let in_zone = counted(zone.stores.iter().sum(), "store");
+    Some(format!("{} × {}: {in_cell} of {in_zone}", zone.name, group.name))
 }
 
 impl Counts<'_> {
     fn geometry(&self, area: Rect) -> Geometry {
         let total = Point { row: self.counts.zones.len(), column: self.counts.groups.len() };
         let mut extent = Extent::of_headers(self, total);
-        extent.fit_value(
-            self.counts.groups.first().map_or(1, |largest| count(largest.stores).len() as u16),
-        );
+
+        // The largest group comes first, and no cell exceeds its total.
+        let largest = self.counts.groups.first();
+        extent.fit_value(largest.map_or(1, |group| count(group.stores).len() as u16));
+
         Geometry::new(area, total, extent)
     }
 }
@@ -133,13 +147,16 @@ impl Source for Counts<'_> {
 
     fn row(&self, row: usize) -> Option<RowHeader> {
         let zone = self.counts.zones.get(row)?;
-        let (name, note) = ("  ".repeat(zone.depth) + &zone.name, count(zone.stores.iter().sum()));
+        let name = "  ".repeat(zone.depth) + &zone.name;
+        let note = count(zone.stores.iter().sum());
         Some(RowHeader { name, note, kind: RowKind::Plain, style: self.model.theme.text })
     }
 
     fn cell(&self, at: Point) -> Option<GridCell> {
-        let (theme, zone) = (&self.model.theme, self.counts.zones.get(at.row)?);
+        let theme = &self.model.theme;
+        let zone = self.counts.zones.get(at.row)?;
         let is_exception = zone.is_exception(at.column);
+
         let value = match *zone.stores.get(at.column)? {
             0 => Span::styled("·", theme.dim),
             stores => {
