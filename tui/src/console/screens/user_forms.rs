@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bailiwick_policy::ids::{ApplicationId, ExternalId, UserId};
-use bailiwick_policy::object::{ApplicationType, UserType};
+use bailiwick_policy::object::{ApplicationType, User, UserType};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::abilities::Ability;
 use clap::ValueEnum;
@@ -58,7 +58,8 @@ const WIDEN_PLACES: FormField = FormField::choice(
 )
 .extra()
 .flag("--widen-places");
-const HELD_SET: FormField = FormField::new("Permission set", "The set to take away.", Kind::Held);
+const ASSIGNED_SET: FormField =
+    FormField::new("Permission set", "The set to take away.", Kind::Held);
 const REMOVED_PLACES: FormField =
     FormField::new("Places", "Leave empty to take the set away everywhere.", Kind::Place)
         .list()
@@ -91,7 +92,8 @@ const GROUP_PLACES: FormField = FormField::new(
 )
 .list()
 .flag("--place");
-const HELD_CONTROL: FormField = FormField::new("Access control", "The one to remove.", Kind::Held);
+const ASSIGNED_CONTROL: FormField =
+    FormField::new("Access control", "The one to remove.", Kind::Held);
 const GROUP_SET: FormField =
     FormField::new("Permission set", "The set to take away.", Kind::GroupSet);
 const APPLICATION_ID: FormField =
@@ -114,7 +116,7 @@ const SOURCE: FormField =
 const ROLES: FormField =
     FormField::record("Roles", "Separate roles with commas. Empty removes all.", || List::Roles)
         .list();
-const HELD_ROLE: FormField = FormField::new("Role", "The role to take away.", Kind::Held);
+const ASSIGNED_ROLE: FormField = FormField::new("Role", "The role to take away.", Kind::Held);
 
 const JOB_GROUPS: FormField =
     FormField::record("User groups", "Optional: their job, such as Cashiers.", || List::UserGroups)
@@ -125,7 +127,7 @@ const JOB_GROUPS: FormField =
 const MEMBERSHIP: [(FormField, &str); 3] =
     [(LOAN_PLACES, ""), (fields::UNTIL, ""), (fields::FROM, "")];
 
-/// Hires someone: the user and their job are one change.
+/// Opens the form that creates a user and their group memberships in one change.
 pub fn new_user(model: &mut Model) {
     let note = "The user works at these places, as a member of these groups.";
     let store = match abilities::own_places(model) {
@@ -175,6 +177,7 @@ pub fn edit_user(model: &mut Model) {
     if is_linked(model) {
         return edit_linked_user(model);
     }
+
     let note = "Permission sets apply only within the user's places.";
     let lines = [
         (fields::NAME, "name"),
@@ -184,6 +187,7 @@ pub fn edit_user(model: &mut Model) {
         (EXTERNAL_ID, "external_id"),
         (SERVICE_ACCOUNT, "service_account"),
     ];
+
     edit(model, note, &["user", "edit", IT], lines, |id, entries| {
         let [name, email, user_type, places, external_id, service] = entries;
         Ok(Subcommand::User(UserVerb::Edit {
@@ -195,7 +199,7 @@ pub fn edit_user(model: &mut Model) {
     });
 }
 
-/// The only edit of a user that can be requested.
+/// Opens a form for the name alone, which is the only edit of a user that can be proposed.
 fn correct_name(model: &mut Model) {
     let note = "Only an owner can change a name. You can request it in the preview.";
 
@@ -213,6 +217,7 @@ fn edit_linked_user(model: &mut Model) {
         (EXTERNAL_ID, "external_id"),
         (SERVICE_ACCOUNT, "service_account"),
     ];
+
     edit(model, note, &["user", "edit", IT], lines, |id, entries| {
         let [user_type, places, external_id, service] = entries;
         Ok(Subcommand::User(UserVerb::Edit {
@@ -225,6 +230,7 @@ fn edit_linked_user(model: &mut Model) {
 }
 
 pub fn copy_user(model: &mut Model) {
+    let title = "New user with the same rights";
     let note = "The new user gets the same permission sets, user groups and roles.";
     let places = permanent_places(model);
     let lines = [
@@ -233,38 +239,28 @@ pub fn copy_user(model: &mut Model) {
         (fields::EMAIL, ""),
         (fields::USER_PLACES, places.as_str()),
     ];
+
     let words = ["user", "create", "--like", IT];
-    fill(
-        model,
-        "New user with the same rights",
-        note,
-        &words,
-        lines,
-        |like, [id, name, email, places]| {
-            let places = places.parse_list(str::parse)?;
-            Ok(Subcommand::User(UserVerb::Create {
-                id: id.required()?,
-                name: name.text,
-                user_type: None,
-                audience: None,
-                like: Some(like),
-                job: Box::default(),
-                fields: Box::new(UserFields { email: email.text, places, ..UserFields::default() }),
-            }))
-        },
-    );
+    fill(model, title, note, &words, lines, |like, [id, name, email, places]| {
+        let places = places.parse_list(str::parse)?;
+        Ok(Subcommand::User(UserVerb::Create {
+            id: id.required()?,
+            name: name.text,
+            user_type: None,
+            audience: None,
+            like: Some(like),
+            job: Box::default(),
+            fields: Box::new(UserFields { email: email.text, places, ..UserFields::default() }),
+        }))
+    });
 }
 
 pub fn move_users(model: &mut Model) {
-    let note = "Permission sets move along. To move later, schedule the change in its preview.";
     let Some(Item::User { user }) = super::marks::chosen(model).next() else { return };
-    let more = user.more();
-    // A set that was left behind says where the user came from.
-    let left_behind =
-        more.sets.iter().flat_map(|set| &set.places).find(|place| !more.places.contains(place));
-    let left_behind = left_behind.filter(|_| super::users::has_inactive_set(model, user));
-    let from = left_behind.or(more.places.first()).map(Place::to_string).unwrap_or_default();
+    let note = "Permission sets move along. To move later, schedule the change in its preview.";
+    let from = suggest_origin(model, user).map(Place::to_string).unwrap_or_default();
     let lines = [(FROM_PLACE, from.as_str()), (TO_PLACE, "")];
+
     fill_for_users(model, "Move", note, &["user", "move", IT], lines, |ids, [from, to]| {
         Ok(Subcommand::User(UserVerb::Move {
             ids: ids.split(',').map(str::to_owned).collect(),
@@ -274,52 +270,57 @@ pub fn move_users(model: &mut Model) {
     });
 }
 
-pub fn give_set(model: &mut Model, set: &Item) {
-    let (title, set) = (format!("Assign {}", name_of(set)), set.key());
-    let (note, places, widen) = if super::marks::in_effect(model).is_empty() {
-        ("", permanent_places(model), "auto")
+/// The place that a user most likely moves from. A permission set that was left behind shows where
+/// the user came from; without one, the result is the user's first place.
+fn suggest_origin<'a>(model: &Model, user: &'a User) -> Option<&'a Place> {
+    let details = user.more();
+    let mut set_places = details.sets.iter().flat_map(|set| &set.places);
+
+    match set_places.find(|place| !details.places.contains(place)) {
+        Some(left_behind) if super::users::has_inactive_set(model, user) => Some(left_behind),
+        _ => details.places.first(),
+    }
+}
+
+pub fn assign_set(model: &mut Model, set: &Item) {
+    let title = format!("Assign {}", name_of(set));
+    let set = set.key();
+
+    // Marked users may work at different places, so their form starts with the signed-in user's
+    // places and widens nobody's own.
+    let has_marks = !super::marks::in_effect(model).is_empty();
+    let note = if has_marks { "Each user gets the set within their own places." } else { "" };
+    let places = if has_marks {
+        Vec::from_iter(abilities::own_places(model).iter().map(Place::to_string)).join(",")
     } else {
-        let places: Vec<String> =
-            abilities::own_places(model).iter().map(Place::to_string).collect();
-        ("Each user gets the set within their own places.", places.join(","), "never")
+        permanent_places(model)
     };
     let lines = [
         (fields::USER_PLACES, places.as_str()),
         (fields::UNTIL, ""),
-        (WIDEN_PLACES, widen),
+        (WIDEN_PLACES, if has_marks { "never" } else { "auto" }),
         (fields::FROM, ""),
     ];
+
     let words = ["user", "sets", "add", IT, &set.clone()];
-    fill_for_users(
-        model,
-        &title,
-        note,
-        &words,
-        lines,
-        move |user, [places, until, widen, from]| {
-            let mut assignment = placed(user, &set, Some(&places), Some(&until))?;
-            assignment.when.from = from.parse(parse_ahead)?;
-            let args = SetsAddition { assignment, widen_places: widen.parse(parse_widen_when)? };
-            Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
-        },
-    );
+    fill_for_users(model, &title, note, &words, lines, move |user, entries| {
+        let [places, until, widen, from] = entries;
+        let mut assignment = placed_bundle_args(user, &set, Some(&places), Some(&until))?;
+        assignment.when.from = from.parse(parse_ahead)?;
+        let args = SetsAddition { assignment, widen_places: widen.parse(parse_widen_when)? };
+        Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
+    });
 }
 
-pub fn take_set(model: &mut Model) {
+pub fn unassign_set(model: &mut Model) {
     let Some(first) = first_held(model, "sets") else { return };
-    let (title, note) = ("Remove a permission set", "");
-    let lines = [(HELD_SET, first.as_str()), (REMOVED_PLACES, "")];
-    fill_for_users(
-        model,
-        title,
-        note,
-        &["user", "sets", "remove", IT],
-        lines,
-        |user, [set, places]| {
-            let args = placed(user, &set.required()?, Some(&places), None)?;
-            Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Remove(args))))
-        },
-    );
+    let lines = [(ASSIGNED_SET, first.as_str()), (REMOVED_PLACES, "")];
+
+    let words = ["user", "sets", "remove", IT];
+    fill_for_users(model, "Remove a permission set", "", &words, lines, |user, [set, places]| {
+        let args = placed_bundle_args(user, &set.required()?, Some(&places), None)?;
+        Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Remove(args))))
+    });
 }
 
 pub fn join_group(model: &mut Model, group: &Item) {
@@ -327,33 +328,36 @@ pub fn join_group(model: &mut Model, group: &Item) {
     let group = group.key();
     let words = ["user-group", "members", "add", &group.clone(), IT];
     fill_for_users(model, &title, "", &words, MEMBERSHIP, move |user, entries| {
-        membership(group.clone(), &user, entries)
+        add_member_command(group.clone(), &user, entries)
     });
 }
 
 pub fn leave_group(model: &mut Model, group: &Item) {
     let title = format!("Remove from {}", name_of(group));
     let group = group.key();
+
     let words = ["user-group", "members", "remove", &group.clone(), IT];
     fill_for_users(model, &title, "", &words, [(ENDED_LOAN_PLACES, "")], move |user, [places]| {
-        let assignment = bundle(group.clone(), &user, None)?;
+        let assignment = bundle_args(group.clone(), &user, None)?;
         let args = MembersRemoval { assignment, places: places.parse_list(str::parse)? };
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args))))
     });
 }
 
-pub fn give_user_role(model: &mut Model, role: &Item) {
+pub fn assign_user_role(model: &mut Model, role: &Item) {
     let role = role.key();
+
     let words = ["user", "roles", "add", IT, &role.clone()];
     let lines = [(fields::UNTIL, ""), (WIDEN_TO, "")];
     fill_for_users(model, "Assign a role", "", &words, lines, move |user, [until, widen_to]| {
-        let assignment = bundle(user, &role, Some(&until))?;
+        let assignment = bundle_args(user, &role, Some(&until))?;
         let args = BundlesAddition { assignment, widen_to: widen_to.parse_list(str::parse)? };
         Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
     });
 }
 
-/// Also prepares the email, if the user has an address and a mail server is configured.
+/// Invites the selected user. The invitation is also prepared as an email if the user has an
+/// address and a mail server is configured.
 pub fn invite(model: &mut Model) {
     let Some(item @ Item::User { user }) = record(model) else { return };
     let about = id(item);
@@ -385,6 +389,7 @@ pub fn new_group(model: &mut Model) {
     let note = "Add members and rules afterwards.";
     let lines =
         [(fields::NAME.positional(), ""), (fields::DESCRIPTION, ""), (AUDIENCE, "employee")];
+
     let build = |[name, description, audience]: [FormEntry; 3]| {
         Ok(Subcommand::UserGroup(UserGroupVerb::Create {
             name: name.required()?,
@@ -392,6 +397,7 @@ pub fn new_group(model: &mut Model) {
             audience: audience.parse(parse_audience)?,
         }))
     };
+
     Form::command("New user group", note, &["user-group", "create"], lines, build).open(model);
 }
 
@@ -405,57 +411,66 @@ pub fn edit_group(model: &mut Model) {
             Ok(Subcommand::UserGroup(UserGroupVerb::Edit { group, name: None, description }))
         });
     }
+
     let lines = [(fields::NAME, "name"), (fields::DESCRIPTION, "description")];
     edit(model, "The ID does not change.", &words, lines, |group, [name, description]| {
-        let (name, description) = (name.text, description.text);
-        Ok(Subcommand::UserGroup(UserGroupVerb::Edit { group, name, description }))
+        Ok(Subcommand::UserGroup(UserGroupVerb::Edit {
+            group,
+            name: name.text,
+            description: description.text,
+        }))
     });
 }
 
-pub fn give_control(model: &mut Model, control: &Item) {
-    let (title, note) = (format!("Assign {}", name_of(control)), "");
-    let (control, lines) = (control.key(), [(GROUP_PLACES, ""), (fields::UNTIL, "")]);
+pub fn assign_control(model: &mut Model, control: &Item) {
+    let title = format!("Assign {}", name_of(control));
+    let control = control.key();
+    let lines = [(GROUP_PLACES, ""), (fields::UNTIL, "")];
+
     let words = ["user-group", "controls", "add", IT, &control.clone()];
-    fill(model, &title, note, &words, lines, move |group, [places, until]| {
-        let args = placed(group, &control, Some(&places), Some(&until))?;
+    fill(model, &title, "", &words, lines, move |group, [places, until]| {
+        let args = placed_bundle_args(group, &control, Some(&places), Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Add(args))))
     });
 }
 
-pub fn take_control(model: &mut Model) {
+pub fn unassign_control(model: &mut Model) {
     let Some(first) = first_held(model, "controls") else { return };
-    let (title, note) = (
-        "Remove an access control",
-        "Members lose any scope that only this access control grants.",
-    );
+    let title = "Remove an access control";
+    let note = "Members lose any scope that only this access control grants.";
+
     let words = ["user-group", "controls", "remove", IT];
-    fill(model, title, note, &words, [(HELD_CONTROL, &first)], |group, [control]| {
-        let args = placed(group, &control.required()?, None, None)?;
+    fill(model, title, note, &words, [(ASSIGNED_CONTROL, &first)], |group, [control]| {
+        let args = placed_bundle_args(group, &control.required()?, None, None)?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Controls(ControlsVerb::Remove(args))))
     });
 }
 
-pub fn give_group_set(model: &mut Model, set: &Item) {
+pub fn assign_group_set(model: &mut Model, set: &Item) {
     let title = format!("Assign {}", name_of(set));
     let note = "Each member gets the set within their own places.";
-    let (set, lines) = (set.key(), [(fields::USER_PLACES, ""), (fields::UNTIL, "")]);
+    let set = set.key();
+    let lines = [(fields::USER_PLACES, ""), (fields::UNTIL, "")];
+
     let words = ["user-group", "sets", "add", IT, &set.clone()];
     fill(model, &title, note, &words, lines, move |group, [places, until]| {
-        let args = placed(group, &set, Some(&places), Some(&until))?;
+        let args = placed_bundle_args(group, &set, Some(&places), Some(&until))?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Sets(GroupSetsVerb::Add(args))))
     });
 }
 
-pub fn take_group_set(model: &mut Model) {
+pub fn unassign_group_set(model: &mut Model) {
     let Some(group) = record(model) else { return };
     let first = group_sets::of_group(model, group).first().map(|grant| grant.set.to_string());
     let Some(first) = first else { return };
-    let (title, note) =
-        ("Remove a permission set", "Members lose any permission that only this set grants.");
+
+    let title = "Remove a permission set";
+    let note = "Members lose any permission that only this set grants.";
     let lines = [(GROUP_SET, first.as_str()), (REMOVED_PLACES, "")];
+
     let words = ["user-group", "sets", "remove", IT];
     fill(model, title, note, &words, lines, |group, [set, places]| {
-        let args = placed(group, &set.required()?, Some(&places), None)?;
+        let args = placed_bundle_args(group, &set.required()?, Some(&places), None)?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Sets(GroupSetsVerb::Remove(args))))
     });
 }
@@ -464,7 +479,7 @@ pub fn add_member(model: &mut Model, user: &Item) {
     let user = user.key();
     let words = ["user-group", "members", "add", IT, &user.clone()];
     fill(model, "Add a member", "", &words, MEMBERSHIP, move |group, entries| {
-        membership(group, &user, entries)
+        add_member_command(group, &user, entries)
     });
 }
 
@@ -486,6 +501,7 @@ pub fn register_application(model: &mut Model) {
         (fields::KEY_TTL, ""),
         (EXTERNAL_ID, ""),
     ];
+
     let build = |[id, name, kind, roles, lifetime, external_id]: [FormEntry; 6]| {
         Ok(Subcommand::Application(ApplicationVerb::Register {
             id: id.required()?,
@@ -502,6 +518,7 @@ pub fn register_application(model: &mut Model) {
             key: key_flags(&lifetime)?,
         }))
     };
+
     Form::command(title, note, &["application", "register"], lines, build).open(model);
 }
 
@@ -514,6 +531,7 @@ pub fn edit_application(model: &mut Model) {
         (SOURCE, "source"),
         (EXTERNAL_ID, "external_id"),
     ];
+
     edit(model, note, &["application", "edit", IT], lines, |id, entries| {
         let [name, group, scopes, source, external_id] = entries;
         Ok(Subcommand::Application(ApplicationVerb::Edit {
@@ -529,40 +547,35 @@ pub fn edit_application(model: &mut Model) {
     });
 }
 
-pub fn give_application_role(model: &mut Model, role: &Item) {
+pub fn assign_application_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["application", "roles", "add", IT, &role.clone()];
     fill(model, "Assign a role", "", &words, [(fields::UNTIL, "")], move |application, [until]| {
-        let args = bundle(application, &role, Some(&until))?;
+        let args = bundle_args(application, &role, Some(&until))?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Add(args))))
     });
 }
 
 pub fn set_application_roles(model: &mut Model) {
     let Some(Item::Application { application, .. }) = record(model) else { return };
-    let roles: Vec<&str> = application.roles.iter().map(|grant| grant.role.as_str()).collect();
-    let (roles, note) =
-        (roles.join(","), "The application gets exactly these roles, without time limits.");
-    fill(
-        model,
-        "Replace the roles",
-        note,
-        &["application", "roles", "set", IT],
-        [(ROLES, &roles)],
-        |holder, [roles]| {
-            let args = Bundles { holder, bundles: roles.list(), when: When::default() };
-            Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Set(args))))
-        },
-    );
+    let note = "The application gets exactly these roles, without time limits.";
+    let roles = Vec::from_iter(application.roles.iter().map(|grant| grant.role.as_str())).join(",");
+
+    let words = ["application", "roles", "set", IT];
+    fill(model, "Replace the roles", note, &words, [(ROLES, &roles)], |holder, [roles]| {
+        let args = Bundles { holder, bundles: roles.list(), when: When::default() };
+        Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Set(args))))
+    });
 }
 
-pub fn take_application_role(model: &mut Model) {
+pub fn unassign_application_role(model: &mut Model) {
     let Some(first) = first_held(model, "roles") else { return };
-    let (title, note) =
-        ("Remove a role", "The application loses any access that only this role grants.");
+    let title = "Remove a role";
+    let note = "The application loses any access that only this role grants.";
+
     let words = ["application", "roles", "remove", IT];
-    fill(model, title, note, &words, [(HELD_ROLE, &first)], |application, [role]| {
-        let args = bundle(application, &role.required()?, None)?;
+    fill(model, title, note, &words, [(ASSIGNED_ROLE, &first)], |application, [role]| {
+        let args = bundle_args(application, &role.required()?, None)?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Remove(args))))
     });
 }
@@ -570,6 +583,7 @@ pub fn take_application_role(model: &mut Model) {
 pub fn rotate_key(model: &mut Model) {
     let note = "The new key is shown once. Decide what happens to the old keys.";
     let words = ["application", "rotate-key", IT];
+
     // Neither choice is safe as a default: one keeps a leaked key, the other causes an outage.
     let lines = [(fields::OVERLAP, ""), (fields::NEW_KEY_TTL, "")];
     fill(model, "Rotate the key", note, &words, lines, |id, [overlap, lifetime]| {
@@ -612,18 +626,18 @@ fn key_flags(lifetime: &FormEntry) -> Result<KeyFlags, String> {
 }
 
 /// The arguments that assign one bundle to a holder.
-fn bundle(holder: String, name: &str, until: Option<&FormEntry>) -> Result<Bundles, String> {
+fn bundle_args(holder: String, name: &str, until: Option<&FormEntry>) -> Result<Bundles, String> {
     let until = until.map_or(Ok(None), |until| until.parse(parse_until))?;
     Ok(Bundles { holder, bundles: vec![name.to_owned()], when: When { from: None, until } })
 }
 
 /// The subcommand for the lines of [`MEMBERSHIP`].
-fn membership(
+fn add_member_command(
     group: String,
     user: &str,
     [places, until, from]: [FormEntry; 3],
 ) -> Result<Subcommand, String> {
-    let mut assignment = bundle(group, user, Some(&until))?;
+    let mut assignment = bundle_args(group, user, Some(&until))?;
     assignment.when.from = from.parse(parse_ahead)?;
 
     let addition = BundlesAddition { assignment, widen_to: Vec::new() };
@@ -635,14 +649,14 @@ fn parse_widen_when(text: &str) -> Result<WidenWhen, &'static str> {
     WidenWhen::from_str(text, false).map_err(|_| "expected auto, always or never")
 }
 
-/// Like [`bundle`], at places.
-fn placed(
+/// The arguments that assign one bundle to a holder at given places.
+fn placed_bundle_args(
     holder: String,
     name: &str,
     places: Option<&FormEntry>,
     until: Option<&FormEntry>,
 ) -> Result<Placed, String> {
     let places = places.map_or(Ok(Vec::new()), |places| places.parse_list(str::parse))?;
-    let Bundles { holder, bundles, when } = bundle(holder, name, until)?;
+    let Bundles { holder, bundles, when } = bundle_args(holder, name, until)?;
     Ok(Placed { holder, bundles, places: Places { places }, when })
 }

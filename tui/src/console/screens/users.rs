@@ -1,6 +1,6 @@
 //! Users, user groups and applications: which rights they have, where, and until when.
 
-use bailiwick_policy::ids::UserId;
+use bailiwick_policy::ids::{OrgCode, UserId};
 use bailiwick_policy::limits::{IMPORT_ROWS_MAX, PAGE_ROWS_MAX};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Audience, User};
@@ -14,7 +14,7 @@ use crate::console::filter::{USER_COLUMNS, parse_users};
 use crate::console::{abilities, places};
 
 /// The tab of a group's members.
-const MEMBERS: u8 = 2;
+const MEMBERS_PANE: u8 = 2;
 /// The permission sets, for their names. The lower numbers belong to the tabs.
 const SETS: QueryKey = QueryKey::Data(View::Users, u8::MAX);
 /// The user groups, for their names.
@@ -41,7 +41,7 @@ pub static USERS: Screen = Screen {
             "Assign a permission set to the user at given places",
             pick_set,
         )
-        .when(is_managed),
+        .when(can_manage),
         Binding::change(
             "move-users",
             "m",
@@ -49,7 +49,7 @@ pub static USERS: Screen = Screen {
             "Move the user to another place, with their permission sets",
             |model, _| forms::move_users(model),
         )
-        .when(is_managed),
+        .when(can_manage),
         Binding::change_record(
             "edit",
             "e",
@@ -63,19 +63,17 @@ pub static USERS: Screen = Screen {
             "+",
             "Add to group",
             "Add the user to a user group, or lend them to another store",
-            pick_group,
+            pick_group_to_join,
         )
-        .when(is_managed),
+        .when(can_manage),
         Binding::change(
             "leave-group",
             "ctrl-t",
             "",
             "Remove the user from a user group, or end a loan",
-            |model, _| {
-                Picker::open(model, "Select a user group", &[View::UserGroups], forms::leave_group)
-            },
+            pick_group_to_leave,
         )
-        .when(is_managed),
+        .when(can_manage),
         Binding::change(
             "give-role",
             "I",
@@ -83,13 +81,13 @@ pub static USERS: Screen = Screen {
             "Assign an internal role to the user",
             pick_user_role,
         )
-        .when(is_managed),
+        .when(can_manage),
         Binding::change(
             "take-set",
             "t",
             "Remove set",
             "Remove a permission set from the user",
-            |model, _| forms::take_set(model),
+            |model, _| forms::unassign_set(model),
         )
         .when(has_sets),
         Binding::change(
@@ -99,7 +97,7 @@ pub static USERS: Screen = Screen {
             "Invite the user: create a one-time `bailiwick login` code to copy or email",
             |model, _| forms::invite(model),
         )
-        .when(is_one_managed),
+        .when(can_manage_one),
         Binding::change(
             "new-like",
             "N",
@@ -107,9 +105,9 @@ pub static USERS: Screen = Screen {
             "Create a user with the same rights as this one",
             |model, _| forms::copy_user(model),
         )
-        .when(is_one_managed),
+        .when(can_manage_one),
         SUSPEND,
-        REMOVE.when(|model| is_one_managed(model).and_then(|()| is_local(model))),
+        REMOVE.when(|model| can_manage_one(model).and_then(|()| is_local(model))),
         MARK_ALL,
         RANGE,
         UNMARK,
@@ -163,7 +161,7 @@ pub static GROUPS: Screen = Screen {
             "t",
             "Remove control",
             "Remove an access control from the group",
-            |model, _| forms::take_control(model),
+            |model, _| forms::unassign_control(model),
         )
         .when(has_controls),
         Binding::change_record(
@@ -187,7 +185,7 @@ pub static GROUPS: Screen = Screen {
             "ctrl-t",
             "Remove set",
             "Remove a permission set from the group",
-            |model, _| forms::take_group_set(model),
+            |model, _| forms::unassign_group_set(model),
         )
         .when(has_group_sets),
         super::bundles::TRANSFER,
@@ -197,10 +195,7 @@ pub static GROUPS: Screen = Screen {
             "d delete",
             "Delete",
             "Delete the group, or remove the selected member",
-            |model, fx| match model.item().map(Item::key) {
-                Some(user) if pane(model) == MEMBERS => forms::remove_member(model, &user),
-                _ => (REMOVE.run)(model, fx),
-            },
+            remove_group_or_member,
         ),
     ],
     noun: "user-group",
@@ -257,7 +252,7 @@ pub static APPLICATIONS: Screen = Screen {
             "t",
             "Remove role",
             "Remove a role from the application",
-            |model, _| forms::take_application_role(model),
+            |model, _| forms::unassign_application_role(model),
         )
         .when(has_roles),
         Binding::change_record(
@@ -302,8 +297,9 @@ pub static APPLICATIONS: Screen = Screen {
 
 fn user_queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
-    let (inactive, _) = parse_users("inactive:*")?;
-    queries.push(Query::all(model, WITH_INACTIVE_SETS, inactive, PAGE_ROWS_MAX));
+    let (with_inactive_sets, _) = parse_users("inactive:*")?;
+
+    queries.push(Query::all(model, WITH_INACTIVE_SETS, with_inactive_sets, PAGE_ROWS_MAX));
     queries.push(Query::all(model, GROUP_NAMES, List::UserGroups, PAGE_ROWS_MAX));
     queries.extend(marks::query(model));
     queries.push(Query::all(model, SETS, List::Sets, PAGE_ROWS_MAX));
@@ -323,10 +319,11 @@ pub(super) fn set_name<'a>(model: &'a Model, id: &'a str) -> &'a str {
 pub(super) fn group_names(model: &Model, item: &Item) -> Cell {
     let Item::User { user } = item else { return Cell::default() };
     let memberships = user.more().groups.iter();
-    let unexpired =
-        memberships.filter(|it| it.bounds.not_after.is_none_or(|end| end.0 > model.wall_ms));
+    let unexpired = memberships
+        .filter(|membership| membership.bounds.not_after.is_none_or(|end| end.0 > model.wall_ms));
 
-    let names: Vec<&str> = unexpired.map(|it| group_name(model, it.group.as_str())).collect();
+    let names: Vec<&str> =
+        unexpired.map(|membership| group_name(model, membership.group.as_str())).collect();
     if names.is_empty() { Cell::new("·", model.theme.dim) } else { names.join(", ").into() }
 }
 
@@ -341,36 +338,38 @@ fn group_name<'a>(model: &'a Model, id: &'a str) -> &'a str {
 /// Whether a user has a permission set outside their own places, where it has no effect.
 pub(super) fn has_inactive_set(model: &Model, user: &User) -> bool {
     let all = places::loaded(model, WITH_INACTIVE_SETS).unwrap_or_default();
-    all.iter().any(|item| matches!(item, Item::User { user: it } if it.id == user.id))
+    all.iter().any(|item| matches!(item, Item::User { user: listed } if listed.id == user.id))
 }
 
 /// Stages the suspension of the marked users, or resumes them if all are suspended.
 pub(super) fn toggle_marked(model: &mut Model) {
     let Some(org) = model.org.clone() else { return };
-    let active = marks::chosen(model).all(|user| user.is_active() == Some(false));
+    let should_resume = marks::chosen(model).all(|user| user.is_active() == Some(false));
     let users: Vec<UserId> =
         marks::chosen(model).filter_map(|user| user.key().parse().ok()).collect();
-    let staged = |users: &[UserId]| {
-        let title = format!(
-            "{} {}",
-            if active { "resume" } else { "suspend" },
-            counted(users.len() as u64, "user")
-        );
-        Staged::new(
-            title,
-            Mutation::SetUsersActive { org: org.clone(), users: users.to_vec(), active }
-                .into_command(),
-        )
-    };
-    if !pipeline::stage(model, users.chunks(IMPORT_ROWS_MAX).map(staged)).is_empty() {
+
+    let changes =
+        users.chunks(IMPORT_ROWS_MAX).map(|users| status_change(&org, users, should_resume));
+    let staged = pipeline::stage(model, changes);
+    if !staged.is_empty() {
         model.marks.remove(&View::Users);
     }
 }
 
+/// The change that resumes users if `active` is true, and otherwise suspends them.
+fn status_change(org: &OrgCode, users: &[UserId], active: bool) -> Staged {
+    let verb = if active { "resume" } else { "suspend" };
+    let title = format!("{verb} {}", counted(users.len() as u64, "user"));
+
+    let mutation = Mutation::SetUsersActive { org: org.clone(), users: users.to_vec(), active };
+    Staged::new(title, mutation.into_command())
+}
+
 /// Whether the signed-in user may change the assignments of the marked or selected users.
-fn is_managed(model: &Model) -> Result<(), &'static str> {
+fn can_manage(model: &Model) -> Result<(), &'static str> {
     marks::in_reach(model)?;
     marks::chosen(model).next().ok_or("no row selected")?;
+
     if marks::chosen(model).all(|user| abilities::may_assign(model, user)) {
         Ok(())
     } else {
@@ -378,9 +377,9 @@ fn is_managed(model: &Model) -> Result<(), &'static str> {
     }
 }
 
-fn is_one_managed(model: &Model) -> Result<(), &'static str> {
+fn can_manage_one(model: &Model) -> Result<(), &'static str> {
     if marks::in_effect(model).is_empty() {
-        is_managed(model)
+        can_manage(model)
     } else {
         Err("this applies to one user: press u to clear the marks")
     }
@@ -392,13 +391,13 @@ fn is_local(model: &Model) -> Result<(), &'static str> {
 }
 
 fn is_erasable(model: &Model) -> Result<(), &'static str> {
-    is_one_managed(model)?;
+    can_manage_one(model)?;
     let is_suspended = record(model).and_then(Item::is_active) == Some(false);
     if is_suspended { Ok(()) } else { Err("suspend the user first") }
 }
 
 fn has_sets(model: &Model) -> Result<(), &'static str> {
-    is_managed(model)?;
+    can_manage(model)?;
     first_held(model, "sets").map(drop).ok_or("no permission set is assigned directly to the user")
 }
 
@@ -431,24 +430,35 @@ fn has_roles(model: &Model) -> Result<(), &'static str> {
     first_held(model, "roles").map(drop).ok_or("the application has no roles")
 }
 
+fn remove_group_or_member(model: &mut Model, effects: &mut Effects) {
+    match model.item().map(Item::key) {
+        Some(user) if pane(model) == MEMBERS_PANE => forms::remove_member(model, &user),
+        _ => (REMOVE.run)(model, effects),
+    }
+}
+
 fn pick_set(model: &mut Model, _: &mut Effects) {
-    Picker::open_for_row(model, "Select a permission set", View::Sets, forms::give_set);
+    Picker::open_for_row(model, "Select a permission set", View::Sets, forms::assign_set);
 }
 
 fn pick_group_set(model: &mut Model, _: &mut Effects) {
-    Picker::open_for_row(model, "Select a permission set", View::Sets, forms::give_group_set);
+    Picker::open_for_row(model, "Select a permission set", View::Sets, forms::assign_group_set);
 }
 
-fn pick_group(model: &mut Model, _: &mut Effects) {
+fn pick_group_to_join(model: &mut Model, _: &mut Effects) {
     Picker::open_for_row(model, "Select a user group", View::UserGroups, forms::join_group);
 }
 
+fn pick_group_to_leave(model: &mut Model, _: &mut Effects) {
+    Picker::open(model, "Select a user group", &[View::UserGroups], forms::leave_group);
+}
+
 fn pick_user_role(model: &mut Model, _: &mut Effects) {
-    Picker::open_for_row(model, "Select a role", View::Roles, forms::give_user_role);
+    Picker::open_for_row(model, "Select a role", View::Roles, forms::assign_user_role);
 }
 
 fn pick_control(model: &mut Model, _: &mut Effects) {
-    Picker::open_for_row(model, "Select an access control", View::Controls, forms::give_control);
+    Picker::open_for_row(model, "Select an access control", View::Controls, forms::assign_control);
 }
 
 fn pick_member(model: &mut Model, _: &mut Effects) {
@@ -456,5 +466,5 @@ fn pick_member(model: &mut Model, _: &mut Effects) {
 }
 
 fn pick_application_role(model: &mut Model, _: &mut Effects) {
-    Picker::open_for_row(model, "Select a role", View::Roles, forms::give_application_role);
+    Picker::open_for_row(model, "Select a role", View::Roles, forms::assign_application_role);
 }
