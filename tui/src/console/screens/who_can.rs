@@ -1,22 +1,23 @@
 //! Who can: everyone who may do something within a place, with where, through what and until when.
 //!
-//! `chooser` has the lists from which the question is put together, `found` the loaded rows, and
+//! `chooser` has the lists from which the question is put together, `holders` the loaded rows, and
 //! `draw` the layout. `period` replaces the last two if the question is about a period.
 
 mod chooser;
 mod draw;
-mod found;
+mod holders;
 mod period;
 
 use std::path::PathBuf;
 
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{
-    At, CheckContext, CheckRequest, HoldersRequest, RevisionAtReply, RevisionAtRequest,
+    At, CheckContext, CheckRequest, HoldersReply, HoldersRequest, RevisionAtReply,
+    RevisionAtRequest,
 };
 
 use self::chooser::{Choice, Chooser, Topic};
-use self::found::{Found, Line};
+use self::holders::{Holders, Line};
 use self::period::Period;
 use super::explain;
 use super::prelude::*;
@@ -24,10 +25,8 @@ use crate::cli::args::AsOf;
 use crate::cli::args::{self, Asked, Common, SubjectOf};
 use crate::console::effect::Effects;
 
-/// The first page of the answer.
-const ROWS: QueryKey = QueryKey::Data(View::WhoCan, 0);
-/// A further page.
-const MORE: QueryKey = QueryKey::Data(View::WhoCan, 1);
+const FIRST_PAGE: QueryKey = QueryKey::Data(View::WhoCan, 0);
+const NEXT_PAGE: QueryKey = QueryKey::Data(View::WhoCan, 1);
 /// The revision for the chosen date.
 const REVISION: QueryKey = QueryKey::Data(View::WhoCan, 2);
 /// The distance from the last loaded row at which the next page is requested.
@@ -41,12 +40,12 @@ pub struct WhoCan {
     place: Option<Place>,
     /// `None` for the present.
     date: Option<Date>,
-    /// Takes the place of `date`.
+    /// The period that is asked about. A question has a date or a period, never both.
     period: Option<Period>,
     /// `None` for subjects of all kinds.
     kind: Option<SubjectOf>,
     chooser: Option<Chooser>,
-    found: Option<Found>,
+    holders: Option<Holders>,
 }
 
 /// An action on a resource, as in a check.
@@ -58,7 +57,7 @@ struct Access {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Place {
-    /// As in a check: `zone:north`.
+    /// The ID as a check takes it, such as `zone:north`.
     id: String,
     name: String,
 }
@@ -116,25 +115,31 @@ const KEYS: &[Binding] = &[
         "~",
         "Kind",
         "Show only users, applications, stores or tills",
-        next_kind,
+        cycle_kind,
     ),
 ];
 
-/// Opens the screen for the selected endpoint, scope, request or place. Without a selected access,
-/// it starts with the list of them.
+/// Opens the screen for the selected endpoint, scope, request or place. If no access is selected,
+/// the screen starts with the chooser for one.
 pub fn open(model: &mut Model) {
-    let request = explain::question_here(model).filter(|_| model.view != View::WhoCan);
-    let asked_place = request.as_ref().and_then(place_of_request);
-    let access = model.item().and_then(explain::access_of);
-    let access = access.or(request.map(|request| (request.action, request.resource)));
-    let place = model.item().and_then(chooser::place_of).or(asked_place);
-    if model.view != View::WhoCan {
-        let access = access.clone().map(|(action, resource)| Access { action, resource });
+    let is_already_open = model.view == View::WhoCan;
+    let request = explain::question_here(model).filter(|_| !is_already_open);
+
+    // The selected row takes precedence over the request that the screen shows.
+    let requested_place = request.as_ref().and_then(place_of_request);
+    let place = model.item().and_then(chooser::place_of).or(requested_place);
+    let requested_access = request.map(|request| (request.action, request.resource));
+    let access = model.item().and_then(explain::access_of).or(requested_access);
+    let has_access = access.is_some();
+
+    if !is_already_open {
+        let access = access.map(|(action, resource)| Access { action, resource });
         model.who_can = WhoCan { access, place, ..WhoCan::default() };
         model.filters.remove(&View::WhoCan);
     }
+
     go(model, View::WhoCan);
-    if access.is_none() && !model.no_org {
+    if !has_access && !model.no_org {
         chooser::open(model, Topic::Access);
     }
 }
@@ -162,13 +167,15 @@ fn place_of_request(request: &CheckRequest) -> Option<Place> {
 
 /// The check that the selected row stands for.
 pub fn selected_request(model: &Model) -> Option<CheckRequest> {
-    let (line, access) = (selected(model)?, model.who_can.access.clone()?);
+    let line = selected(model)?;
+    let access = model.who_can.access.clone()?;
+
     Some(CheckRequest {
         subject: line.subject.clone(),
         action: access.action,
         resource: access.resource,
         context: CheckContext { place: line.place_to_check(), ..CheckContext::default() },
-        at: past(model).map_or(At::Local, |past| At::AtExactly(past.revision)),
+        at: past_revision(model).map_or(At::Local, |past| At::AtExactly(past.revision)),
         ..CheckRequest::default()
     })
 }
@@ -178,10 +185,11 @@ fn request(model: &Model) -> Option<HoldersRequest> {
     let state = &model.who_can;
     let Access { action, resource } = state.access.clone()?;
     let at = match state.date {
-        Some(_) => At::AtExactly(past(model)?.revision),
+        Some(_) => At::AtExactly(past_revision(model)?.revision),
         None => model.at(),
     };
     let place = state.place.as_ref().map(|place| place.id.clone());
+
     Some(HoldersRequest {
         org: model.org.clone(),
         action,
@@ -194,7 +202,7 @@ fn request(model: &Model) -> Option<HoldersRequest> {
 }
 
 /// The revision for the chosen date, once it is known.
-fn past(model: &Model) -> Option<&RevisionAtReply> {
+fn past_revision(model: &Model) -> Option<&RevisionAtReply> {
     let time = model.who_can.date.as_ref()?.time;
     match model.requests.reply(REVISION)? {
         (Read::RevisionAt(asked), Response::RevisionAt(reply)) if asked.time == time => Some(reply),
@@ -203,16 +211,16 @@ fn past(model: &Model) -> Option<&RevisionAtReply> {
 }
 
 /// The loaded rows, if they answer the current question.
-fn found(model: &Model) -> Option<&Found> {
+fn holders(model: &Model) -> Option<&Holders> {
     let request = request(model).filter(|_| model.who_can.period.is_none())?;
-    model.who_can.found.as_ref().filter(|found| found.answers(&request))
+    model.who_can.holders.as_ref().filter(|holders| holders.answers(&request))
 }
 
 fn selected(model: &Model) -> Option<&Line> {
     if model.who_can.chooser.is_some() {
         return None;
     }
-    found(model)?.line_in_row(model.cursor(View::WhoCan).at)
+    holders(model)?.line_in_row(model.cursor(View::WhoCan).at)
 }
 
 /// The query whose reply is needed next for the current question.
@@ -221,10 +229,11 @@ fn pending_query(model: &Model) -> Option<QueryKey> {
     if model.who_can.period.is_some() {
         return period::loaded(model).is_none().then_some(period::TENURES);
     }
+
     if request(model).is_none() {
         return Some(REVISION);
     }
-    found(model).is_none().then_some(ROWS)
+    holders(model).is_none().then_some(FIRST_PAGE)
 }
 
 fn awaits(model: &Model) -> Option<QueryKey> {
@@ -241,70 +250,114 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if let Some(read) = period::read(model) {
         return Ok(vec![Query::read(period::TENURES, read, Fresh::Once)]);
     }
+
     let mut queries = Vec::new();
     if let Some(date) = &model.who_can.date {
         let request = RevisionAtRequest { org: model.org.clone(), time: date.time };
         queries.push(Query::read(REVISION, Read::RevisionAt(request), Fresh::Once));
     }
-    let Some(request) = request(model) else { return Ok(queries) };
-    let fresh = if model.who_can.date.is_some() { Fresh::Once } else { Fresh::OnChange };
-    queries.push(Query::read(ROWS, Read::Holders(request.clone()), fresh));
-    if let Some(found) = found(model)
-        && model.cursor(View::WhoCan).at + MARGIN_ROWS >= found.shown_count()
-        && let Some(cursor) = found.next_cursor()
-    {
-        let request = HoldersRequest { cursor: Some(cursor.to_owned()), ..request };
-        queries.push(Query::read(MORE, Read::Holders(request), Fresh::Once));
+
+    if let Some(request) = request(model) {
+        let fresh = if model.who_can.date.is_some() { Fresh::Once } else { Fresh::OnChange };
+        queries.push(Query::read(FIRST_PAGE, Read::Holders(request.clone()), fresh));
+        queries.extend(next_page_query(model, request));
     }
     Ok(queries)
 }
 
-fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    let (request, reply, hidden) = match (read, result) {
-        (Read::Holders(request), Ok(Response::Holders(reply, hidden))) => (request, *reply, hidden),
-        (Read::Tenures(..), Ok(Response::Tenures(reply))) => {
-            return period::on_reply(model, read, reply);
-        }
-        (_, result) => return (BLANK.respond)(model, key, read, result),
-    };
-    let cursor = model.cursor(View::WhoCan).at;
-    match &mut model.who_can.found {
-        Some(found) if request.cursor.is_some() => found.append(request, reply),
-        None if request.cursor.is_some() => {}
-        // A newer revision would drop the later pages, in which the user is reading.
-        Some(found) if found.answers(request) && found.should_stay(reply.revision, cursor) => {}
-        found => {
-            *found = Some(Found::new(request.clone(), reply, hidden));
-            model.requests.forget(MORE);
-        }
+/// The query for the next page, if there is one and the cursor is near the last loaded row.
+fn next_page_query(model: &Model, first_page: HoldersRequest) -> Option<Query> {
+    let holders = holders(model)?;
+    if model.cursor(View::WhoCan).at + MARGIN_ROWS < holders.shown_count() {
+        return None;
     }
+
+    let request = HoldersRequest { cursor: Some(holders.next_cursor()?.to_owned()), ..first_page };
+    Some(Query::read(NEXT_PAGE, Read::Holders(request), Fresh::Once))
+}
+
+fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    match (read, result) {
+        (Read::Holders(request), Ok(Response::Holders(reply, hidden_users))) => {
+            if request.cursor.is_none() {
+                on_first_page(model, request, *reply, hidden_users);
+            } else if let Some(holders) = &mut model.who_can.holders {
+                holders.append(request, *reply);
+            }
+        }
+        (Read::Tenures(..), Ok(Response::Tenures(reply))) => period::on_reply(model, read, reply),
+        (_, result) => (BLANK.respond)(model, key, read, result),
+    }
+}
+
+fn on_first_page(
+    model: &mut Model,
+    request: &HoldersRequest,
+    reply: HoldersReply,
+    hidden_users: u64,
+) {
+    // A new first page discards the later pages, which the user may be reading.
+    let cursor = model.cursor(View::WhoCan).at;
+    if let Some(holders) = &model.who_can.holders
+        && holders.answers(request)
+        && holders.should_keep_rows(reply.revision, cursor)
+    {
+        return;
+    }
+
+    model.who_can.holders = Some(Holders::new(request.clone(), reply, hidden_users));
+    model.requests.forget(NEXT_PAGE);
 }
 
 fn refresh_derived(model: &mut Model) {
     if let Some(choice) = chooser::refresh(model) {
-        match choice {
-            Choice::Access(access) => model.who_can.access = Some(access),
-            Choice::Place(place) => model.who_can.place = place,
-            Choice::Date(date) => (model.who_can.date, model.who_can.period) = (date, None),
-            Choice::Period(text, range) => {
-                model.who_can.period = Some(Period::new(text, range));
-                (model.who_can.date, model.who_can.found) = (None, None);
-            }
-        }
-        model.requests.forget(period::TENURES);
-        model.requests.forget(ROWS);
+        apply_choice(model, choice);
     }
+
+    // An open chooser uses the filter as its search field.
     if model.who_can.chooser.is_none() {
-        if found(model).is_none() && model.who_can.found.take().is_some() {
-            model.requests.forget(ROWS);
+        discard_outdated_rows(model);
+        apply_filter(model);
+    }
+}
+
+/// Changes one part of the question, and has the answer read again.
+fn apply_choice(model: &mut Model, choice: Choice) {
+    let state = &mut model.who_can;
+    match choice {
+        Choice::Access(access) => state.access = Some(access),
+        Choice::Place(place) => state.place = place,
+        Choice::Date(date) => {
+            state.date = date;
+            state.period = None;
         }
-        let filter = model.filter_text(View::WhoCan).to_owned();
-        if let Some(found) = &mut model.who_can.found {
-            found.filter(&filter);
+        Choice::Period(text, range) => {
+            state.period = Some(Period::new(text, range));
+            state.date = None;
+            state.holders = None;
         }
-        if let Some(period) = &mut model.who_can.period {
-            period.filter(&filter);
-        }
+    }
+
+    model.requests.forget(period::TENURES);
+    model.requests.forget(FIRST_PAGE);
+}
+
+/// Discards the loaded rows if they answer an earlier question.
+fn discard_outdated_rows(model: &mut Model) {
+    if model.who_can.holders.is_some() && holders(model).is_none() {
+        model.who_can.holders = None;
+        model.requests.forget(FIRST_PAGE);
+    }
+}
+
+fn apply_filter(model: &mut Model) {
+    let filter = model.filter_text(View::WhoCan).to_owned();
+
+    if let Some(holders) = &mut model.who_can.holders {
+        holders.filter(&filter);
+    }
+    if let Some(period) = &mut model.who_can.period {
+        period.filter(&filter);
     }
 }
 
@@ -312,9 +365,9 @@ fn focus(model: &Model) -> Focus {
     Focus::Rows(match &model.who_can.chooser {
         Some(chooser) => chooser.entries().len(),
         None if model.who_can.period.is_some() => {
-            period::loaded(model).map_or(0, |it| it.shown.len())
+            period::loaded(model).map_or(0, |loaded| loaded.shown.len())
         }
-        None => found(model).map_or(0, Found::shown_count),
+        None => holders(model).map_or(0, Holders::shown_count),
     })
 }
 
@@ -336,7 +389,9 @@ fn has_answer(model: &Model) -> Result<(), &'static str> {
 
 /// The revision of the loaded list, or the last one of its period.
 fn revision(model: &Model) -> Option<Revision> {
-    found(model).map(Found::revision).or(period::loaded(model).map(|it| it.report.revision))
+    holders(model)
+        .map(Holders::revision)
+        .or(period::loaded(model).map(|loaded| loaded.report.revision))
 }
 
 fn open_row(model: &mut Model, _: &mut Effects) {
@@ -359,7 +414,7 @@ fn choose_date(model: &mut Model, _: &mut Effects) {
     chooser::open(model, Topic::Date);
 }
 
-fn next_kind(model: &mut Model, _: &mut Effects) {
+fn cycle_kind(model: &mut Model, _: &mut Effects) {
     model.who_can.kind = match model.who_can.kind {
         None => Some(SubjectOf::User),
         Some(SubjectOf::User) => Some(SubjectOf::Application),
@@ -373,8 +428,9 @@ fn next_kind(model: &mut Model, _: &mut Effects) {
 fn open_save_form(model: &mut Model, _: &mut Effects) {
     let Some(revision) = revision(model) else { return };
     let place = model.who_can.place.as_ref().and_then(|place| place.id.split_once(':'));
-    let place = place.map(|(_, code)| format!("{}-", code.replace('/', "-"))).unwrap_or_default();
-    let file = format!("who-can-{place}r{revision}.csv");
+    let prefix = place.map(|(_, code)| format!("{}-", code.replace('/', "-"))).unwrap_or_default();
+    let file = format!("who-can-{prefix}r{revision}.csv");
+
     let note = "The file lists every subject with place, source and end date, whatever the filter.";
     Form::new("Save the list as CSV", note, &[(fields::NEW_FILE, &file)], save).open(model);
 }
@@ -384,7 +440,8 @@ fn save(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
     if file.is_empty() || file == "-" {
         return Err("enter a file name, such as approvers.csv".to_owned());
     }
-    let revision = found(model).map(Found::revision);
+
+    let revision = holders(model).map(Holders::revision);
     let command = invocation(model, revision, Some(file)).ok_or("choose an access first")?;
     command_line::ask(model, command, None, Some(Box::new(form.clone())));
     Ok(())
@@ -402,13 +459,13 @@ fn invocation(model: &Model, revision: Option<Revision>, file: Option<&str>) -> 
     let place = state.place.as_ref().map(|place| place.id.clone());
     let date = state.date.as_ref().map(|date| date.text.as_str());
     let revision = revision.filter(|_| date.is_none());
+    let during = state.period.as_ref().map(Period::flag_value);
 
     let mut words =
         ["who-can", "--action", &action, "--resource", &resource].map(str::to_owned).to_vec();
     words.extend(place.as_ref().map(|place| format!("--place={place}")));
     words.extend(state.kind.map(|kind| format!("--kind={}", kind.word())));
     words.extend(date.map(|date| format!("--as-of={date}")));
-    let during = state.period.as_ref().map(Period::flag);
     words.extend(during.as_ref().map(|during| format!("--during={during}")));
     words.extend(revision.map(|revision| format!("--at=at_exactly={revision}")));
     words.extend(file.map(|file| format!("--out={file}")));

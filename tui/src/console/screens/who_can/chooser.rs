@@ -30,8 +30,10 @@ const STORES: QueryKey = QueryKey::Data(View::WhoCan, 6);
 const CATALOGUE_ROWS: usize = 10_000;
 /// The stores that are loaded for one search text.
 const STORE_ROWS: usize = 100;
+pub(super) const SECOND_MS: u64 = 1_000;
 const DAY_MS: u64 = 86_400_000;
-/// Starts with the weekday of 1 January 1970.
+const MONTH_DAYS_MAX: u64 = 31;
+/// The days of the week, starting with that of 1 January 1970.
 const WEEKDAYS: [&str; 7] =
     ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"];
 
@@ -47,7 +49,7 @@ pub(super) enum Choice {
     Access(Access),
     Place(Option<Place>),
     Date(Option<Date>),
-    /// As it was typed, and resolved.
+    /// A period as it was typed, and its resolved range.
     Period(String, Range<Tick>),
 }
 
@@ -66,13 +68,14 @@ pub(super) struct Chooser {
     text: String,
     entries: Vec<Entry>,
     /// The position in the screen history. The chooser closes once the user has been elsewhere.
-    visit: (usize, usize),
+    history_position: (usize, usize),
 }
 
 pub(super) fn open(model: &mut Model, topic: Topic) {
-    let visit = (model.history_at, model.history.len());
+    let history_position = history_position(model);
     model.who_can.chooser =
-        Some(Chooser { topic, text: String::new(), entries: Vec::new(), visit });
+        Some(Chooser { topic, text: String::new(), entries: Vec::new(), history_position });
+
     model.cursors.remove(&View::WhoCan);
     model.set_filter(View::WhoCan, "");
     model.is_filtering = true;
@@ -82,17 +85,20 @@ pub(super) fn open(model: &mut Model, topic: Topic) {
 pub(super) fn refresh(model: &mut Model) -> Option<Choice> {
     let mut chooser = model.who_can.chooser.take()?;
     let is_cancelled = !model.filters.contains_key(&View::WhoCan)
-        || chooser.visit != (model.history_at, model.history.len());
+        || chooser.history_position != history_position(model);
     if is_cancelled {
         close(model);
         return None;
     }
+
     let text = model.filter_text(View::WhoCan).to_owned();
     if chooser.text != text {
         model.cursors.remove(&View::WhoCan);
     }
-    chooser.entries = entries(model, chooser.topic, &text);
+    chooser.entries = matching_entries(model, chooser.topic, &text);
     chooser.text = text;
+
+    // Enter ends the filtering. It confirms the selected entry once all lists have arrived.
     if !model.is_filtering && chooser.awaits(model).is_none() {
         if let Some(entry) = chooser.entries.get(model.cursor(View::WhoCan).at) {
             close(model);
@@ -101,8 +107,14 @@ pub(super) fn refresh(model: &mut Model) -> Option<Choice> {
         // Nothing matches, so the search goes on.
         model.is_filtering = true;
     }
+
     model.who_can.chooser = Some(chooser);
     None
+}
+
+/// The index of the current screen in the history, and the length of the history.
+fn history_position(model: &Model) -> (usize, usize) {
+    (model.history_at, model.history.len())
 }
 
 fn close(model: &mut Model) {
@@ -139,19 +151,13 @@ impl Chooser {
     }
 
     pub fn queries(&self, model: &Model) -> Vec<Query> {
-        let catalogue = |(key, list)| {
-            let query = list_query(model, list, "", PAGE_ROWS_MAX);
-            Query::read(key, Read::ListAll(query, model.at(), CATALOGUE_ROWS), Fresh::OnChange)
-        };
         match self.topic {
-            Topic::Access => {
-                let endpoints = List::Endpoints { resource: None, class: None };
-                [(MODULES, List::Modules), (ENDPOINTS, endpoints), (SCOPES, List::Scopes)]
-                    .into_iter()
-                    .map(catalogue)
-                    .chain([limits::query(model, ACTIONS)])
-                    .collect()
-            }
+            Topic::Access => vec![
+                catalogue_query(model, MODULES, List::Modules),
+                catalogue_query(model, ENDPOINTS, List::Endpoints { resource: None, class: None }),
+                catalogue_query(model, SCOPES, List::Scopes),
+                limits::query(model, ACTIONS),
+            ],
             Topic::Place => {
                 let stores = Read::List(store_query(model, &self.text), model.at());
                 let stores = Query::read(STORES, stores, Fresh::OnChange);
@@ -168,23 +174,33 @@ impl Chooser {
             ACTIONS => limits::matrix(model, ACTIONS).is_none(),
             _ => places::loaded(model, key).is_none(),
         };
+
         let mut keys = self.queries(model).into_iter().map(|query| query.key);
         keys.find(|key| is_missing(*key) && model.requests.error(*key).is_none())
     }
 
-    /// Why nothing matches the search text.
-    pub fn problem(&self, model: &Model) -> String {
-        let mut keys = self.queries(model).into_iter().map(|query| query.key);
-        let error = keys.find_map(|key| model.requests.error(key)).map(ToString::to_string);
-        let is_period =
-            self.text.contains("..") || parse_period(&self.text, Tick(model.wall_ms), None).is_ok();
-        match self.topic {
-            Topic::Date if is_period => period_entry(model, &self.text, &self.text).err(),
-            Topic::Date => typed_date(model, &self.text).err(),
-            Topic::Access | Topic::Place => error,
-        }
-        .unwrap_or_else(|| format!("Nothing matches “{}”", self.text))
+    /// Explains why nothing matches the search text.
+    pub fn explain_no_match(&self, model: &Model) -> String {
+        let error = match self.topic {
+            Topic::Date => date_error(model, &self.text),
+            Topic::Access | Topic::Place => {
+                let mut keys = self.queries(model).into_iter().map(|query| query.key);
+                keys.find_map(|key| model.requests.error(key)).map(ToString::to_string)
+            }
+        };
+        error.unwrap_or_else(|| format!("Nothing matches “{}”", self.text))
     }
+}
+
+/// The reason why a text is not accepted as a period or, if it does not look like one, as a date.
+fn date_error(model: &Model, text: &str) -> Option<String> {
+    let is_period = text.contains("..") || parse_period(text, Tick(model.wall_ms), None).is_ok();
+    if is_period { period_entry(model, text, text).err() } else { parse_date(model, text).err() }
+}
+
+fn catalogue_query(model: &Model, key: QueryKey, list: List) -> Query {
+    let query = list_query(model, list, "", PAGE_ROWS_MAX);
+    Query::read(key, Read::ListAll(query, model.at(), CATALOGUE_ROWS), Fresh::OnChange)
 }
 
 fn list_query(model: &Model, list: List, text: &str, limit: usize) -> ListQuery {
@@ -192,11 +208,14 @@ fn list_query(model: &Model, list: List, text: &str, limit: usize) -> ListQuery 
 }
 
 fn store_query(model: &Model, text: &str) -> ListQuery {
-    let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+    let all_stores =
+        List::Stores { zone: None, concept: None, group: None, active: None, below: false };
     let text = text.strip_prefix("store:").unwrap_or(text);
-    // The selector of a zone or a concept would list its stores beside the place itself.
+
+    // A filter such as `zone:north` is search_text for as plain text. Otherwise the stores of that
+    // zone would be listed beside the zone itself.
     let selected = parse_stores(text).ok().filter(|(list, _)| list.as_selection().is_some());
-    let (list, text) = selected.unwrap_or_else(|| (list, text.to_owned()));
+    let (list, text) = selected.unwrap_or_else(|| (all_stores, text.to_owned()));
     list_query(model, list, &text, STORE_ROWS)
 }
 
@@ -210,39 +229,55 @@ fn stores<'a>(model: &'a Model, text: &str) -> Option<&'a [Item]> {
     }
 }
 
-fn entries(model: &Model, topic: Topic, text: &str) -> Vec<Entry> {
+fn matching_entries(model: &Model, topic: Topic, text: &str) -> Vec<Entry> {
     match topic {
-        Topic::Access => {
-            let mut entries = search(accesses(model), text);
-            entries.extend(typed_access(text).filter(|_| entries.is_empty()));
-            entries
-        }
-        Topic::Place => {
-            let org = Entry {
-                label: "The whole organisation".to_owned(),
-                detail: "org".to_owned(),
-                choice: Choice::Place(None),
-            };
-            let trees = [QueryKey::Zones, QueryKey::Concepts];
-            let trees = trees.into_iter().filter_map(|key| places::loaded(model, key)).flatten();
-            let stores = stores(model, text).unwrap_or_default();
-            let places = trees.chain(stores).filter_map(place_of).map(|place| Entry {
-                label: place.name.clone(),
-                detail: place.id.clone(),
-                choice: Choice::Place(Some(place)),
-            });
-            search(std::iter::once(org).chain(places).collect(), text)
-        }
-        Topic::Date => match typed_date(model, text) {
-            Ok(date) => vec![Entry {
-                label: text.to_owned(),
-                detail: moment(date.time),
-                choice: Choice::Date(Some(date)),
-            }],
-            Err(_) => period_entry(model, text, text)
-                .map_or_else(|_| search(recent_dates(model), text), |it| vec![it]),
-        },
+        Topic::Access => matching_accesses(model, text),
+        Topic::Place => matching_places(model, text),
+        Topic::Date => matching_dates(model, text),
     }
+}
+
+/// The known accesses that match a text, or else the access that the text spells out.
+fn matching_accesses(model: &Model, text: &str) -> Vec<Entry> {
+    let mut entries = search(known_accesses(model), text);
+    if entries.is_empty() {
+        entries.extend(parse_access(text));
+    }
+    entries
+}
+
+fn matching_places(model: &Model, text: &str) -> Vec<Entry> {
+    let mut entries = vec![Entry {
+        label: "The whole organisation".to_owned(),
+        detail: "org".to_owned(),
+        choice: Choice::Place(None),
+    }];
+
+    let zones = places::loaded(model, QueryKey::Zones).unwrap_or_default();
+    let concepts = places::loaded(model, QueryKey::Concepts).unwrap_or_default();
+    let stores = stores(model, text).unwrap_or_default();
+    for place in zones.iter().chain(concepts).chain(stores).filter_map(place_of) {
+        entries.push(Entry {
+            label: place.name.clone(),
+            detail: place.id.clone(),
+            choice: Choice::Place(Some(place)),
+        });
+    }
+
+    search(entries, text)
+}
+
+/// The date or the period that a text spells out, or else the suggestions that match the text.
+fn matching_dates(model: &Model, text: &str) -> Vec<Entry> {
+    if let Ok(date) = parse_date(model, text) {
+        let detail = moment(date.time);
+        return vec![Entry { label: text.to_owned(), detail, choice: Choice::Date(Some(date)) }];
+    }
+    if let Ok(period) = period_entry(model, text, text) {
+        return vec![period];
+    }
+
+    search(suggested_dates(model), text)
 }
 
 /// Keeps the entries that contain every word of the text. Exact matches come first.
@@ -251,55 +286,70 @@ fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
     if text.is_empty() {
         return entries;
     }
+
     entries.retain(|entry| {
-        let searched = fold(&format!("{} {}", entry.label, entry.detail));
-        text.split_whitespace().all(|word| searched.contains(word))
+        let search_text = fold(&format!("{} {}", entry.label, entry.detail));
+        text.split_whitespace().all(|word| search_text.contains(word))
     });
-    entries.sort_by_cached_key(|entry| {
-        let code = entry.detail.split_once(':').map_or("", |(_, code)| code);
-        ![&entry.label, &entry.detail, code].iter().any(|name| fold(name) == text)
-    });
+
+    entries.sort_by_cached_key(|entry| !is_exact_match(entry, &text));
     entries
 }
 
+/// Whether a case-folded text is an entry's label, its detail, or the code in its ID.
+fn is_exact_match(entry: &Entry, text: &str) -> bool {
+    let code = entry.detail.split_once(':').map_or("", |(_, code)| code);
+    [&entry.label, &entry.detail, code].iter().any(|name| fold(name) == text)
+}
+
 /// Every action on a sub-module, of a rule or of an action table, and every endpoint and scope.
-fn accesses(model: &Model) -> Vec<Entry> {
+fn known_accesses(model: &Model) -> Vec<Entry> {
     let loaded = |key| places::loaded(model, key).unwrap_or_default();
-    // Standard sets can grant actions that a sub-module does not offer to custom sets.
-    let (mut entries, mut unusual) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+
+    // Standard sets can grant actions that a sub-module does not offer to custom sets. Those
+    // actions are listed last.
+    let mut not_offered = Vec::new();
     for item in loaded(MODULES) {
         let Item::Module { module } = item else { continue };
         for action in Action::ALL {
             let verb =
                 if action == Action::Approval { "approve".to_owned() } else { action.to_string() };
             let entry = access_entry(verb, format!("module:{}", module.id), "sub-module");
-            if module.offered.has(action) { entries.push(entry) } else { unusual.push(entry) }
+            if module.offered.has(action) { entries.push(entry) } else { not_offered.push(entry) }
         }
     }
-    for (entity, action) in limits::matrix(model, ACTIONS).iter().flat_map(|it| &it.actions) {
+
+    for (entity, action) in limits::matrix(model, ACTIONS).iter().flat_map(|matrix| &matrix.actions)
+    {
         let resource = ActionResource::new(entity.as_str(), action).to_string();
         entries.push(access_entry(action.to_string(), resource, "action"));
     }
-    for item in loaded(ENDPOINTS).iter().chain(loaded(SCOPES)) {
-        let detail = match item {
-            Item::Endpoint { endpoint } => match &endpoint.resource {
-                Some(resource) => format!("endpoint of {resource}"),
-                None => "endpoint".to_owned(),
-            },
-            _ => "scope".to_owned(),
-        };
-        let access = access_of(item);
-        entries.extend(access.map(|(action, resource)| access_entry(action, resource, &detail)));
-    }
-    entries.extend(unusual);
+
+    entries
+        .extend(loaded(ENDPOINTS).iter().chain(loaded(SCOPES)).filter_map(endpoint_or_scope_entry));
+    entries.extend(not_offered);
     entries
 }
 
-/// An access that is typed in full, as in `GET /v2/customers/42` or `read entity:warranty`.
-fn typed_access(text: &str) -> Option<Entry> {
+fn endpoint_or_scope_entry(item: &Item) -> Option<Entry> {
+    let (action, resource) = access_of(item)?;
+    let detail = match item {
+        Item::Endpoint { endpoint } => match &endpoint.resource {
+            Some(resource) => format!("endpoint of {resource}"),
+            None => "endpoint".to_owned(),
+        },
+        _ => "scope".to_owned(),
+    };
+    Some(access_entry(action, resource, &detail))
+}
+
+/// Parses an access that is typed in full, as in `GET /v2/customers/42` or `read entity:warranty`.
+fn parse_access(text: &str) -> Option<Entry> {
     let (action, resource) = text.split_once(' ')?;
     let resource = resource.trim();
     let action = if resource.starts_with('/') { action.to_uppercase() } else { action.to_owned() };
+
     bailiwick_policy::decide::target::Asked::parse(&action, resource).ok()?;
     Some(access_entry(action, resource.to_owned(), "as typed"))
 }
@@ -312,13 +362,15 @@ fn access_entry(action: String, resource: String, detail: &str) -> Entry {
     }
 }
 
-fn typed_date(model: &Model, text: &str) -> Result<Date, String> {
+fn parse_date(model: &Model, text: &str) -> Result<Date, String> {
     let time = AsOf::parse(text)?.time(Tick(model.wall_ms), None)?;
+
     // The text is made absolute, so that it means the same time when the list is saved later.
-    if (time.0 + 1).is_multiple_of(DAY_MS) {
+    let is_end_of_day = (time.0 + 1).is_multiple_of(DAY_MS);
+    if is_end_of_day {
         return Ok(Date { text: date_of(time), time });
     }
-    let time = Tick(time.0 / 1_000 * 1_000);
+    let time = Tick(time.0 / SECOND_MS * SECOND_MS);
     Ok(Date { text: moment(time), time })
 }
 
@@ -326,34 +378,49 @@ fn period_entry(model: &Model, label: &str, text: &str) -> Result<Entry, String>
     if !model.sees_all() {
         return Err("only owners can ask about a period: enter a single day".to_owned());
     }
+
     let range = parse_period(text, Tick(model.wall_ms), None)?;
     let detail = format!("{} to {}", date_of(range.start), date_of(Tick(range.end.0 - 1)));
     Ok(Entry { label: label.to_owned(), detail, choice: Choice::Period(label.to_owned(), range) })
 }
 
 /// The present, the ends of the last seven days and of the last month, and some periods.
-fn recent_dates(model: &Model) -> Vec<Entry> {
+fn suggested_dates(model: &Model) -> Vec<Entry> {
     let today = model.wall_ms / DAY_MS;
-    let end_of = |day: u64| Tick((day + 1) * DAY_MS - 1);
-    let entry = |label: String, day: u64| {
-        let (text, time) = (date_of(end_of(day)), end_of(day));
-        Entry { label, detail: text.clone(), choice: Choice::Date(Some(Date { text, time })) }
-    };
     let mut entries = vec![Entry {
         label: "Now".to_owned(),
         detail: "live".to_owned(),
         choice: Choice::Date(None),
     }];
+
     for day in (today.saturating_sub(7)..today).rev() {
         let weekday = WEEKDAYS.get((day % 7) as usize).copied().unwrap_or_default();
         let label = if day + 1 == today { "Yesterday," } else { "Last" };
-        entries.push(entry(format!("{label} {weekday}"), day));
+        entries.push(day_entry(format!("{label} {weekday}"), day));
     }
-    let ends_month = |day: &u64| date_of(end_of(day + 1)).ends_with("-01");
-    let last_month = (today.saturating_sub(31)..today).rev().find(ends_month);
-    entries.extend(last_month.map(|day| entry("End of last month".to_owned(), day)));
+
+    let mut past_days = today.saturating_sub(MONTH_DAYS_MAX)..today;
+    if let Some(day) = past_days.rfind(|day| is_last_of_month(*day)) {
+        entries.push(day_entry("End of last month".to_owned(), day));
+    }
+
     for (label, text) in [("The past 30 days", "30d.."), ("The past year", "1y..")] {
         entries.extend(period_entry(model, label, text));
     }
     entries
+}
+
+fn day_entry(label: String, day: u64) -> Entry {
+    let time = end_of_day(day);
+    let text = date_of(time);
+    Entry { label, detail: text.clone(), choice: Choice::Date(Some(Date { text, time })) }
+}
+
+/// The last millisecond of a UTC day, which is counted from 1 January 1970.
+fn end_of_day(day: u64) -> Tick {
+    Tick((day + 1) * DAY_MS - 1)
+}
+
+fn is_last_of_month(day: u64) -> bool {
+    date_of(end_of_day(day + 1)).ends_with("-01")
 }

@@ -10,10 +10,10 @@ use bailiwick_rpc::api::{At, HoldersReply, HoldersRequest};
 const LINES_MAX: usize = 20_000;
 
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct Holders {
     /// The request for the first page.
     request: HoldersRequest,
-    /// The first reply without its rows, and with the cursor of the last one.
+    /// The first reply without its rows. Its page cursor is that of the latest reply.
     summary: HoldersReply,
     lines: Vec<Line>,
     first_page_lines: usize,
@@ -36,13 +36,13 @@ pub(super) struct Line {
     pub until: Option<Tick>,
     pub obligations: Vec<String>,
     /// The case-folded text that the filter searches.
-    searched: String,
+    search_text: String,
 }
 
-impl Found {
+impl Holders {
     pub fn new(request: HoldersRequest, mut reply: HoldersReply, hidden_users: u64) -> Self {
-        let rows = HoldersReply { rows: std::mem::take(&mut reply.rows), ..reply.clone() };
-        let mut found = Self {
+        let first_page = HoldersReply { rows: std::mem::take(&mut reply.rows), ..reply.clone() };
+        let mut holders = Self {
             request,
             summary: reply,
             lines: Vec::new(),
@@ -52,24 +52,20 @@ impl Found {
             filter: None,
             shown: Vec::new(),
         };
-        found.add(rows);
-        found.first_page_lines = found.lines.len();
-        found
+
+        holders.add_page(first_page);
+        holders.first_page_lines = holders.lines.len();
+        holders
     }
 
     /// Whether the rows answer a request. Any recent revision answers one about the present.
     pub fn answers(&self, request: &HoldersRequest) -> bool {
-        let question = |request: &HoldersRequest| {
-            let is_past = matches!(request.at, At::AtExactly(_));
-            let at = if is_past { request.at.clone() } else { At::Local };
-            HoldersRequest { at, cursor: None, ..request.clone() }
-        };
-        question(&self.request) == question(request)
+        question_of(&self.request) == question_of(request)
     }
 
-    /// Whether the rows stay when a new first page arrives: it is no newer, or the cursor is on a
-    /// line of a later page.
-    pub fn should_stay(&self, revision: Revision, cursor: usize) -> bool {
+    /// Whether to keep the rows when a first page arrives: that page is no newer, or the cursor is
+    /// on a line of a later page.
+    pub fn should_keep_rows(&self, revision: Revision, cursor: usize) -> bool {
         revision <= self.revision()
             || self.shown.get(cursor).is_some_and(|line| *line >= self.first_page_lines)
     }
@@ -77,15 +73,16 @@ impl Found {
     /// Adds a page, if it follows the loaded ones.
     pub fn append(&mut self, request: &HoldersRequest, reply: HoldersReply) {
         if self.answers(request) && request.cursor == self.summary.next {
-            self.add(reply);
+            self.add_page(reply);
         }
     }
 
-    fn add(&mut self, reply: HoldersReply) {
+    fn add_page(&mut self, reply: HoldersReply) {
         self.subjects += reply.rows.len() as u64;
         for subject in reply.rows.into_iter().map(PermittedSubject::from) {
             self.lines.extend(subject.grant_rows().into_iter().map(Line::from));
         }
+
         self.summary.next = reply.next;
         self.filter = None;
     }
@@ -95,11 +92,12 @@ impl Found {
         if self.filter.as_deref() == Some(text) {
             return;
         }
+
         let folded = fold(text);
         let matches =
-            |line: &Line| folded.split_whitespace().all(|word| line.searched.contains(word));
+            |line: &Line| folded.split_whitespace().all(|word| line.search_text.contains(word));
         let lines = self.lines.iter().enumerate();
-        self.shown = lines.filter(|(_, line)| matches(line)).map(|(at, _)| at).collect();
+        self.shown = lines.filter(|(_, line)| matches(line)).map(|(index, _)| index).collect();
         self.filter = Some(text.to_owned());
     }
 
@@ -127,16 +125,16 @@ impl Found {
 
     /// The cursor of the next page to load.
     pub fn next_cursor(&self) -> Option<&str> {
-        self.summary.next.as_deref().filter(|_| !self.is_cut_short())
+        self.summary.next.as_deref().filter(|_| !self.is_truncated())
     }
 
     /// Whether more subjects exist than the screen will load.
-    pub fn is_cut_short(&self) -> bool {
+    pub fn is_truncated(&self) -> bool {
         self.summary.next.is_some() && self.lines.len() >= LINES_MAX
     }
 
-    /// The number of loaded subjects.
-    pub fn subjects(&self) -> u64 {
+    /// The number of subjects that have been loaded.
+    pub fn subject_count(&self) -> u64 {
         self.subjects
     }
 
@@ -149,16 +147,23 @@ impl Found {
     }
 }
 
+/// Strips a request of what varies between reads of one answer: the page cursor, and the revision
+/// unless it is an exact one.
+fn question_of(request: &HoldersRequest) -> HoldersRequest {
+    let is_past = matches!(request.at, At::AtExactly(_));
+    let at = if is_past { request.at.clone() } else { At::Local };
+    HoldersRequest { at, cursor: None, ..request.clone() }
+}
+
 impl Line {
-    /// Whether the subject is a store or a till.
-    pub fn is_site(&self) -> bool {
+    pub fn is_store_or_till(&self) -> bool {
         self.subject.starts_with("store:") || self.subject.starts_with("till:")
     }
 
     /// A place at which a check of the subject is permitted. Stores and tills need none.
     pub fn place_to_check(&self) -> Option<String> {
         let place = self.places.first()?;
-        if self.is_site() || place.id == "org" { None } else { Some(place.id.clone()) }
+        if self.is_store_or_till() || place.id == "org" { None } else { Some(place.id.clone()) }
     }
 }
 
@@ -167,8 +172,9 @@ impl From<GrantRow<'_>> for Line {
         let GrantRow { subject, places, through, until, obligations } = row;
         let texts = places.iter().flat_map(|place| [&place.id, &place.name]);
         let texts = texts.chain([&subject.subject, &subject.name, &through]);
+
         Self {
-            searched: fold(&texts.map(String::as_str).collect::<Vec<_>>().join(" ")),
+            search_text: fold(&texts.map(String::as_str).collect::<Vec<_>>().join(" ")),
             subject: subject.subject.clone(),
             name: subject.name.clone(),
             places,
