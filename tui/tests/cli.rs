@@ -18,7 +18,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn it_ends_with_the_code_that_the_words_deserve() {
+fn arguments_produce_the_expected_exit_code_and_error_message() {
     let table: [(&[&str], i32, &str); 7] = [
         (&["--help"], 0, ""),
         (&["--version"], 0, ""),
@@ -36,7 +36,7 @@ fn it_ends_with_the_code_that_the_words_deserve() {
 }
 
 #[test]
-fn errors_are_json_where_json_is_asked_for() {
+fn errors_are_printed_as_json_with_the_json_flag() {
     let output = bailiwick(&["--json", "whoami"]);
     let value: serde_json::Value =
         serde_json::from_slice(&output.stdout).expect("one line of JSON");
@@ -45,7 +45,7 @@ fn errors_are_json_where_json_is_asked_for() {
 }
 
 #[test]
-fn the_console_wants_a_terminal() {
+fn starting_the_console_without_a_terminal_or_a_ca_file_exits_with_code_1() {
     let output = bailiwick(&["--nodes", "127.0.0.1:1", "--ca", "/nowhere/ca.pem"]);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
 }

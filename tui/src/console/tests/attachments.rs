@@ -87,7 +87,7 @@ fn the_user_form_starts_with_the_attachments_and_sends_only_what_changed() {
 }
 
 #[test]
-fn a_gateway_is_created_with_the_search_right_and_can_lose_it() {
+fn a_gateways_search_right_is_granted_at_creation_and_can_be_revoked() {
     let mut driver = at(world(), View::Credentials, "portal");
     driver.press("n").type_text("portal").press("tab tab tab").type_text("on").press("enter");
     driver.press("p enter y").seconds(1).press("y esc esc");

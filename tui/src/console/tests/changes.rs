@@ -62,7 +62,7 @@ fn risk_of(line: &str) -> Risk {
 }
 
 #[test]
-fn a_confirmation_asks_for_more_only_as_more_access_is_lost() {
+fn the_confirmation_gets_stricter_as_more_access_is_lost() {
     let typed = |name: &str| Risk::Typed(name.to_owned());
     for (line, risk) in [
         ("default set Admin", Risk::Plain),
@@ -80,7 +80,7 @@ fn a_confirmation_asks_for_more_only_as_more_access_is_lost() {
 }
 
 #[test]
-fn the_same_keys_and_buttons_answer_a_gain_and_a_loss() {
+fn confirmations_of_gains_and_losses_differ_only_in_their_default_button() {
     type Answer = fn(&mut Driver);
     let answers: [(Answer, [bool; 2]); 7] = [
         (|driver| _ = driver.press("y"), [true, true]),
@@ -241,7 +241,7 @@ fn a_colleagues_edit_of_another_cell_is_mentioned_and_kept() {
 }
 
 #[test]
-fn an_allocation_conflicts_with_a_colleagues() {
+fn concurrent_allocations_of_one_store_conflict() {
     let mut driver = Driver::settled();
     driver.press("2 a").type_text("pop-up").press("enter");
     driver.world.given(Command::Allocate {
@@ -256,7 +256,7 @@ fn an_allocation_conflicts_with_a_colleagues() {
 }
 
 #[test]
-fn ones_own_earlier_change_is_no_conflict() {
+fn the_users_own_earlier_change_causes_no_conflict() {
     let mut driver = Driver::over(staffed());
     driver.press("3 /").type_text("mia").press("enter");
     for name in ["Mia One", "Mia Two"] {
@@ -321,7 +321,7 @@ fn zone_admin() -> crate::testing::Fake {
 }
 
 #[test]
-fn a_zone_admin_is_not_offered_what_would_be_refused() {
+fn a_zone_admin_is_offered_only_permitted_actions() {
     let mut driver = Driver::over(zone_admin());
     driver.press("2 a");
     assert!(driver.model.overlay.is_none() && driver.model.stage.edits.is_empty());
@@ -368,7 +368,7 @@ fn everything_is_offered_if_the_nodes_do_not_report_abilities() {
 }
 
 #[test]
-fn a_rejected_change_is_to_be_discarded() {
+fn enter_on_a_rejected_change_suggests_discarding_it() {
     let mut driver = Driver::settled();
     let target = ObjectId::Store(id(ORG), id("nowhere"));
     let staged = Staged::new("suspend".to_owned(), Command::Suspend { target });

@@ -141,7 +141,7 @@ fn a_key_typed_ahead_waits_for_the_record_that_opens() {
 }
 
 #[test]
-fn each_tick_is_beside_the_places_and_the_date_for_which_it_holds() {
+fn each_granted_action_is_listed_with_its_places_and_dates() {
     let world = world();
     let sets = vec![Assign::new("membercare-create").at(vec![id("store:north-12")])];
     let (org, user) = (id(ORG), id("mia"));
@@ -285,7 +285,7 @@ fn a_permission_set_opens_on_its_grants() {
 }
 
 #[test]
-fn only_the_cells_on_the_screen_are_edited_in_a_tree() {
+fn editing_a_grant_tree_changes_only_visible_cells() {
     let mut driver = at(world(), View::Sets, "store desk");
     let staged = |driver: &Driver| -> Vec<(String, u8)> {
         let open = driver.model.grants.open.as_ref().expect("a set");

@@ -40,7 +40,7 @@ pub fn admin_of(place: &str) -> Driver {
 }
 
 #[test]
-fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
+fn the_tree_shows_a_place_whose_parent_is_hidden() {
     for (place, named) in [("zone:dales", "The Dales"), ("store:north-4", "not in a visible zone")]
     {
         let mut driver = admin_of(place);
@@ -51,7 +51,7 @@ fn a_place_is_in_the_tree_though_the_one_above_it_is_not_shown() {
 }
 
 #[test]
-fn what_only_owners_are_told_is_no_fault_and_is_not_asked_for() {
+fn home_does_not_request_owner_only_reports_for_a_zone_admin() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(1);
     assert!(driver.screen().contains("in your scope"), "{}", driver.screen());
@@ -65,7 +65,7 @@ fn what_only_owners_are_told_is_no_fault_and_is_not_asked_for() {
 }
 
 #[test]
-fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
+fn home_hides_the_cluster_wide_denial_chart_from_a_zone_admin() {
     let mut driver = admin_of("zone:dales");
     driver.seconds(3);
     assert!(
@@ -76,7 +76,7 @@ fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
 }
 
 #[test]
-fn explain_does_not_say_nobody_where_it_is_not_told_who() {
+fn explain_does_not_report_hidden_holders_as_none() {
     let mut driver = admin_of("zone:dales");
     driver
         .press("x")
@@ -92,14 +92,14 @@ fn explain_does_not_say_nobody_where_it_is_not_told_who() {
 }
 
 #[test]
-fn a_list_that_is_empty_to_somebody_may_not_be_so_to_others() {
+fn an_empty_list_tells_a_zone_admin_that_no_items_are_visible() {
     let mut driver = admin_of("zone:dales");
     driver.press(":concepts").seconds(1);
     assert!(driver.screen().contains("No items are visible to you"), "{}", driver.screen());
 }
 
 #[test]
-fn another_org_than_ones_own_is_named() {
+fn opening_another_org_names_the_org_that_the_user_belongs_to() {
     let mut driver = admin_of("zone:dales");
     driver.model.enter(id("quay"));
     driver.seconds(1).press("2").seconds(1);
@@ -125,7 +125,7 @@ fn an_admin_is_offered_no_screen_that_they_may_not_open() {
 }
 
 #[test]
-fn no_screen_that_an_admin_is_offered_refuses_them() {
+fn every_screen_offered_to_an_admin_loads_without_errors() {
     let mut driver = admin_of("zone:dales");
     for &view in View::ALL {
         if view.section().is_some() && may_open(&driver.model, view) {

@@ -12,7 +12,7 @@ use super::world::ORG;
 use crate::console::screen::{View, open_tab};
 
 #[test]
-fn a_silent_follower_is_on_home_until_it_is_revoked() {
+fn a_follower_without_contact_is_reported_on_home_and_can_be_revoked() {
     let world = shop().world.copy();
     let new = (id("dover-pc"), Secret::TokenHash([77; 32]), Follower::new(id("store:dover")));
     world.given(create(&id(ORG), [new]).into_command());
@@ -38,7 +38,7 @@ fn the_credential_of_a_follower_is_not_shown_as_a_gateway() {
 }
 
 #[test]
-fn a_shop_is_found_by_its_name() {
+fn followers_are_filtered_by_store_name() {
     let world = shop().world.copy();
     let new = (id("shop-pc"), Secret::TokenHash([77; 32]), Follower::new(id("store:east-1")));
     world.given(create(&id(ORG), [new]).into_command());

@@ -101,7 +101,7 @@ fn every_form_shows_the_command_line_of_its_typed_arguments() {
 }
 
 #[test]
-fn an_invalid_line_keeps_the_form_open_and_is_named() {
+fn an_invalid_field_keeps_the_form_open_and_is_named_in_the_error() {
     let mut driver = Driver::over(staffed());
     driver.press("3 n").type_text("zoe").press("enter enter");
     driver.type_text("x").press("enter enter enter");
@@ -112,7 +112,7 @@ fn an_invalid_line_keeps_the_form_open_and_is_named() {
 }
 
 #[test]
-fn a_record_named_like_a_subcommand_is_not_taken_for_one() {
+fn an_id_that_matches_a_subcommand_is_not_parsed_as_one() {
     let mut driver = Driver::over(staffed());
     driver.press("3 n").type_text("import").press("enter enter").type_text("org");
     driver.press("enter enter enter");
@@ -133,7 +133,7 @@ fn focused_text(driver: &Driver) -> String {
 }
 
 #[test]
-fn places_and_dates_are_accepted_as_people_type_them() {
+fn forms_accept_bare_place_codes_and_informal_dates() {
     // The clock is at Sunday, 22 November 2026.
     for (places, until, ending) in [
         ("north", "next monday", "in zone North of England until 23 November"),
@@ -166,7 +166,7 @@ fn keys_typed_ahead_wait_for_a_place_to_be_looked_up() {
 }
 
 #[test]
-fn a_code_that_a_zone_and_a_store_share_is_not_guessed() {
+fn a_code_shared_by_a_zone_and_a_store_is_rejected_as_ambiguous() {
     let mut driver = assigning();
     let rows = vec![StoreRow { name: Some(id("North")), ..StoreRow::new(id("north")) }];
     driver.world.given(Command::PutStores { org: id(ORG), mode: PutMode::Create, rows });

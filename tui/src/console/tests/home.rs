@@ -111,7 +111,7 @@ pub(super) fn assert_shows(driver: &Driver, texts: &[&str]) {
 }
 
 #[test]
-fn home_shows_the_business_at_every_size() {
+fn home_shows_its_lists_at_every_size_and_its_charts_where_they_fit() {
     let world = busy();
     change_the_south(&world);
     let mut driver = console(world, (160, 45));
@@ -144,7 +144,7 @@ fn home_shows_the_business_at_every_size() {
 }
 
 #[test]
-fn an_item_leads_to_the_screen_behind_it() {
+fn clicking_an_item_on_home_opens_its_screen() {
     let items = [
         ("636", View::Tills, "1 of 636"),
         ("Self-checkout ", View::Allocate, "1 of 11"),
@@ -174,7 +174,7 @@ fn left_and_right_move_among_the_panes_and_a_pane_scrolls_to_its_cursor() {
 }
 
 #[test]
-fn a_zone_admin_sees_their_part_and_no_raft_terms() {
+fn a_zone_admin_sees_only_their_zone_and_no_raft_terms() {
     let mut driver = console(busy().acting_as(id("nell-1")), (160, 45));
     assert_shows(driver.seconds(2), &["53", "159", "Kit Arden", "north-4/t1"]);
     let healthy = driver.screen();
@@ -259,7 +259,7 @@ fn changes_read_as_sentences() {
 }
 
 #[test]
-fn without_the_overview_home_says_why_and_still_lists_changes() {
+fn home_shows_the_error_and_recent_changes_when_the_overview_fails() {
     let mut driver = Driver::new(busy(), false);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {

@@ -50,7 +50,7 @@ fn a_zone_admin_is_not_offered_an_import_of_stores() {
 }
 
 #[test]
-fn a_column_that_is_not_guessed_is_chosen_from_a_list() {
+fn an_unrecognised_column_is_mapped_from_a_list() {
     let mut driver = upgraded();
     open(&mut driver, "Filiale,name,Postal Code\npier-1,Pier One,75201\n");
     assert_shows(&driver, &["Filiale · Not imported", "Choose a column for Code"], &[]);
@@ -63,7 +63,7 @@ fn a_column_that_is_not_guessed_is_chosen_from_a_list() {
 }
 
 #[test]
-fn a_fault_is_shown_at_its_cell_and_the_corrected_file_is_read_again() {
+fn an_error_is_shown_at_its_cell_and_the_corrected_file_can_be_reloaded() {
     let mut driver = upgraded();
     open(&mut driver, "code,name,zone\npier-1,Pier One,north\npier-2,Pier Two,nowhere\n");
     assert_shows(&driver, &["zone ✗ Zone", "1 error in 2 rows"], &[]);
@@ -98,7 +98,7 @@ fn a_missing_file_is_reported_and_another_can_be_named() {
 }
 
 #[test]
-fn the_form_takes_defaults() {
+fn default_values_from_the_form_fill_missing_columns() {
     let mut driver = upgraded();
     name_file(&mut driver, "code,name\npier-1,Pier One\n");
     driver.press("tab tab").type_text("zone=north").press("enter enter enter right right enter y");
@@ -108,7 +108,7 @@ fn the_form_takes_defaults() {
 }
 
 #[test]
-fn the_form_takes_the_sheet_of_a_workbook() {
+fn the_form_selects_the_worksheet_to_import() {
     let mut driver = upgraded();
     let workbook = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/stores.xlsx");
     driver.press("2 i").type_text(workbook).press("backtab").type_text("Open");
@@ -117,7 +117,7 @@ fn the_form_takes_the_sheet_of_a_workbook() {
 }
 
 #[test]
-fn an_import_that_takes_access_starts_on_cancel() {
+fn an_import_that_removes_access_is_confirmed_as_a_loss() {
     let mut driver = upgraded();
     let file = write(&driver, "store,access_group\neast-1,Pop-up\n");
     driver.press(":jobs i").type_text("allocations").press("enter");

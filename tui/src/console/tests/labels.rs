@@ -51,7 +51,7 @@ fn a_list_shows_labels_and_is_filtered_by_them_or_by_name() {
 }
 
 #[test]
-fn a_misspelt_key_leaves_no_rows_to_mark() {
+fn a_misspelt_label_key_leaves_no_rows_to_mark() {
     let mut driver = with_stores(3);
     filter(&mut driver, "!zpi:1");
     assert_shows(&driver, &["did you mean `zip`?"]);

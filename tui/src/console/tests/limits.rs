@@ -49,7 +49,7 @@ fn a_limit_is_edited_in_its_cell() {
 }
 
 #[test]
-fn a_row_of_a_table_can_be_raised_for_a_zone_but_not_lowered() {
+fn an_action_table_limit_can_be_raised_for_a_zone_but_not_lowered() {
     let table = include_bytes!("../../../../tests/data/refund-table.yaml");
     let mut driver = with_policy(ClusterVersion::V4, table);
     driver.press("5 tab f").type_text("coast").press("enter").type_text("40").press("enter");

@@ -151,7 +151,7 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
 }
 
 #[test]
-fn groups_are_shown_against_resources() {
+fn the_group_matrix_shows_each_groups_access_to_each_resource() {
     let world = retailer();
     narrow_coupon(&world);
     let mut driver = opened(world, "5");
@@ -166,7 +166,7 @@ fn groups_are_shown_against_resources() {
 }
 
 #[test]
-fn the_switches_hide_equal_and_empty_rows_until_esc() {
+fn toggles_hide_equal_and_empty_rows_until_esc() {
     let mut driver = opened(retailer(), "5 |");
     driver.type_text("Click,Self").press("enter T");
     assert_shows(&driver, "Customer 3 │");
@@ -195,7 +195,7 @@ fn folding_keeps_the_cursor_on_its_row() {
 }
 
 #[test]
-fn a_large_matrix_is_loaded_in_windows_and_says_what_is_off_screen() {
+fn a_large_matrix_loads_in_windows_and_indicates_off_screen_cells() {
     let mut driver = opened(large(), "5");
     assert_shows(&driver, "more →");
     assert_shows(&driver, "↓ ");
@@ -220,7 +220,7 @@ fn a_large_matrix_is_loaded_in_windows_and_says_what_is_off_screen() {
 }
 
 #[test]
-fn cells_of_another_variant_are_marked_and_cannot_be_edited() {
+fn an_edit_waits_until_the_cells_of_a_new_variant_have_loaded() {
     let mut driver = opened(retailer(), "5");
     select(&mut driver, "Pop-up", "=Coupon").send(Msg::Input(event_of("~")));
     let held = driver.hold(WINDOW);
@@ -235,7 +235,7 @@ fn cells_of_another_variant_are_marked_and_cannot_be_edited() {
 }
 
 #[test]
-fn cells_that_could_not_be_refreshed_say_so() {
+fn a_failed_refresh_marks_the_cells_as_out_of_date() {
     let mut driver = opened(retailer(), "5");
     driver.cut();
     driver.seconds(6);
@@ -259,7 +259,7 @@ fn a_click_selects_a_cell_and_a_second_one_explains_it() {
 }
 
 #[test]
-fn the_explanation_says_what_where_until_when_and_through_what() {
+fn a_cell_explanation_shows_access_place_expiry_and_source() {
     let world = staffed();
     let bounds = Bounds { not_before: None, not_after: Some(Tick(WALL_MS + 86_400_000)) };
     world.given(Command::AssignSets {
@@ -313,14 +313,14 @@ fn a_matrix_is_limited_to_a_store_by_its_code() {
 }
 
 #[test]
-fn a_set_that_a_user_lacks_is_not_assigned() {
+fn a_set_that_a_user_lacks_is_described_as_not_assigned() {
     let driver = opened(staffed(), "5 backtab down");
     assert_shows(&driver, "Not assigned");
     assert_hides(&driver, "No access");
 }
 
 #[test]
-fn a_sparse_matrix_hides_empty_rows_until_a_filter_or_the_switch_asks_for_them() {
+fn a_sparse_matrix_shows_empty_rows_only_when_filtered_or_toggled() {
     let mut driver = opened(staffed(), "5 tab tab");
     assert_shows(&driver, "Customer Profile");
     assert_hides(&driver, "Customer Cards │");
@@ -436,7 +436,7 @@ fn a_colleagues_change_to_another_cell_is_kept() {
 }
 
 #[test]
-fn a_colleagues_change_to_a_staged_cell_is_named_even_when_frozen() {
+fn a_concurrent_change_to_a_staged_cell_is_a_conflict_even_when_frozen() {
     for keys in ["r", "F r"] {
         let mut driver = opened(retailer(), "5");
         select(&mut driver, "Pop-up", "=Coupon").press(keys);
@@ -458,7 +458,7 @@ fn a_colleagues_change_to_a_staged_cell_is_named_even_when_frozen() {
 }
 
 #[test]
-fn actions_of_a_set_are_edited_singly_and_merged_with_a_colleagues() {
+fn an_edit_of_one_action_of_a_set_merges_with_a_concurrent_edit() {
     let mut driver = opened(staffed(), "5 tab tab");
     select(&mut driver, "Store desk", "Customer Profile").press("down e right right space");
     assert_shows(&driver, "[· Edit]");
@@ -559,7 +559,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
 }
 
 #[test]
-fn a_set_is_given_at_the_place_of_the_matrix_but_not_taken_away_there() {
+fn a_matrix_limited_to_a_place_can_assign_a_set_but_not_remove_it() {
     let mut driver = opened(staffed(), "5 backtab % f");
     driver.type_text("north").press("enter");
     select(&mut driver, "mia,ravi", "Store desk").press("space");
@@ -598,7 +598,7 @@ fn only_an_owner_stages_several_objects_as_one_change() {
 }
 
 #[test]
-fn the_matrix_is_saved_as_shown() {
+fn a_csv_export_has_only_the_displayed_rows_and_columns() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("matrix.csv");
     let mut driver = opened(retailer(), "5 |");
@@ -622,7 +622,7 @@ fn every_matrix_has_an_equivalent_command() {
 }
 
 #[test]
-fn a_matrix_is_compared_with_a_time() {
+fn a_matrix_is_compared_with_its_state_at_an_earlier_time() {
     let world = retailer().later(50_000);
     let before = world.revision();
     edit_group(&world, "pop-up", grant("Points", Levels::R));
@@ -653,7 +653,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
 }
 
 #[test]
-fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
+fn keys_typed_ahead_wait_until_the_preview_has_all_staged_cells() {
     let mut driver = opened(retailer(), "5 |");
     driver.type_text("Pop-up,Self").press("enter down r right");
     for key in ["w", "p", "enter"] {
@@ -664,7 +664,7 @@ fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
 }
 
 #[test]
-fn users_run_down_the_screen_until_the_matrix_is_transposed() {
+fn users_are_rows_until_the_matrix_is_transposed() {
     let mut driver = opened(staffed(), "5 backtab B down");
     assert_shows(&driver, "row 2 of 4 · column 1 of 18");
     driver.press("%");
@@ -673,7 +673,7 @@ fn users_run_down_the_screen_until_the_matrix_is_transposed() {
 }
 
 #[test]
-fn one_key_opens_the_matrices_without_a_tab() {
+fn the_plus_key_opens_the_matrices_that_have_no_tab() {
     for (keys, matrix) in [
         ("4 tab tab +", View::ControlMatrix),
         ("4 tab tab tab +", View::RoleMatrix),

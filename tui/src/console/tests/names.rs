@@ -75,7 +75,7 @@ fn rights_and_denials_name_their_stores() {
 }
 
 #[test]
-fn an_expiry_at_midnight_is_named_by_its_last_day() {
+fn an_expiry_at_midnight_is_shown_as_the_last_valid_day() {
     let midnight = (WALL_MS + 3 * DAY_MS).next_multiple_of(DAY_MS);
     let world = with_approver(Some(Tick(midnight)));
     let next_day = ["2026-11-26", "26 Nov"];

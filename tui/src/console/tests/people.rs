@@ -46,7 +46,7 @@ fn sets(driver: &Driver, user: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_set_that_an_edit_leaves_behind_is_announced_marked_and_linted() {
+fn a_set_outside_a_users_new_places_is_flagged_in_preview_list_and_lint() {
     let mut driver = Driver::over(shop());
     driver.press("!").type_text("user edit tess --place store:east-1").press("enter p");
     assert_shows(&driver, &["▲", "move the user instead"], &[]);
@@ -117,7 +117,7 @@ fn marked_users_are_changed_together() {
 }
 
 #[test]
-fn a_refused_till_gets_only_the_endpoint_that_it_called() {
+fn the_first_fix_for_a_denied_till_allocates_a_new_group_to_its_store_only() {
     let mut driver = Driver::over(shop());
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
     driver.press("6 x");
@@ -132,14 +132,14 @@ fn a_refused_till_gets_only_the_endpoint_that_it_called() {
 }
 
 #[test]
-fn the_palette_finds_the_words_of_the_key_bar() {
+fn the_palette_finds_actions_by_their_key_bar_labels() {
     let mut driver = Driver::over(shop());
     driver.press("3 :").type_text("clone");
     assert_shows(&driver, &["same rights"], &["No matches"]);
 }
 
 #[test]
-fn a_preview_and_a_card_name_what_they_refer_to() {
+fn previews_and_cards_show_names_instead_of_typed_ids() {
     let mut driver = Driver::over(shop());
     find(&mut driver, "tess");
     driver.press("enter");

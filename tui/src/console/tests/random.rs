@@ -283,26 +283,26 @@ proptest! {
     #![proptest_config(config())]
 
     #[test]
-    fn random_keys_and_unruly_answers(steps in proptest::collection::vec(step(), 1..160)) {
+    fn invariants_hold_under_random_keys_and_unreliable_replies(steps in proptest::collection::vec(step(), 1..160)) {
         run(steps, false);
     }
 
     #[test]
-    fn the_same_read_only(steps in proptest::collection::vec(step(), 1..120)) {
+    fn invariants_hold_under_random_keys_in_a_read_only_console(steps in proptest::collection::vec(step(), 1..120)) {
         run(steps, true);
     }
 
     #[test]
-    fn random_keys_while_several_changes_are_applied(steps in proptest::collection::vec(step(), 1..50)) {
+    fn invariants_hold_under_random_keys_while_several_changes_are_applied(steps in proptest::collection::vec(step(), 1..50)) {
         let mut driver = Driver::settled();
         driver.press("2 A down A p *").send(Msg::Input(event_of("y")));
         prop_assert!(driver.model.stage.run.is_some(), "{}", driver.screen());
         run_from(driver, steps);
     }
 
-    /// From a staged edit on, so that confirmations are reached.
+    /// Starts with a staged change, so that the random keys reach confirmation dialogs.
     #[test]
-    fn random_keys_while_something_is_staged(steps in proptest::collection::vec(step(), 1..100), loss in any::<bool>()) {
+    fn invariants_hold_under_random_keys_while_a_change_is_staged(steps in proptest::collection::vec(step(), 1..100), loss in any::<bool>()) {
         let keys = all_keys();
         let place = |wanted: &str| keys.iter().position(|key| *key == wanted).expect("a key");
         let mut all = Vec::new();

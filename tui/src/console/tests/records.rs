@@ -190,7 +190,7 @@ fn render(world: Fake, view: View, columns: u16, rows: u16) -> String {
 }
 
 #[test]
-fn with_data_at_four_sizes() {
+fn record_screens_match_their_snapshots_at_four_sizes() {
     let world = staffed();
     for view in RECORDS {
         for (columns, rows) in SIZES {
@@ -203,7 +203,7 @@ fn with_data_at_four_sizes() {
 }
 
 #[test]
-fn no_view_is_a_dead_end_for_a_user_without_rights() {
+fn no_view_shows_a_refusal_or_a_create_hint_to_a_user_without_rights() {
     let world = staffed();
     for view in View::ALL {
         let screen = render(world.copy().acting_as(id("tess-1")), *view, 80, 24);
@@ -213,7 +213,7 @@ fn no_view_is_a_dead_end_for_a_user_without_rights() {
 }
 
 #[test]
-fn another_org_is_entered_when_nothing_is_staged() {
+fn switching_orgs_requires_that_nothing_is_staged() {
     let mut driver = Driver::over(staffed());
     driver.press("2 space").seconds(1);
     driver.press("A 8 tab end J");
@@ -227,7 +227,7 @@ fn another_org_is_entered_when_nothing_is_staged() {
 }
 
 #[test]
-fn case_openclaw_104824_answers_that_come_after_another_org_was_entered_are_dropped() {
+fn case_openclaw_104824_late_replies_are_dropped_after_switching_orgs() {
     let mut driver = Driver::over(staffed());
     driver.send(Msg::Input(event_of("2")));
     let late = std::mem::take(&mut driver.waiting);
@@ -249,7 +249,7 @@ fn case_openclaw_104824_answers_that_come_after_another_org_was_entered_are_drop
 }
 
 #[test]
-fn switches_of_an_org_are_changed_from_its_row() {
+fn the_settings_of_another_org_are_edited_from_its_row() {
     let mut driver = Driver::over(staffed());
     driver
         .press("8 tab end ,")
@@ -296,7 +296,7 @@ fn listed_both_ways(driver: &Driver, view: View) -> Option<Vec<serde_json::Value
 }
 
 #[test]
-fn the_same_on_the_command_line_lists_the_same() {
+fn the_equivalent_command_lists_the_same_rows_as_the_screen() {
     let (world, mut lists) = (staffed(), 0);
     for view in View::ALL {
         let mut driver = Driver::over(world.copy());
@@ -327,7 +327,7 @@ fn the_same_on_the_command_line_lists_the_same() {
 }
 
 #[test]
-fn a_proposal_says_who_would_gain_or_lose_what() {
+fn a_proposal_shows_its_impact_to_the_proposer_and_the_approver() {
     let world = retailer();
     let kind = CredentialKind::User { org: org(), user: id("ines") };
     let secret = Secret::TokenHash([9; 32]);

@@ -59,7 +59,7 @@ pub fn cell(
 }
 
 #[test]
-fn what_was_committed_here_is_undone_by_z_and_z_again_takes_that_back() {
+fn undo_reverts_the_last_commit_and_a_second_undo_restores_it() {
     let mut driver = Driver::settled();
     driver.press("4 end enter /").type_text("points").press("enter b p enter y");
     assert_eq!(
@@ -84,9 +84,9 @@ fn what_was_committed_here_is_undone_by_z_and_z_again_takes_that_back() {
     );
 }
 
-/// The console lists all organisations, and changes them from there.
+/// The console can edit any organisation that it lists, not only the current one.
 #[test]
-fn a_change_of_another_organisation_is_undone_by_z_too() {
+fn undo_reverts_a_change_to_another_organisation() {
     let mut driver = Driver::settled();
     let name = |text: &str| text.parse().expect("a name");
     let org = "rival".parse().expect("a code");
@@ -105,7 +105,7 @@ fn a_change_of_another_organisation_is_undone_by_z_too() {
 }
 
 #[test]
-fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
+fn the_audit_log_shows_a_diff_and_can_revert_another_users_change() {
     let mut driver = Driver::settled();
     driver.press("7");
     driver.world.given(rename("pop-up", "for the summer fair"));
@@ -130,7 +130,7 @@ fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
 }
 
 #[test]
-fn a_sheet_beside_another_shows_where_only_their_endpoints_differ() {
+fn comparing_grants_marks_cells_that_differ_only_in_endpoints() {
     let mut driver = Driver::settled();
     narrowed(&mut driver);
     driver.press("@");
@@ -138,7 +138,7 @@ fn a_sheet_beside_another_shows_where_only_their_endpoints_differ() {
 }
 
 #[test]
-fn home_lists_the_orgs_changes_however_many_other_orgs_have_made_since() {
+fn home_lists_the_orgs_changes_despite_many_newer_ones_in_other_orgs() {
     let world = retailer();
     let rival: OrgCode = "rival".parse().expect("a code");
     let name = |text: &str| text.parse().expect("a name");
@@ -163,7 +163,7 @@ fn home_lists_the_orgs_changes_however_many_other_orgs_have_made_since() {
 }
 
 #[test]
-fn enter_opens_the_details_of_an_entry() {
+fn enter_opens_the_details_of_an_audit_entry() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
     driver.press("7 enter");
@@ -173,7 +173,7 @@ fn enter_opens_the_details_of_an_entry() {
 }
 
 #[test]
-fn the_undo_of_a_default_wants_the_org_typed() {
+fn undoing_a_default_group_change_requires_typing_the_org_code() {
     let mut driver = Driver::settled();
     driver.world.given(Command::SetDefault {
         org: org(),
@@ -208,7 +208,7 @@ fn the_audit_is_filtered_by_actor_object_time_and_text() {
 }
 
 #[test]
-fn a_compacted_entry_is_said_to_be_so() {
+fn undo_and_the_audit_log_report_compacted_entries() {
     let mut driver = Driver::settled();
     let floor = driver.world.revision();
     driver.press("7");
@@ -230,7 +230,7 @@ fn a_compacted_entry_is_said_to_be_so() {
 }
 
 #[test]
-fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
+fn a_denial_is_explained_and_its_fix_staged_previewed_and_committed() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
@@ -263,7 +263,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
 }
 
 #[test]
-fn on_a_small_screen_the_chosen_remedy_is_in_view() {
+fn the_selected_fix_scrolls_into_view_on_a_small_screen() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
@@ -276,7 +276,7 @@ fn on_a_small_screen_the_chosen_remedy_is_in_view() {
 }
 
 #[test]
-fn a_remedy_is_seen_before_it_is_staged() {
+fn an_off_screen_fix_is_scrolled_into_view_before_it_can_be_staged() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
@@ -298,7 +298,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
 }
 
 #[test]
-fn questions_are_about_the_call_on_the_screen() {
+fn who_can_rights_and_check_start_from_the_selected_denial() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     for place in ["6", "6 x"] {
@@ -323,7 +323,7 @@ fn questions_are_about_the_call_on_the_screen() {
 }
 
 #[test]
-fn silent_nodes_are_named_in_the_denies() {
+fn the_denials_screen_names_unresponsive_nodes() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.dead.set(vec![3]);
@@ -332,7 +332,7 @@ fn silent_nodes_are_named_in_the_denies() {
 }
 
 #[test]
-fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
+fn ag_33_observe_mode_is_toggled_for_stores_and_marks_would_be_denials() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("group:=self-checkout").press("enter space space o p");
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
@@ -360,7 +360,7 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
 }
 
 #[test]
-fn ag_33_the_default_observes() {
+fn ag_33_the_default_group_can_be_set_to_observe_mode() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("pos").press("enter o p enter y");
     let org = driver.world.org(ORG);
@@ -370,7 +370,7 @@ fn ag_33_the_default_observes() {
 }
 
 #[test]
-fn stores_that_inherit_say_where_observing_is_set() {
+fn observe_mode_is_refused_for_a_store_that_inherits_its_group() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("group:inherited").press("enter o");
     assert!(driver.model.stage.edits.is_empty());
@@ -382,7 +382,7 @@ fn stores_that_inherit_say_where_observing_is_set() {
 }
 
 #[test]
-fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
+fn ag_6_narrowing_a_cell_to_endpoints_survives_a_level_change_and_can_be_removed() {
     let mut driver = Driver::settled();
     driver
         .press("4 /")
@@ -439,7 +439,7 @@ fn ag_6_a_cell_that_grants_nothing_cannot_be_narrowed() {
 }
 
 #[test]
-fn ag_6_endpoints_are_left_out_one_after_the_other() {
+fn ag_6_endpoint_exclusions_accumulate_until_the_cell_grants_nothing() {
     let mut driver = Driver::settled();
     driver
         .press("4 /")
@@ -505,7 +505,7 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
 }
 
 #[test]
-fn what_others_alone_have_changed_is_not_marked_as_changed_by_both() {
+fn a_field_changed_only_by_others_is_not_marked_as_changed_by_both() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
@@ -515,7 +515,7 @@ fn what_others_alone_have_changed_is_not_marked_as_changed_by_both() {
 }
 
 #[test]
-fn after_a_conflict_a_silent_node_is_no_refusal() {
+fn a_timeout_after_a_conflict_is_not_reported_as_a_failed_rebase() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
@@ -530,7 +530,7 @@ fn after_a_conflict_a_silent_node_is_no_refusal() {
 }
 
 #[test]
-fn mine_is_dropped_after_a_conflict() {
+fn a_conflicting_change_can_be_discarded() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
@@ -539,7 +539,7 @@ fn mine_is_dropped_after_a_conflict() {
 }
 
 #[test]
-fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
+fn ag_27_deactivating_an_allocated_group_leads_to_its_stores_until_it_has_none() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("self").press("enter A p");
     let screen = driver.screen();
@@ -570,7 +570,7 @@ fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
 }
 
 #[test]
-fn ag_12_a_built_in_cannot_be_deactivated_and_says_so() {
+fn ag_12_deactivating_a_built_in_group_is_refused_with_a_reason() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("pos").press("enter A");
     assert!(driver.model.stage.edits.is_empty());
@@ -600,7 +600,7 @@ fn ag_32_the_stores_of_a_group_are_written_to_a_file() {
 }
 
 #[test]
-fn the_tree_opens_zones_stores_and_tills_by_page() {
+fn the_tree_expands_zones_and_stores_and_links_to_the_store_list() {
     let mut driver = Driver::settled();
     driver.press("2 tab down right");
     assert!(
@@ -621,7 +621,7 @@ fn the_tree_opens_zones_stores_and_tills_by_page() {
 }
 
 #[test]
-fn a_branch_that_could_not_be_read_again_is_said_to_be_out_of_date() {
+fn a_failed_branch_refresh_shows_the_error_and_keeps_the_rows() {
     let mut driver = Driver::settled();
     driver.press("2 tab down right");
     driver.world.down.set(Some(CallError::new("invalid", "the node won't")));
@@ -651,7 +651,7 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_its_stores_are_closed() {
 }
 
 #[test]
-fn a_token_is_shown_once_copied_and_in_no_dump() {
+fn a_new_token_is_shown_once_can_be_copied_and_is_masked_in_dumps() {
     let mut driver = Driver::settled();
     driver
         .press(":credentials n")
@@ -735,7 +735,7 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
 }
 
 #[test]
-fn a_key_whose_time_is_over_has_ended() {
+fn a_key_is_shown_as_expired_after_its_lifetime() {
     let mut driver = Driver::over(staffed());
     driver.press("3 tab tab K").type_text("2h").press("tab").type_text("1d").press("enter");
     apply(&mut driver);
@@ -747,7 +747,7 @@ fn a_key_whose_time_is_over_has_ended() {
 }
 
 #[test]
-fn without_most_voters_every_screen_says_what_fails() {
+fn losing_quorum_shows_a_warning_in_home_stores_and_cluster() {
     for (columns, rows) in SIZES {
         let mut driver = Driver::settled();
         driver.size(columns, rows);
@@ -761,7 +761,7 @@ fn without_most_voters_every_screen_says_what_fails() {
 }
 
 #[test]
-fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
+fn a_membership_change_shows_its_effect_and_requires_typing_the_node_id() {
     let mut driver = Driver::settled();
     driver.press("8 down down d");
     let screen = driver.screen();
@@ -803,7 +803,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
 }
 
 #[test]
-fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
+fn the_unknown_outcome_of_a_membership_change_is_reported() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter y 8 down down d").type_text("3");
     driver
@@ -834,7 +834,7 @@ fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
 }
 
 #[test]
-fn quitting_says_that_members_are_being_changed() {
+fn quitting_warns_of_a_running_membership_change() {
     let mut driver = Driver::settled();
     driver.press("8 down down d").type_text("3");
     ["enter", "q"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
@@ -847,7 +847,7 @@ fn quitting_says_that_members_are_being_changed() {
 }
 
 #[test]
-fn a_change_of_members_is_told_where_there_is_no_org() {
+fn a_membership_change_is_reported_in_a_cluster_without_an_org() {
     let mut driver = Driver::new(bare(), false);
     driver.model.org = None;
     driver.settle();
@@ -858,14 +858,14 @@ fn a_change_of_members_is_told_where_there_is_no_org() {
 }
 
 #[test]
-fn whoever_removes_something_is_told_that_its_id_is_gone_for_good() {
+fn deleting_a_record_warns_that_its_id_cannot_be_reused() {
     let mut driver = Driver::over(staffed());
     driver.press("3 /").type_text("tess").press("enter d p enter");
     assert!(driver.screen().contains("The ID cannot be reused"), "{}", driver.screen());
 }
 
 #[test]
-fn no_member_is_changed_from_a_read_only_console() {
+fn a_read_only_console_sends_no_membership_change() {
     let mut driver = Driver::settled();
     driver.press("8 down down d").type_text("3");
     driver.model.read_only = true;
@@ -877,7 +877,7 @@ fn no_member_is_changed_from_a_read_only_console() {
 }
 
 #[test]
-fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
+fn an_empty_cluster_offers_to_create_an_org_and_then_lists_the_first_steps() {
     let mut driver = Driver::new(bare(), false);
     driver.model.org = None;
     driver.settle();
@@ -906,7 +906,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
 }
 
 #[test]
-fn an_org_that_is_not_there_says_so_and_can_be_created() {
+fn a_missing_org_is_reported_and_prefills_the_creation_form() {
     let mut driver = Driver::new(bare(), false);
     driver.settle();
     driver.seconds(3);
@@ -920,7 +920,7 @@ fn an_org_that_is_not_there_says_so_and_can_be_created() {
 }
 
 #[test]
-fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done() {
+fn staged_changes_have_a_combined_preview_and_can_be_included_in_explain() {
     let mut driver = Driver::settled();
     driver.press("2 a").type_text("pop-up").press("enter p T");
     let store = driver.world.org(ORG).stores.keys().next().expect("a store").to_string();

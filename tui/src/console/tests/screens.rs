@@ -137,7 +137,7 @@ pub fn narrowed(driver: &mut Driver) {
 }
 
 #[test]
-fn with_data_at_four_sizes() {
+fn screens_with_data_match_their_snapshots_at_four_sizes() {
     for way in &WAYS {
         for (columns, rows) in SIZES {
             let mut driver = Driver::settled();
@@ -149,7 +149,7 @@ fn with_data_at_four_sizes() {
 }
 
 #[test]
-fn empty() {
+fn empty_screens_match_their_snapshots() {
     for name in ["4", "2", "g", "8", "p", "5", "3", "4 tab", "6", "7", "7 tab", ":jobs"] {
         let world = bare();
         world.given(bailiwick_policy::command::Command::CreateOrg {
@@ -174,7 +174,7 @@ fn empty() {
 }
 
 #[test]
-fn loading() {
+fn loading_screens_match_their_snapshots() {
     let mut driver = Driver::new(retailer(), false);
     driver.size(80, 24);
     insta::assert_snapshot!("loading-first-paint", driver.screen());
@@ -207,7 +207,7 @@ fn loading() {
 }
 
 #[test]
-fn disconnected() {
+fn disconnected_screens_match_their_snapshots() {
     for way in &WAYS {
         let mut driver = Driver::settled();
         driver.size(80, 24);
@@ -226,7 +226,7 @@ fn disconnected() {
 }
 
 #[test]
-fn failed() {
+fn screens_with_failed_reads_match_their_snapshots() {
     for way in WAYS.iter().filter(|way| way.name != "pending") {
         let mut driver = Driver::settled();
         driver.size(80, 24);
@@ -254,7 +254,7 @@ fn failed() {
 }
 
 #[test]
-fn overlays() {
+fn overlays_match_their_snapshots() {
     let shots: [(&str, &str); 10] = [
         ("help", "2 ?"),
         ("palette", ":"),
@@ -303,7 +303,7 @@ fn every_view_is_drawn_at_every_size() {
 }
 
 #[test]
-fn a_filter_in_force_is_always_seen() {
+fn an_active_filter_is_visible_on_every_screen_at_every_size() {
     let check = |driver: &Driver, text: &str| {
         assert!(
             driver
@@ -342,7 +342,7 @@ fn a_filter_in_force_is_always_seen() {
 
 /// Overlays, and states that need several steps.
 #[test]
-fn states() {
+fn multi_step_states_match_their_snapshots() {
     type Shot = (&'static str, fn(&mut Driver));
     let shots: [Shot; 10] = [
         ("conflict", |d| {
@@ -414,7 +414,7 @@ fn narrowed_elsewhere(driver: &mut Driver) {
 }
 
 #[test]
-fn too_small_keeps_the_selection() {
+fn a_terminal_that_is_too_small_ignores_keys_and_keeps_the_marks() {
     let mut driver = Driver::settled();
     driver.press("2 space space");
     driver.size(50, 10);

@@ -88,7 +88,7 @@ fn help_wraps_its_lines() {
 }
 
 #[test]
-fn a_message_does_not_follow_to_another_screen() {
+fn switching_screens_clears_the_message() {
     let mut driver = Driver::settled();
     driver.model.notify(Tone::Good, "all is well");
     assert!(driver.press("down").screen().contains("all is well"));
@@ -219,7 +219,7 @@ fn an_audit_search_finds_recipients_and_names() {
 }
 
 #[test]
-fn enter_leads_somewhere_in_every_list() {
+fn enter_has_an_effect_in_every_list() {
     let world = busy();
     let mut dead_ends = Vec::new();
     for &view in View::ALL.iter().filter(|view| view.section().is_some()) {
@@ -250,7 +250,7 @@ fn the_list_of_proposals_shows_the_impact_of_the_selected_one() {
 }
 
 #[test]
-fn enter_follows_the_rows_of_a_record() {
+fn enter_on_a_row_in_a_records_tab_opens_what_it_refers_to() {
     let mut driver = Driver::over(busy());
     driver.press("3 /").type_text("kit").press("enter enter backtab enter");
     assert_shows(&driver, &["[Audit]", "MemberCare Authorise"], &["212 stores"]);
@@ -260,7 +260,7 @@ fn enter_follows_the_rows_of_a_record() {
 }
 
 #[test]
-fn a_finding_leads_to_an_endpoint_without_a_resource() {
+fn a_lint_finding_opens_an_endpoint_that_has_no_resource() {
     let mut driver = Driver::settled();
     driver.press("!").type_text("endpoint create GET /v2/parcels/{parcel}").press("enter");
     apply(&mut driver);

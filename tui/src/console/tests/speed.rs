@@ -37,7 +37,7 @@ fn p99(times: &mut [Duration]) -> Duration {
 }
 
 #[test]
-fn frames_over_many_stores() {
+fn measures_frame_times_with_many_stores() {
     let count = setting("STORES", 3_000);
     let world = retailer();
     for from in (0..count).step_by(BATCH) {
@@ -110,7 +110,7 @@ fn scaled(number: usize) -> usize {
 }
 
 #[test]
-fn frames_over_users_and_sets() {
+fn measures_frame_times_with_many_users_and_sets() {
     let users = setting("USERS", 200);
     let sets = scaled(500);
     let world = retailer();
@@ -156,7 +156,7 @@ fn frames_over_users_and_sets() {
 }
 
 #[test]
-fn frames_over_groups_and_resources() {
+fn measures_frame_times_with_many_groups_and_resources() {
     let (groups, resources, world) = (scaled(200), scaled(2_000), retailer());
     for method in ["GET", "POST"] {
         let row = |resource: usize| EndpointRow {

@@ -71,7 +71,7 @@ fn a_pasted_column_of_codes_selects_exactly_those_stores() {
 }
 
 #[test]
-fn an_action_in_an_open_record_leaves_the_marked_stores_alone() {
+fn an_action_in_an_open_record_does_not_affect_the_marked_stores() {
     let mut driver = Driver::settled();
     apply(driver.press("2 down space space home enter A"));
 

@@ -18,7 +18,7 @@ fn at_tess(world: Fake) -> Driver {
 }
 
 #[test]
-fn the_form_widens_by_default_and_an_edit_starts_with_the_permanent_places() {
+fn assigning_a_set_elsewhere_adds_a_temporary_place_that_the_edit_form_omits() {
     let world = staffed();
     world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let mut driver = at_tess(world);

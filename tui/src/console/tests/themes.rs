@@ -42,7 +42,7 @@ fn styled(buffer: &Buffer) -> String {
 }
 
 #[test]
-fn one_dump_for_each_theme() {
+fn each_theme_matches_its_snapshot() {
     for (name, theme) in [
         ("default", ThemeName::Default),
         ("16", ThemeName::Sixteen),
@@ -109,16 +109,16 @@ fn every_colour_of_the_light_theme_is_legible() {
     }
 }
 
-/// The palette of Solarized Dark has the background as bright black.
+/// In Solarized Dark, bright black is the background colour, so such text would be invisible.
 #[test]
-fn no_text_in_sixteen_colours_can_be_that_of_the_background() {
+fn the_sixteen_colour_theme_dims_text_without_bright_black() {
     let buffer = drawn(ThemeName::Sixteen);
     assert!(buffer.content().iter().all(|cell| cell.fg != Color::DarkGray));
     assert!(buffer.content().iter().any(|cell| cell.modifier.contains(Modifier::DIM)));
 }
 
 #[test]
-fn a_long_name_leaves_room_for_what_the_org_and_the_console_are() {
+fn a_long_org_name_is_truncated_to_keep_the_header_badges_visible() {
     for columns in [60, 84, 120] {
         let mut driver = Driver::settled();
         driver.size(columns, 20);
@@ -142,7 +142,7 @@ fn a_long_name_leaves_room_for_what_the_org_and_the_console_are() {
 }
 
 #[test]
-fn monochrome_has_no_colour_and_ascii_nothing_but_ascii() {
+fn the_monochrome_theme_uses_no_colour_and_the_ascii_theme_only_ascii() {
     for theme in [ThemeName::Monochrome, ThemeName::Ascii] {
         let buffer = drawn(theme);
         let plain = |color: Color| color == Color::Reset;

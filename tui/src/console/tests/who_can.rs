@@ -167,7 +167,7 @@ fn keys_typed_ahead_wait_for_the_lists() {
 }
 
 #[test]
-fn older_nodes_are_named_as_the_reason_for_a_missing_list() {
+fn an_unsupported_request_reports_that_the_nodes_need_an_upgrade() {
     let mut driver = Driver::over(approvers());
     driver.press("W").type_text("approve goodwill points");
     driver.send(Msg::Input(super::driver::event_of("enter")));

@@ -37,7 +37,7 @@ fn edit_self_checkout(description: Option<&str>, cells: Vec<Grant>) -> Command {
 }
 
 #[test]
-fn an_edit_of_ticks_names_only_those_that_it_changes() {
+fn an_access_control_edit_sends_only_the_changed_scopes() {
     let mut driver = Driver::over(staffed());
     let mut named = |keys: &str, text: &str, then: &str| {
         driver.press(keys).type_text(text).press(then);
@@ -56,7 +56,7 @@ fn an_edit_of_ticks_names_only_those_that_it_changes() {
 }
 
 #[test]
-fn what_is_staged_is_taken_back_though_others_have_done_it_meanwhile() {
+fn a_change_can_be_unstaged_after_someone_else_has_made_it() {
     let mut driver = Driver::settled();
     driver.press("2 A");
     let store = driver.model.item().expect("a store").key();
@@ -70,7 +70,7 @@ fn what_is_staged_is_taken_back_though_others_have_done_it_meanwhile() {
 }
 
 #[test]
-fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
+fn an_allocation_can_skip_a_concurrently_deleted_store() {
     let mut driver = Driver::settled();
     driver.press("2 space space a").type_text("click").press("enter");
     others(
@@ -93,7 +93,7 @@ fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
 }
 
 #[test]
-fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
+fn a_suspension_or_move_can_skip_a_concurrently_deleted_store() {
     for (key, picked) in [("A", ""), ("m", "west")] {
         let mut driver = Driver::settled();
         driver.press("2 space space").press(key);
@@ -125,7 +125,7 @@ fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
 }
 
 #[test]
-fn a_list_that_others_have_changed_is_not_written_back() {
+fn a_form_does_not_overwrite_a_concurrently_changed_list() {
     let mut driver = Driver::over(staffed());
     driver.press("3 /").type_text("mia").press("enter e tab tab tab").type_text("zone:east");
     let row = UserRow {
@@ -145,7 +145,7 @@ fn a_list_that_others_have_changed_is_not_written_back() {
 }
 
 #[test]
-fn after_a_proposal_z_undoes_nothing_older() {
+fn undo_after_a_proposal_does_not_revert_an_older_change() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p");
     apply(&mut driver);
@@ -158,7 +158,7 @@ fn after_a_proposal_z_undoes_nothing_older() {
 }
 
 #[test]
-fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
+fn a_late_outcome_of_an_earlier_change_does_not_replace_the_undo_target() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
@@ -185,7 +185,7 @@ fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
 }
 
 #[test]
-fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
+fn an_edit_that_someone_else_already_made_is_dropped_with_a_message() {
     let mut driver = Driver::settled();
     driver
         .press("4 /")
@@ -208,7 +208,7 @@ fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
 }
 
 #[test]
-fn a_late_answer_cancels_no_confirmation() {
+fn a_late_reply_does_not_cancel_an_open_confirmation() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b").wait(6_000);
     let is_late =
@@ -226,7 +226,7 @@ fn a_late_answer_cancels_no_confirmation() {
 }
 
 #[test]
-fn a_confirmation_that_sends_nothing_says_so() {
+fn confirming_an_outdated_change_reports_that_it_was_not_sent() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.model.stage.edits[0].phase = Phase::Staged;
@@ -240,7 +240,7 @@ fn a_confirmation_that_sends_nothing_says_so() {
 }
 
 #[test]
-fn a_store_that_is_lent_already_is_said_to_be_so() {
+fn the_break_glass_form_warns_if_break_glass_is_already_active() {
     let mut driver = Driver::settled();
     driver
         .press("2 enter L")
@@ -254,7 +254,7 @@ fn a_store_that_is_lent_already_is_said_to_be_so() {
 }
 
 #[test]
-fn an_edit_is_proposed_only_while_the_org_wants_that() {
+fn a_refresh_stops_proposing_a_change_that_needs_no_approval() {
     let mut driver = Driver::settled();
     driver.press("2 A");
     driver.model.stage.edits[0].propose = true;
@@ -282,7 +282,7 @@ fn stage_limit(driver: &mut Driver, place: &str, amount: &str) {
 }
 
 #[test]
-fn a_new_rule_never_replaces_one_that_others_have_created_with_its_id() {
+fn a_new_rule_never_overwrites_a_concurrently_created_rule_with_the_same_id() {
     let new_rule: fn(&mut Driver, &str) = |driver, amount| {
         driver.press("n").type_text("Cashiers").press("enter").type_text("sale/void");
         driver.press("enter").type_text(amount).press("enter enter enter enter");

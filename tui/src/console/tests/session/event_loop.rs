@@ -85,7 +85,7 @@ async fn press(keys: &UnboundedSender<Input>, list: &str) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_frame_is_painted_before_anybody_answers() {
+async fn the_first_frame_is_drawn_before_any_node_responds() {
     let world = retailer();
     world.mute.set(true);
     world.health.send_replace(Health::default());
@@ -102,7 +102,7 @@ async fn the_first_frame_is_painted_before_anybody_answers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_goes_through_the_loop() {
+async fn the_event_loop_applies_a_change_dumps_the_screen_and_copies_text() {
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
         press(&keys, "4 end enter down b p enter y").await;
@@ -120,7 +120,7 @@ async fn a_change_goes_through_the_loop() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_key_that_overtakes_a_resize_acts_on_the_screen_that_is_shown() {
+async fn a_key_that_arrives_before_a_resize_event_uses_the_actual_terminal_size() {
     let ran = console(Arc::new(retailer()), |keys, _signals| async move {
         // The terminal has grown again, and only the earlier size has been reported.
         keys.unbounded_send(Input::Resize(40, 10)).expect("a running console");
@@ -131,7 +131,7 @@ async fn a_key_that_overtakes_a_resize_acts_on_the_screen_that_is_shown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_import_goes_through_the_loop() {
+async fn the_event_loop_runs_an_import_to_completion() {
     let directory = tempfile::tempdir().expect("a folder");
     let file = directory.path().join("stores.csv");
     std::fs::write(&file, "code,name,zone\npier-1,Pier One,north\n").expect("written");
@@ -149,7 +149,7 @@ async fn an_import_goes_through_the_loop() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_idle_console_draws_once_a_second_and_a_burst_in_a_few_frames() {
+async fn the_console_redraws_once_a_second_when_idle_and_batches_bursts_of_keys() {
     let ran = console(Arc::new(retailer()), |keys, _signals| async move {
         press(&keys, "p").await;
         tokio::time::sleep(Duration::from_secs(20)).await;
@@ -173,7 +173,7 @@ async fn an_idle_console_draws_once_a_second_and_a_burst_in_a_few_frames() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_console_that_nobody_answers_draws_once_a_second_too() {
+async fn the_console_redraws_once_a_second_while_no_node_responds() {
     let world = retailer();
     world.mute.set(true);
     let ran = console(Arc::new(world), |keys, _signals| async move {
@@ -187,7 +187,7 @@ async fn a_console_that_nobody_answers_draws_once_a_second_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn signals_end_it_or_give_the_terminal_back() {
+async fn signals_suspend_or_terminate_the_console() {
     let ran = console(Arc::new(retailer()), |keys, signals| async move {
         let _sent = signals.unbounded_send(SUSPEND);
         tokio::time::sleep(Duration::from_millis(100)).await;

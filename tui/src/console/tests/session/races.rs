@@ -30,7 +30,7 @@ fn open(driver: &mut Driver, view: View) {
 }
 
 #[test]
-fn a_group_like_another_is_made_as_its_sheet_shows() {
+fn a_cloned_group_keeps_narrowed_cells_and_a_grant_of_all_resources_is_not_cloned() {
     let mut driver = Driver::settled();
     narrowed(&mut driver);
     driver
@@ -53,7 +53,7 @@ fn a_group_like_another_is_made_as_its_sheet_shows() {
 }
 
 #[test]
-fn a_new_group_that_is_named_again_shows_what_it_grants() {
+fn reusing_the_name_of_a_staged_group_shows_its_staged_grants() {
     let mut driver = Driver::settled();
     driver
         .press("4 end N")
@@ -70,7 +70,7 @@ fn a_new_group_that_is_named_again_shows_what_it_grants() {
 }
 
 #[test]
-fn the_sheet_of_a_discarded_group_is_closed() {
+fn discarding_a_new_group_closes_its_grants_screen() {
     let mut driver = Driver::settled();
     driver.press("4 n").type_text("Ghost").press("enter enter b p d");
     assert_eq!(
@@ -98,7 +98,7 @@ fn described_while(change: Command) -> Driver {
 }
 
 #[test]
-fn a_form_describes_no_group_but_the_one_that_it_was_opened_for() {
+fn an_edit_form_stages_nothing_once_its_group_has_left_the_list() {
     let driver = described_while(Command::DeactivateGroup {
         org: ORG.parse().expect("a code"),
         group: "pop-up".into(),
@@ -111,7 +111,7 @@ fn a_form_describes_no_group_but_the_one_that_it_was_opened_for() {
 }
 
 #[test]
-fn a_new_description_leaves_the_name_that_others_have_given() {
+fn editing_a_description_keeps_a_concurrent_rename() {
     let name = Some("Weekend stalls".parse().expect("a name"));
     let (org, group) = (ORG.parse().expect("a code"), "pop-up".into());
     let mut driver = described_while(Command::EditGroup {
@@ -130,7 +130,7 @@ fn a_new_description_leaves_the_name_that_others_have_given() {
 }
 
 #[test]
-fn a_role_like_another_is_made() {
+fn a_cloned_role_has_the_rights_of_the_original() {
     let mut driver = Driver::over(staffed());
     open(&mut driver, View::Roles);
     driver.press("/").type_text("sites").press("enter N").type_text("Night").press("enter enter p");
@@ -155,7 +155,7 @@ fn widen(control: &str, scope: &str) -> Command {
 }
 
 #[test]
-fn a_tick_leaves_alone_what_others_have_ticked_since() {
+fn adding_a_scope_keeps_concurrently_added_scopes() {
     let scopes = |driver: &Driver| -> Vec<ScopeId> {
         driver.world.org(ORG).controls.get("orders").expect("the control").scopes.to_vec()
     };
@@ -184,7 +184,7 @@ fn a_tick_leaves_alone_what_others_have_ticked_since() {
 }
 
 #[test]
-fn all_that_the_filter_let_through_is_marked_whatever_it_says_by_then() {
+fn mark_all_uses_the_filter_at_the_time_of_the_key_press() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("zone:north").press("enter");
     quickly(&mut driver, "* a esc");
@@ -194,7 +194,7 @@ fn all_that_the_filter_let_through_is_marked_whatever_it_says_by_then() {
 }
 
 #[test]
-fn a_group_is_given_to_the_store_that_it_was_picked_for() {
+fn the_group_picker_stages_nothing_once_its_store_has_left_the_list() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("group:=self-checkout").press("enter a");
     let store = driver.model.row(STORES).expect("a store").key();
@@ -219,7 +219,7 @@ fn a_group_is_given_to_the_store_that_it_was_picked_for() {
 }
 
 #[test]
-fn a_late_answer_takes_nobody_from_what_they_type() {
+fn a_late_result_does_not_interrupt_typing_on_another_screen() {
     let mut driver = Driver::over(staffed());
     driver.press("3");
     answers::what_can(&mut driver.model);
@@ -243,7 +243,7 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
 }
 
 #[test]
-fn a_second_question_takes_the_place_of_the_first() {
+fn a_second_query_supersedes_the_first() {
     let mut driver = Driver::over(staffed());
     driver.press("3");
     answers::what_can(&mut driver.model);
@@ -259,7 +259,7 @@ fn a_second_question_takes_the_place_of_the_first() {
 }
 
 #[test]
-fn why_a_question_has_no_answer_stands_in_its_place() {
+fn a_failed_who_can_query_shows_its_error() {
     let mut driver = Driver::settled();
     driver.press("3");
     driver.world.down.set(Some(CallError::new("invalid", "the node won't")));
@@ -268,7 +268,7 @@ fn why_a_question_has_no_answer_stands_in_its_place() {
 }
 
 #[test]
-fn no_verdict_stands_under_another_question() {
+fn explain_hides_the_previous_decision_while_a_new_request_loads() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.press("6 x");
@@ -283,7 +283,7 @@ fn no_verdict_stands_under_another_question() {
 }
 
 #[test]
-fn the_cursor_stays_on_its_edit_when_another_is_made() {
+fn the_cursor_stays_on_its_pending_change_when_another_is_applied() {
     let mut driver = Driver::settled();
     driver.press("2 A down A down A p up up enter");
     quickly(&mut driver, "y down");
@@ -298,7 +298,7 @@ fn the_cursor_stays_on_its_edit_when_another_is_made() {
 }
 
 #[test]
-fn the_cursor_stays_on_its_store_when_another_comes_before_it() {
+fn the_cursor_stays_on_its_store_when_another_is_inserted_above() {
     let mut driver = Driver::settled();
     driver.press("2 tab down right down down");
     let here = driver.model.item().expect("a store").key();
@@ -341,7 +341,7 @@ fn the_cursor_goes_to_the_next_row_when_its_own_leaves_the_list() {
 }
 
 #[test]
-fn the_group_in_force_at_a_till_is_found_by_its_store() {
+fn the_grants_key_on_a_till_opens_the_effective_group_of_its_store() {
     let mut driver = Driver::settled();
     driver.press("4 end enter");
     assert_eq!(driver.sheet().as_deref(), Some("self-checkout"));
@@ -351,7 +351,7 @@ fn the_group_in_force_at_a_till_is_found_by_its_store() {
 }
 
 #[test]
-fn changes_of_one_org_are_not_shown_under_the_name_of_another() {
+fn switching_orgs_clears_the_recent_changes() {
     let mut driver = Driver::over(staffed());
     assert!(!home::changes(&driver.model).is_empty());
     driver.press("8 tab end");
@@ -384,7 +384,7 @@ fn reads(driver: &mut Driver) -> Vec<Read> {
 }
 
 #[test]
-fn home_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
+fn home_keeps_watched_changes_without_reading_the_audit_log() {
     let mut driver = Driver::settled();
     busy(&driver, 1);
     driver.wake();
@@ -401,7 +401,7 @@ fn home_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
 }
 
 #[test]
-fn what_was_missed_in_a_long_freeze_is_not_read_page_by_page() {
+fn unfreezing_skips_to_the_latest_changes_without_paging_through_the_backlog() {
     let mut driver = Driver::settled();
     driver.press("F");
     busy(&driver, 450);
@@ -422,7 +422,7 @@ fn what_was_missed_in_a_long_freeze_is_not_read_page_by_page() {
 }
 
 #[test]
-fn nothing_needs_a_look_only_when_all_was_answered() {
+fn home_reports_loading_failed_and_forbidden_queries() {
     for (error, told) in [
         (CallError::NoNode("no node answered in time".to_owned()), "some queries failed"),
         // What only the org's owners are told is no fault.
@@ -443,7 +443,7 @@ fn nothing_needs_a_look_only_when_all_was_answered() {
 }
 
 #[test]
-fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
+fn a_tab_that_was_left_while_loading_loads_on_return() {
     let mut driver = Driver::over(staffed());
     driver.press("3 tab");
     quickly(&mut driver, "tab tab");
@@ -453,7 +453,7 @@ fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
 }
 
 #[test]
-fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
+fn a_tabs_refresh_error_keeps_its_rows_and_is_not_shown_for_another_record() {
     let mut driver = Driver::settled();
     let managers = QueryKey::Data(View::Allocate, 4);
     driver.press("2 enter tab tab tab").wait(6_000);
@@ -482,7 +482,7 @@ fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
 }
 
 #[test]
-fn another_sheet_is_not_out_of_date_because_of_the_one_before() {
+fn opening_another_groups_grants_clears_the_refresh_error() {
     let mut driver = Driver::settled();
     driver.press("4 end enter");
     driver.world.down.set(Some(CallError::NoNode("no node answered".to_owned())));
@@ -499,7 +499,7 @@ fn another_sheet_is_not_out_of_date_because_of_the_one_before() {
 }
 
 #[test]
-fn the_audit_goes_back_as_far_as_its_filter_says() {
+fn the_since_filter_excludes_older_audit_entries() {
     let mut driver = Driver::settled();
     // All but two entries are some days old.
     driver
@@ -517,7 +517,7 @@ fn the_audit_goes_back_as_far_as_its_filter_says() {
 }
 
 #[test]
-fn the_audit_shows_and_undoes_nothing_outside_its_filter() {
+fn audit_entries_outside_the_filter_are_neither_shown_nor_undone() {
     let mut driver = Driver::settled();
     driver.press("7 /");
     let typed: String = "object:store:north-8".chars().flat_map(|letter| [letter, ' ']).collect();
@@ -553,7 +553,7 @@ fn the_audit_shows_and_undoes_nothing_outside_its_filter() {
 }
 
 #[test]
-fn a_key_behind_the_filter_of_the_audit_waits_for_its_entries() {
+fn a_key_typed_after_an_audit_filter_waits_for_the_matching_entries() {
     let mut driver = Driver::settled();
     let suspend = |store| {
         driver.world.given(Command::Suspend { target: ObjectId::Store(id(ORG), id(store)) })
@@ -569,7 +569,7 @@ fn a_key_behind_the_filter_of_the_audit_waits_for_its_entries() {
 }
 
 #[test]
-fn keys_typed_ahead_of_an_audit_that_does_not_come_reach_nothing_else() {
+fn keys_typed_ahead_are_discarded_if_the_audit_log_fails_to_load() {
     let mut driver = Driver::settled();
     driver.press("2 A");
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
@@ -584,7 +584,7 @@ fn keys_typed_ahead_of_an_audit_that_does_not_come_reach_nothing_else() {
 }
 
 #[test]
-fn keys_behind_an_undo_wait_for_what_it_stages() {
+fn keys_typed_after_an_undo_wait_until_it_is_staged() {
     let mut driver = Driver::settled();
     driver.press("2 A 7");
     quickly(&mut driver, "z p enter");
@@ -596,7 +596,7 @@ fn keys_behind_an_undo_wait_for_what_it_stages() {
 }
 
 #[test]
-fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() {
+fn keys_typed_after_a_denials_filter_wait_for_the_rows_and_the_explanation() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
@@ -608,7 +608,7 @@ fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() 
 }
 
 #[test]
-fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
+fn a_key_typed_after_opening_grants_waits_until_they_load() {
     let mut driver = Driver::settled();
     driver
         .press("4 /")
@@ -627,7 +627,7 @@ fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
 }
 
 #[test]
-fn keys_behind_the_opening_of_a_zone_wait_for_its_stores() {
+fn keys_typed_after_expanding_a_zone_wait_for_its_stores() {
     let mut driver = Driver::settled();
     driver.press("2 tab down");
     quickly(&mut driver, "right down down");
@@ -641,7 +641,7 @@ fn keys_behind_the_opening_of_a_zone_wait_for_its_stores() {
 }
 
 #[test]
-fn keys_in_the_tree_wait_only_for_what_is_under_the_cursor_and_not_for_ever() {
+fn keys_in_the_tree_wait_only_for_the_selected_branch_and_time_out() {
     let mut driver = Driver::settled();
     let state =
         |driver: &Driver| (driver.model.cursor(View::Tree).at, driver.model.typeahead.len());
@@ -658,7 +658,7 @@ fn keys_in_the_tree_wait_only_for_what_is_under_the_cursor_and_not_for_ever() {
 }
 
 #[test]
-fn only_the_branches_on_the_screen_are_read_again() {
+fn only_visible_branches_are_refreshed() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
     // Opens all four zones, the last one first.
@@ -669,7 +669,7 @@ fn only_the_branches_on_the_screen_are_read_again() {
 }
 
 #[test]
-fn staged_edits_wait_for_one_that_is_to_come_and_for_no_export() {
+fn keys_on_the_pending_screen_wait_for_a_change_being_staged_but_not_for_an_export() {
     let mut driver = Driver::settled();
     let directory = tempfile::tempdir().expect("a folder");
     driver
@@ -711,7 +711,7 @@ fn find_nothing(driver: &mut Driver) -> u64 {
 }
 
 #[test]
-fn what_the_audit_does_not_find_for_long_is_looked_for_only_by_enter() {
+fn a_long_audit_search_without_matches_pauses_until_enter() {
     let mut driver = Driver::settled();
     driver.press("7 /");
     quickly(&mut driver, "n o w h e r e enter");
@@ -723,7 +723,7 @@ fn what_the_audit_does_not_find_for_long_is_looked_for_only_by_enter() {
 }
 
 #[test]
-fn the_audit_ends_where_its_filter_says() {
+fn the_until_filter_excludes_newer_audit_entries() {
     let mut driver = Driver::settled();
     // All but two entries are some days old.
     driver
@@ -741,7 +741,7 @@ fn the_audit_ends_where_its_filter_says() {
 }
 
 #[test]
-fn the_audit_has_all_that_is_older_than_its_filter_says() {
+fn the_until_filter_includes_audit_entries_just_before_its_limit() {
     let mut driver = Driver::settled();
     driver.seconds(30);
     // That is 75 seconds ago.
@@ -753,7 +753,7 @@ fn the_audit_has_all_that_is_older_than_its_filter_says() {
 }
 
 #[test]
-fn a_till_says_that_its_store_is_closed() {
+fn a_till_in_a_suspended_zone_is_shown_as_closed_and_can_still_be_suspended() {
     let mut driver = Driver::settled();
     driver.world.given(Command::Suspend { target: ObjectId::Zone(id(ORG), id("north")) });
     driver.press(":tills /").type_text("status:inactive north-4/t1").press("enter");
@@ -767,7 +767,7 @@ fn a_till_says_that_its_store_is_closed() {
 }
 
 #[test]
-fn home_names_the_zone_that_is_suspended_and_none_below() {
+fn home_reports_a_suspended_zone_but_not_its_child_zones() {
     let mut driver = Driver::settled();
     let isles =
         ZoneRow { code: id("isles"), name: Some(id("Isles")), parent: Field::To(id("north")) };
@@ -788,7 +788,7 @@ fn home_names_the_zone_that_is_suspended_and_none_below() {
 }
 
 #[test]
-fn a_range_whose_start_has_left_the_list_sets_nothing() {
+fn a_range_whose_start_is_filtered_out_stages_nothing() {
     let mut driver = Driver::settled();
     driver.press("4 end enter home v /").type_text("points").press("enter r");
     assert!(
@@ -800,7 +800,7 @@ fn a_range_whose_start_has_left_the_list_sets_nothing() {
 }
 
 #[test]
-fn the_entry_that_is_read_stays_however_many_come() {
+fn the_cursor_stays_on_its_audit_entry_while_new_entries_arrive() {
     let mut driver = Driver::settled();
     driver.press("7 down down");
     let read = |driver: &Driver| {
@@ -821,7 +821,7 @@ fn the_entry_that_is_read_stays_however_many_come() {
 }
 
 #[test]
-fn older_entries_are_read_without_the_newest_again() {
+fn loading_older_audit_entries_does_not_reload_the_first_page() {
     let mut driver = Driver::settled();
     busy(&driver, 150);
     driver.press("7");
@@ -837,7 +837,7 @@ fn older_entries_are_read_without_the_newest_again() {
 }
 
 #[test]
-fn what_an_entry_has_changed_is_read_once_and_cut() {
+fn the_changes_of_an_audit_entry_are_read_once_and_truncated() {
     let mut driver = Driver::settled();
     driver.press("7");
     let tills = audit::rows(&driver.model)
@@ -854,7 +854,7 @@ fn what_an_entry_has_changed_is_read_once_and_cut() {
 }
 
 #[test]
-fn of_a_change_in_steps_the_first_is_under_the_cursor() {
+fn staging_several_steps_selects_the_first() {
     let mut driver = Driver::settled();
     let suspend = |store: &str| {
         Staged::new(store, Command::Suspend { target: ObjectId::Store(id(ORG), id(store)) })
@@ -865,7 +865,7 @@ fn of_a_change_in_steps_the_first_is_under_the_cursor() {
 }
 
 #[test]
-fn more_edits_than_a_node_previews_at_once_stay_pending() {
+fn apply_all_is_limited_to_the_first_64_changes() {
     let mut driver = Driver::settled();
     for n in 1..=65 {
         let target = ObjectId::Store(
@@ -886,7 +886,7 @@ fn more_edits_than_a_node_previews_at_once_stay_pending() {
 }
 
 #[test]
-fn a_list_that_takes_long_is_asked_for_less_often() {
+fn a_slow_list_is_refreshed_less_often() {
     let mut driver = Driver::settled();
     driver.press("3");
     let asks = |driver: &Driver| {

@@ -7,7 +7,7 @@ use crate::console::tests::home::{assert_shows, console};
 use crate::console::tests::world::retailer;
 
 #[test]
-fn the_console_ends_with_a_valid_code_and_a_profile() {
+fn the_sign_in_form_exits_the_console_only_with_a_valid_code_and_a_profile() {
     let (mut driver, code) = (console(retailer(), (100, 30)), Token::generate());
     driver.press("ctrl-o").type_text("not a code").press("enter enter");
     assert_shows(&driver, &["Invitation code: "]);
@@ -20,7 +20,7 @@ fn the_console_ends_with_a_valid_code_and_a_profile() {
 }
 
 #[test]
-fn pending_changes_are_not_lost_to_a_sign_in() {
+fn signing_in_is_refused_while_changes_are_pending() {
     let mut driver = console(retailer(), (100, 30));
     driver.press("2 A ctrl-o");
     assert_shows(&driver, &["apply or discard the pending changes first"]);

@@ -76,7 +76,7 @@ fn forbid_creating_and_approving(driver: &mut Driver) {
 }
 
 #[test]
-fn job_conflicting_sets_are_forbidden() {
+fn job_an_exclusion_forbids_holding_two_conflicting_sets() {
     let mut driver = signed_in(goodwill(), "ines");
     let before = assignments(&driver);
 
@@ -115,7 +115,7 @@ fn job_a_set_is_cloned_and_its_holders_move() {
 }
 
 #[test]
-fn job_who_could_refund_during_a_month() {
+fn job_list_who_could_refund_during_a_month() {
     let world = refunds().later(DAY_MS);
     world.given(Command::AssignMembers {
         org: id(ORG),

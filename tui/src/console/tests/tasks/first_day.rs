@@ -53,7 +53,7 @@ fn risk(driver: &Driver) -> Option<Risk> {
 }
 
 #[test]
-fn what_people_lose_is_counted_and_starts_on_cancel() {
+fn a_confirmation_counts_the_users_who_lose_access_and_defaults_to_cancel() {
     let mut driver = Driver::settled();
     driver.world.given(user("mia", UserType::Standard));
     driver.world.given(Command::CreateUserGroup {
@@ -99,7 +99,7 @@ fn with_token() -> Driver {
 }
 
 #[test]
-fn one_esc_does_not_lose_a_new_token() {
+fn dismissing_a_new_token_requires_a_second_key_press() {
     // `y` makes no difference: many terminals ignore what is sent to their clipboard.
     for keys in ["esc", "y esc", "esc y esc"] {
         let mut driver = with_token();
@@ -124,7 +124,7 @@ fn one_esc_does_not_lose_a_new_token() {
 }
 
 #[test]
-fn no_undo_is_promised_for_a_new_credential() {
+fn undo_is_not_offered_after_creating_a_credential() {
     let driver = with_token();
     assert!(
         driver.model.last_commit.is_none() && !driver.screen().contains("to undo"),
@@ -134,7 +134,7 @@ fn no_undo_is_promised_for_a_new_credential() {
 }
 
 #[test]
-fn no_undo_is_promised_for_the_undo_of_a_new_user() {
+fn undo_is_not_offered_after_undoing_the_creation_of_a_user() {
     let mut driver = Driver::settled();
     let Command::PutUsers { org, mut rows, .. } = user("mia", UserType::Standard) else {
         panic!("a list of users")
@@ -155,7 +155,7 @@ fn no_undo_is_promised_for_the_undo_of_a_new_user() {
 }
 
 #[test]
-fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
+fn undo_is_not_offered_but_still_stages_after_a_truncated_preview() {
     let mut driver = Driver::settled();
     let stores = driver.world.org(ORG).stores.keys().cloned().collect();
     driver.world.given(Command::Allocate {
@@ -174,7 +174,7 @@ fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
 }
 
 #[test]
-fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
+fn cancelling_quit_shows_the_new_token_again() {
     let mut driver = Driver::settled();
     driver
         .press("2 A :credentials n")
@@ -186,7 +186,7 @@ fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
 }
 
 #[test]
-fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
+fn a_new_token_is_printed_if_the_console_exits_before_it_is_dismissed() {
     let told = |driver: &Driver| left_open(&driver.model).concat();
     let mut driver = with_token();
     assert!(told(&driver).contains("edge-1: bw_"), "{}", told(&driver));
@@ -204,7 +204,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
 }
 
 #[test]
-fn a_credential_for_everything_is_confirmed_with_a_warning() {
+fn creating_an_operator_credential_warns_of_its_full_access() {
     let mut driver = Driver::settled();
     driver.press(":credentials N").type_text("night").press("enter enter enter p enter");
     assert_eq!(risk(&driver), Some(Risk::Plain), "{}", driver.screen());
@@ -229,7 +229,7 @@ fn a_staged_name_stays_when_the_description_is_edited() {
 }
 
 #[test]
-fn a_form_submitted_as_it_is_keeps_what_is_staged() {
+fn submitting_an_unchanged_form_keeps_the_staged_change() {
     let mut driver = Driver::settled();
     driver
         .press("4 /")
@@ -241,7 +241,7 @@ fn a_form_submitted_as_it_is_keeps_what_is_staged() {
 }
 
 #[test]
-fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
+fn the_form_of_a_rejected_change_reopens_with_its_input() {
     let mut driver = Driver::settled();
     let texts = |driver: &Driver| match &driver.model.overlay {
         Some(Overlay::Form(form)) => [0, 1].map(|at| form.text(at).to_owned()),
@@ -280,7 +280,7 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
 }
 
 #[test]
-fn a_form_that_was_left_opens_again_with_what_was_typed() {
+fn a_form_keeps_its_input_until_its_change_is_applied() {
     let mut driver = Driver::settled();
     let first = |driver: &Driver| match &driver.model.overlay {
         Some(Overlay::Form(form)) => form.text(0).to_owned(),
@@ -313,7 +313,7 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
 }
 
 #[test]
-fn a_corrected_edit_takes_the_place_of_the_refused_one() {
+fn a_corrected_change_replaces_the_rejected_one() {
     let mut driver = Driver::settled();
     driver.press("3 n").type_text("ines").press("enter enter").type_text("org");
     driver.press("enter enter enter p");
@@ -350,7 +350,7 @@ pub(crate) fn require_approval(driver: &Driver) {
 }
 
 #[test]
-fn where_the_org_wants_approval_the_same_key_proposes() {
+fn the_apply_key_proposes_the_change_if_the_org_requires_approval() {
     let mut driver = Driver::settled();
     require_approval(&driver);
     driver.model.flags = vec!["--dev".to_owned()];
@@ -371,7 +371,7 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
 }
 
 #[test]
-fn scrolling_past_the_end_needs_no_scrolling_back() {
+fn the_scroll_position_stops_at_the_end_of_the_text() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
     driver.press("2 * C p");
@@ -391,7 +391,7 @@ fn scrolling_past_the_end_needs_no_scrolling_back() {
 }
 
 #[test]
-fn esc_stops_waiting_at_home_and_nothing_is_asked_again_by_itself() {
+fn esc_cancels_the_reads_of_home_until_a_manual_refresh() {
     let mut driver = Driver::new(retailer(), false);
     driver.waiting.clear();
     driver.wait(1_500);
@@ -406,7 +406,7 @@ fn esc_stops_waiting_at_home_and_nothing_is_asked_again_by_itself() {
 }
 
 #[test]
-fn esc_only_stops_waiting_and_leaves_filter_and_view_alone() {
+fn esc_cancels_a_slow_read_without_changing_the_filter_or_view() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("self").press("enter");
     driver.send(Msg::Input(event_of("R")));
@@ -422,7 +422,7 @@ fn esc_only_stops_waiting_and_leaves_filter_and_view_alone() {
 }
 
 #[test]
-fn a_zone_and_a_store_in_it_are_suspended_each_by_itself() {
+fn suspensions_of_a_zone_and_of_a_store_in_it_are_staged_separately() {
     let mut driver = Driver::settled();
     driver.press("2 tab down A right down A");
     assert_eq!(driver.model.stage.edits.len(), 2, "{}", driver.screen());
@@ -434,7 +434,7 @@ fn a_zone_and_a_store_in_it_are_suspended_each_by_itself() {
 }
 
 #[test]
-fn esc_and_a_letter_in_one_go_do_neither() {
+fn alt_with_a_letter_neither_discards_nor_applies_a_change() {
     let mut driver = Driver::settled();
     driver.press("2 A p");
     let alt = |c| Msg::Input(Event::Key(KeyEvent::new(KeyCode::Char(c), KeyModifiers::ALT)));
@@ -447,7 +447,7 @@ fn esc_and_a_letter_in_one_go_do_neither() {
 }
 
 #[test]
-fn esc_and_enter_in_one_go_apply_nothing() {
+fn alt_enter_does_not_apply_a_change() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter tab");
     driver.send(Msg::Input(Event::Key(KeyEvent::new(KeyCode::Enter, KeyModifiers::ALT))));
@@ -456,7 +456,7 @@ fn esc_and_enter_in_one_go_apply_nothing() {
 }
 
 #[test]
-fn an_arrow_with_alt_that_comes_as_three_keys_stages_nothing() {
+fn an_arrow_escape_sequence_split_into_keys_stages_nothing() {
     let mut driver = Driver::settled();
     driver.press("2 esc [ A");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
@@ -472,7 +472,7 @@ fn an_arrow_with_alt_that_comes_as_three_keys_stages_nothing() {
 }
 
 #[test]
-fn a_key_right_after_esc_that_comes_as_several_stages_nothing() {
+fn function_and_shifted_key_sequences_split_into_keys_stage_nothing() {
     // F1, Shift and an arrow, and F1 on the console of Linux.
     for keys in ["1 esc O A", "4 end esc [ 1 ; 2 A", "2 ? esc [ [ A"] {
         let mut driver = Driver::settled();
@@ -497,7 +497,7 @@ fn a_key_right_after_esc_that_comes_as_several_stages_nothing() {
 }
 
 #[test]
-fn times_are_told_by_the_clock_of_the_cluster() {
+fn relative_times_use_the_cluster_clock() {
     let mut driver = Driver::settled();
     // This machine's is an hour behind.
     driver.cluster_clock = Some(Tick(WALL_MS + 3_600_000));
@@ -527,7 +527,7 @@ fn a_picker_scrolls_only_at_its_edges() {
 }
 
 #[test]
-fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
+fn an_audit_entry_shows_its_first_changes_until_the_rest_load() {
     let mut driver = Driver::settled();
     driver.press("7");
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".into())));
@@ -553,7 +553,7 @@ fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
 }
 
 #[test]
-fn the_audit_is_refreshed_where_there_is_no_org() {
+fn the_audit_log_refreshes_when_no_org_is_selected() {
     let mut driver = Driver::new(bare(), false);
     driver.model.org = None;
     driver.settle();
@@ -574,7 +574,7 @@ fn the_audit_is_refreshed_where_there_is_no_org() {
 }
 
 #[test]
-fn a_faulty_filter_shows_nothing_and_marks_nothing() {
+fn an_invalid_filter_shows_and_marks_no_rows() {
     let mut driver = Driver::settled();
     driver
         .press("2 /")
@@ -615,7 +615,7 @@ fn a_faulty_filter_shows_nothing_and_marks_nothing() {
 }
 
 #[test]
-fn a_column_without_its_value_marks_nothing() {
+fn a_filter_column_without_a_value_marks_no_rows() {
     for rest in ["", " west"] {
         let mut driver = Driver::settled();
         driver.press("2 /").type_text("zone:");
@@ -631,7 +631,7 @@ fn a_column_without_its_value_marks_nothing() {
 }
 
 #[test]
-fn the_matrix_is_of_the_group_in_force_at_the_store() {
+fn the_grants_key_opens_the_effective_group_of_a_store_or_till() {
     for keys in ["g", "enter g"] {
         let mut driver = Driver::settled();
         driver.press("2 /").type_text("group:=self-checkout").press("enter").press(keys);
@@ -642,7 +642,7 @@ fn the_matrix_is_of_the_group_in_force_at_the_store() {
 }
 
 #[test]
-fn esc_leads_from_pending_to_where_one_came_from() {
+fn esc_returns_from_the_pending_screen_to_the_previous_one() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p esc");
     assert_eq!(driver.model.view, View::Grants);
@@ -651,7 +651,7 @@ fn esc_leads_from_pending_to_where_one_came_from() {
 }
 
 #[test]
-fn a_slash_where_nothing_is_filtered_types_no_commands() {
+fn slash_opens_the_palette_on_a_screen_without_a_filter() {
     let mut driver = Driver::settled();
     driver.press("8 /").type_text("north-7");
     assert_eq!(driver.model.view, View::Cluster);
@@ -659,7 +659,7 @@ fn a_slash_where_nothing_is_filtered_types_no_commands() {
 }
 
 #[test]
-fn the_palette_finds_users_and_no_user_in_cluster() {
+fn the_palette_opens_the_screen_whose_name_starts_with_the_search_text() {
     let mut driver = Driver::settled();
     driver.press(":").type_text("user").press("enter");
     assert_eq!(driver.model.view, View::Users, "{}", driver.screen());
@@ -668,7 +668,7 @@ fn the_palette_finds_users_and_no_user_in_cluster() {
 }
 
 #[test]
-fn the_cursor_is_on_the_row_that_was_looked_for_and_stays_there() {
+fn the_cursor_stays_on_the_matching_row_when_the_filter_is_cleared() {
     let mut driver = Driver::settled();
     driver.press("4 end enter /").type_text("point").press("enter");
     let here = |driver: &Driver| driver.model.row(RESOURCES).map(|row| row.key());
@@ -679,7 +679,7 @@ fn the_cursor_is_on_the_row_that_was_looked_for_and_stays_there() {
 }
 
 #[test]
-fn a_wrong_word_keeps_the_question() {
+fn a_mistyped_confirmation_keeps_the_dialog_open() {
     let mut driver = Driver::settled();
     driver.press("4 end = p enter").type_text("no").press("enter");
     assert!(
@@ -690,7 +690,7 @@ fn a_wrong_word_keeps_the_question() {
 }
 
 #[test]
-fn a_view_opened_again_asks_at_once() {
+fn reopening_a_view_refreshes_it_immediately() {
     let mut driver = Driver::settled();
     driver.press("2 1").seconds(60);
     let effects = update(&mut driver.model, Msg::Input(event_of("2")));
@@ -700,7 +700,7 @@ fn a_view_opened_again_asks_at_once() {
 }
 
 #[test]
-fn the_same_on_the_command_line_is_a_command_line() {
+fn the_equivalent_command_of_each_screen_parses() {
     let ways = [
         "1",
         "4",
@@ -778,7 +778,7 @@ fn the_same_on_the_command_line_is_a_command_line() {
 }
 
 #[test]
-fn a_copied_command_line_leads_to_the_same_cluster_and_works_here_too() {
+fn a_copied_command_includes_the_profile_and_also_runs_in_the_console() {
     let mut driver = Driver::settled();
     driver.model.flags = ["--profile", "shop-test"].map(str::to_owned).to_vec();
     driver.press("4 ? y esc");
@@ -800,7 +800,7 @@ fn a_copied_command_line_leads_to_the_same_cluster_and_works_here_too() {
 }
 
 #[test]
-fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
+fn case_magento2_25881_a_user_without_rights_sees_their_own_rights_and_a_contact() {
     let world = retailer();
     world.given(user("tess", UserType::Standard));
     world.given(Command::EditSettings {

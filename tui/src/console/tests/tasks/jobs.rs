@@ -44,7 +44,7 @@ fn has_store(driver: &Driver, code: &str) -> bool {
 }
 
 #[test]
-fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
+fn an_import_starts_with_a_dry_run_and_applies_only_after_confirmation() {
     let mut driver = Driver::settled();
     let _file =
         try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\npier-2,Pier Two,north\n");
@@ -61,7 +61,7 @@ fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
 }
 
 #[test]
-fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_run() {
+fn a_typed_import_applies_to_its_org_once_confirmed_even_with_the_dry_run_flag() {
     let directory = tempfile::tempdir().expect("a folder");
     let file = directory.path().join("stores.csv");
     std::fs::write(&file, "code,name\npier-1,Pier One\n").expect("written");
@@ -86,7 +86,7 @@ fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_ru
 }
 
 #[test]
-fn a_faulty_file_is_told_by_line_and_never_sent() {
+fn an_invalid_file_is_reported_by_line_and_not_imported() {
     let mut driver = Driver::settled();
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,nowhere\n");
     let screen = driver.screen();
@@ -96,7 +96,7 @@ fn a_faulty_file_is_told_by_line_and_never_sent() {
 }
 
 #[test]
-fn the_file_before_cannot_be_imported_while_another_is_tried() {
+fn the_previous_file_cannot_be_imported_during_another_dry_run() {
     let mut driver = Driver::settled();
     let _one = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     let (_other, trial) = begin_trial(&mut driver, "code,name,zone\npier-2,Pier Two,north\n");
@@ -115,7 +115,7 @@ fn the_file_before_cannot_be_imported_while_another_is_tried() {
 }
 
 #[test]
-fn a_long_trial_goes_on_beside_other_work() {
+fn a_long_dry_run_continues_in_the_background() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter y");
     let (_file, trial) = begin_trial(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
@@ -140,7 +140,7 @@ fn a_long_trial_goes_on_beside_other_work() {
 }
 
 #[test]
-fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
+fn a_file_that_has_changed_since_its_dry_run_is_not_imported() {
     let mut driver = Driver::settled();
     let directory = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     std::fs::write(directory.path().join("stores.csv"), "code,name,zone\npier-9,Pier Nine,north\n")
@@ -151,7 +151,7 @@ fn a_file_that_has_changed_since_it_was_tried_is_not_imported() {
 }
 
 #[test]
-fn an_export_replaces_no_file() {
+fn an_export_does_not_overwrite_an_existing_file() {
     let mut driver = Driver::settled();
     let directory = tempfile::tempdir().expect("a folder");
     let file = directory.path().join("stores.csv");
@@ -170,7 +170,7 @@ fn an_export_replaces_no_file() {
 }
 
 #[test]
-fn an_import_that_takes_access_starts_on_cancel() {
+fn an_import_that_removes_access_is_confirmed_as_a_loss() {
     let mut driver = Driver::settled();
     let directory = tempfile::tempdir().expect("a folder");
     let file = directory.path().join("one.csv");
@@ -186,7 +186,7 @@ fn an_import_that_takes_access_starts_on_cancel() {
 }
 
 #[test]
-fn the_change_before_an_import_is_not_undone_in_its_place() {
+fn undo_after_an_import_does_not_revert_an_older_change() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter y");
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
@@ -200,7 +200,7 @@ fn the_change_before_an_import_is_not_undone_in_its_place() {
 }
 
 #[test]
-fn quitting_asks_while_an_import_is_under_way() {
+fn quitting_requires_confirmation_while_an_import_is_running() {
     let mut driver = Driver::settled();
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("enter");

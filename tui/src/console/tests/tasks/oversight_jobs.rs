@@ -18,7 +18,7 @@ fn export(driver: &mut Driver, name: &str) -> String {
 }
 
 #[test]
-fn job_evidence_for_an_auditor() {
+fn job_export_holders_and_audit_entries_for_an_auditor() {
     let world = busy();
     let kind = CredentialKind::User { org: id(ORG), user: id("ines") };
     let secret = Secret::TokenHash([9; 32]);
@@ -38,7 +38,7 @@ fn job_evidence_for_an_auditor() {
 }
 
 #[test]
-fn an_audit_export_holds_no_more_than_the_screen() {
+fn an_audit_export_contains_only_the_entries_that_the_user_may_see() {
     let mut driver = console(busy().acting_as(id("nell-1")), (80, 24));
     driver.press("7 /").type_text("kit").press("enter X");
     assert_shows(&driver, &["to export, filter only with"], &["Save as"]);
@@ -58,7 +58,7 @@ fn only_an_operator_is_offered_to_verify_the_audit_log() {
 }
 
 #[test]
-fn job_a_node_is_down() {
+fn job_a_node_failure_is_reported_and_access_can_still_be_removed() {
     let mut operator = console(busy(), (160, 45));
     assert_shows(&operator, &[], &["unreachable"]);
     operator.world.dead.set(vec![3]);

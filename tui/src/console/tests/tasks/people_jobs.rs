@@ -256,7 +256,7 @@ fn a_scheduled_loan_lasts_from_its_due_time() {
 }
 
 #[test]
-fn a_loans_last_day_is_the_hosts_own() {
+fn a_loan_ends_in_the_time_zone_of_the_host_store() {
     let mut driver = signed_in("ines");
     run(&driver.world, "store edit north-8 --time-zone Asia/Tokyo");
 

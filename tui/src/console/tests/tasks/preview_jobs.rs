@@ -79,7 +79,7 @@ fn more_stores_than_fit_into_a_batch_are_allocated_with_one_confirmation() {
 }
 
 #[test]
-fn a_store_waits_for_its_new_zone() {
+fn a_store_in_a_staged_zone_is_shown_as_dependent_and_can_be_applied() {
     let zone = ZoneRow { code: id("isles"), name: Some(id("Isles")), parent: Field::Keep };
     let store = StoreRow {
         name: Some(id("Skye")),
@@ -135,7 +135,7 @@ fn a_failed_batch_leaves_the_rest_to_be_applied_later() {
 }
 
 #[test]
-fn nothing_follows_a_batch_whose_outcome_is_unknown() {
+fn later_batches_wait_while_the_outcome_of_one_is_unknown() {
     let mut driver = three_allocations();
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     apply_all(&mut driver);
@@ -163,7 +163,7 @@ fn where_approval_is_required_one_confirmation_proposes_all_changes() {
 }
 
 #[test]
-fn a_loss_of_access_that_overtakes_a_proposal_is_confirmed_by_itself() {
+fn a_loss_of_access_staged_after_a_proposal_needs_its_own_confirmation() {
     let suspend = || Command::Suspend { target: ObjectId::Store(id(ORG), id("north-12")) };
     let is_active = |driver: &Driver| driver.world.org(ORG).stores["north-12"].active;
 
@@ -201,7 +201,7 @@ fn nothing_is_proposed_if_a_change_depends_on_an_earlier_proposal() {
 }
 
 #[test]
-fn all_changes_are_discarded_only_after_a_question() {
+fn discarding_all_changes_requires_confirmation() {
     let mut driver = three_allocations();
     assert_eq!(driver.press("p ctrl-x enter").model.stage.edits.len(), 3);
 
@@ -210,7 +210,7 @@ fn all_changes_are_discarded_only_after_a_question() {
 }
 
 #[test]
-fn an_unreached_shop_is_mentioned_until_the_offline_shops_are_opened() {
+fn home_warns_of_an_unreached_follower_until_the_followers_screen_is_opened() {
     let mut driver = three_allocations();
     driver.press("p enter y enter").send(Msg::Input(event_of("y")));
     assert!(driver.waiting.iter().any(|effect| matches!(effect, Effect::Write(_))));

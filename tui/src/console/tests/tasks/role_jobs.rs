@@ -111,7 +111,7 @@ fn a_manager_hires_a_cashier_with_one_form_and_one_change() {
 }
 
 #[test]
-fn a_hire_with_an_address_becomes_a_user_and_a_request() {
+fn a_managers_hire_with_an_email_address_needs_approval_to_take_effect() {
     let mut manager = signed_in("mona");
     fill(manager.press("3 n"), &["zoe", "Zoe Lin", "", "Cashiers"]);
     fill(manager.press("tab tab"), &["zoe@harbour.example", "", "", ""]);
@@ -191,7 +191,7 @@ fn the_limits_are_saved_as_csv() {
 }
 
 #[test]
-fn explain_answers_yes_if_at_the_cashiers_own_store() {
+fn explain_shows_a_conditional_permit_until_the_amount_exceeds_the_limit() {
     let mut owner = signed_in("ines");
     fill(owner.press("x"), &["noel", "issue", "refund"]).seconds(1);
     assert_shows(&owner, &["Yes, if: up to 50", "not their own"], &["DENY", "scope"]);
@@ -204,7 +204,7 @@ fn explain_answers_yes_if_at_the_cashiers_own_store() {
 }
 
 #[test]
-fn a_pasted_column_names_its_unknown_codes() {
+fn a_filter_with_a_list_of_store_codes_reports_the_unknown_ones() {
     let mut owner = signed_in("ines");
 
     assert_shows(find(&mut owner, "2", "store:north-4,nroth-8"), &["no store: nroth-8"], &[]);

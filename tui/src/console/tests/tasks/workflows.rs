@@ -86,7 +86,7 @@ fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
 }
 
 #[test]
-fn what_is_sent_is_what_was_previewed() {
+fn the_submitted_command_reads_and_digest_match_the_preview() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p");
     let staged = driver.model.stage.edits.first().expect("staged").clone();
@@ -108,7 +108,7 @@ fn an_edit_after_the_preview_is_previewed_again_before_it_can_be_sent() {
 }
 
 #[test]
-fn enter_before_the_preview_is_there_confirms_once_it_is() {
+fn enter_typed_ahead_opens_the_confirmation_once_the_preview_loads() {
     for (then, confirms) in [("", true), ("down", false)] {
         let mut driver = Driver::settled();
         driver.press("4 end enter down b");
@@ -127,7 +127,7 @@ fn enter_before_the_preview_is_there_confirms_once_it_is() {
 }
 
 #[test]
-fn a_loss_starts_on_cancel() {
+fn confirming_a_loss_of_access_defaults_to_cancel() {
     let mut driver = Driver::settled();
     driver
         .press("4 /")
@@ -142,7 +142,7 @@ fn a_loss_starts_on_cancel() {
 }
 
 #[test]
-fn ag_21_a_new_default_wants_the_code_of_the_org_typed() {
+fn ag_21_changing_the_default_group_requires_typing_the_org_code() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("self").press("enter = p enter");
     driver.type_text("harb").press("enter");
@@ -154,7 +154,7 @@ fn ag_21_a_new_default_wants_the_code_of_the_org_typed() {
 }
 
 #[test]
-fn ag_11_a_built_in_shows_why_it_cannot_be_edited() {
+fn ag_11_editing_a_built_in_group_is_refused_with_a_reason() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("pos").press("enter enter w");
     assert!(driver.model.stage.edits.is_empty());
@@ -174,7 +174,7 @@ fn nothing_is_sent_from_a_read_only_console() {
 }
 
 #[test]
-fn a_conflict_keeps_the_edit() {
+fn a_conflicting_change_stays_staged_and_can_be_previewed_again() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     let other = Command::EditGroup {
@@ -198,7 +198,7 @@ fn a_conflict_keeps_the_edit() {
 }
 
 #[test]
-fn an_unknown_outcome_is_asked_for_until_it_is_known() {
+fn an_unknown_outcome_is_polled_until_it_is_resolved() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
@@ -229,7 +229,7 @@ fn an_unknown_outcome_is_asked_for_until_it_is_known() {
 }
 
 #[test]
-fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
+fn a_change_with_an_unknown_outcome_is_retried_with_the_same_request_id() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
@@ -411,7 +411,7 @@ fn a_range_marks_both_ends_and_what_lies_between() {
 }
 
 #[test]
-fn rows_columns_and_ranges_of_the_matrix_are_filled() {
+fn one_key_sets_every_cell_of_a_selected_column_or_range() {
     let mut driver = Driver::settled();
     driver.press("4 end enter | w");
     let staged = |driver: &Driver| {
@@ -426,7 +426,7 @@ fn rows_columns_and_ranges_of_the_matrix_are_filled() {
 }
 
 #[test]
-fn a_selected_row_or_column_is_that_of_the_cursor() {
+fn a_row_or_column_selection_follows_the_cursor() {
     let edited = |keys: &str| -> Vec<(String, u8)> {
         let mut driver = Driver::settled();
         driver.press("4 end enter").press(keys);
@@ -448,7 +448,7 @@ fn setting_a_cell_back_unstages_it() {
 }
 
 #[test]
-fn failover_is_seen_and_nothing_typed_is_lost() {
+fn a_failover_is_shown_and_preserves_form_input_and_staged_changes() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b").press("4 n").type_text("Night shift");
     driver.cut();
@@ -471,7 +471,7 @@ fn failover_is_seen_and_nothing_typed_is_lost() {
 }
 
 #[test]
-fn esc_stops_waiting_after_a_second() {
+fn esc_cancels_a_read_that_takes_over_a_second() {
     let mut driver = Driver::settled();
     driver.send(Msg::Input(event_of("4")));
     driver.drop_reads(GROUPS);
@@ -487,7 +487,7 @@ fn esc_stops_waiting_after_a_second() {
 }
 
 #[test]
-fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
+fn other_users_changes_appear_unless_the_console_is_frozen() {
     let mut driver = Driver::settled();
     driver.press("4").seconds(2);
     let rename = |name: &str| Command::EditGroup {
@@ -517,7 +517,7 @@ fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
 }
 
 #[test]
-fn a_resource_is_found_by_its_endpoint_and_shows_it() {
+fn resources_are_filtered_by_endpoint_and_open_on_the_matching_one() {
     let mut driver = Driver::settled();
     driver.press("4 end enter /").type_text("redeem").press("enter");
     let found: Vec<String> = driver.model.rows(RESOURCES).iter().map(|row| row.key()).collect();
@@ -527,14 +527,14 @@ fn a_resource_is_found_by_its_endpoint_and_shows_it() {
 }
 
 #[test]
-fn ag_10_a_resource_that_the_catalogue_lacks_is_shown_inert() {
+fn ag_10_a_resource_missing_from_the_catalogue_is_shown_as_having_no_effect() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("pos").press("enter enter");
     assert!(driver.screen().contains("no effect (not in the catalogue)"), "{}", driver.screen());
 }
 
 #[test]
-fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
+fn the_suspend_key_stages_and_unstages_a_suspension() {
     let mut driver = Driver::settled();
     driver.press("2 A");
     assert_eq!(driver.model.stage.edits.len(), 1);
@@ -545,7 +545,7 @@ fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
 }
 
 #[test]
-fn what_is_to_be_suspended_says_so_in_its_row() {
+fn a_staged_suspension_is_shown_in_its_row() {
     for view in ["2", ":tills", "3"] {
         let mut driver = Driver::settled();
         driver.press(view).press("A");
@@ -558,7 +558,7 @@ fn what_is_to_be_suspended_says_so_in_its_row() {
 }
 
 #[test]
-fn a_store_that_is_to_be_moved_says_so_in_its_row() {
+fn a_staged_move_is_shown_in_the_stores_row() {
     let mut driver = Driver::settled();
     driver.press("2 m").type_text("west").press("enter");
     let row = |driver: &Driver| {
@@ -606,7 +606,7 @@ fn marked_stores_are_suspended_or_moved_as_one_change() {
 }
 
 #[test]
-fn pending_starts_on_what_was_staged_or_extended_last() {
+fn the_pending_screen_opens_on_the_most_recently_edited_change() {
     let mut driver = Driver::settled();
     driver.press("2 a").type_text("pop-up").press("enter A p");
     assert_eq!(driver.model.cursor(View::Pending).at, 1, "{}", driver.screen());
@@ -620,7 +620,7 @@ fn pending_starts_on_what_was_staged_or_extended_last() {
 }
 
 #[test]
-fn quitting_asks_while_anything_is_staged() {
+fn quitting_requires_confirmation_while_changes_are_staged() {
     let mut driver = Driver::settled();
     driver.press("2 A q");
     assert!(!driver.model.quit);
@@ -652,7 +652,7 @@ fn with_stores(count: u32) -> Fake {
 }
 
 #[test]
-fn a_long_list_is_a_window() {
+fn a_long_list_keeps_only_a_window_of_rows_loaded() {
     let mut driver = Driver::over(with_stores(1_900));
     driver.press("2");
     for _ in 0..60 {
@@ -677,7 +677,7 @@ fn a_long_list_is_a_window() {
 }
 
 #[test]
-fn a_long_branch_of_the_tree_is_a_window_too() {
+fn a_long_branch_of_the_tree_loads_page_by_page() {
     let mut driver = Driver::over(with_stores(3_000));
     let here = |driver: &Driver| driver.model.item().map(|row| row.key());
     // The stores in no zone.
@@ -704,7 +704,7 @@ fn a_long_branch_of_the_tree_is_a_window_too() {
 }
 
 #[test]
-fn a_range_whose_start_is_out_of_reach_does_nothing() {
+fn a_range_longer_than_the_loaded_rows_is_refused() {
     let world = with_stores(1_900);
     for key in ["space", "a", "C", "o", "A", "m"] {
         let mut driver = Driver::over(world.copy());
@@ -728,7 +728,7 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
 }
 
 #[test]
-fn a_key_behind_a_jump_waits_for_the_rows_there() {
+fn a_key_typed_after_a_jump_waits_for_the_target_rows() {
     let mut driver = Driver::over(with_stores(1_900));
     driver.press("2");
     ["end", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
@@ -757,7 +757,7 @@ fn a_key_behind_a_jump_waits_for_the_rows_there() {
 }
 
 #[test]
-fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line() {
+fn a_paste_is_sanitised_and_is_ignored_if_too_long_or_outside_a_text_field() {
     let mut driver = Driver::settled();
     driver.send(Msg::Input(Event::Paste("q".into())));
     assert!(!driver.model.quit);
@@ -774,7 +774,7 @@ fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line(
 }
 
 #[test]
-fn a_command_line_replaces_no_file() {
+fn a_typed_command_does_not_overwrite_an_existing_file() {
     let directory = tempfile::tempdir().expect("a folder");
     let [old, list] = ["old", "stores.csv"].map(|name| directory.path().join(name));
     [&old, &list].iter().for_each(|file| std::fs::write(file, "code,name\n").expect("written"));
@@ -814,7 +814,7 @@ fn command_lines_that_the_console_cannot_run_are_refused() {
 }
 
 #[test]
-fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
+fn a_group_suggested_from_a_log_reports_the_calls_that_it_cannot_permit() {
     let directory = tempfile::tempdir().expect("a folder");
     let log = directory.path().join("calls.csv");
     std::fs::write(&log, "method,path\nGET,/v2/customers/1\nGET,/v9/nothing\n").expect("written");
@@ -832,7 +832,7 @@ fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
 }
 
 #[test]
-fn a_refused_receipt_is_dropped_whatever_the_message_says() {
+fn a_rejected_receipt_is_dropped_by_error_code_not_by_message() {
     let keeps_receipt = |code: &str, message: &str| {
         let mut driver = Driver::settled();
         driver.press("4 end enter down b p enter y");
@@ -846,7 +846,7 @@ fn a_refused_receipt_is_dropped_whatever_the_message_says() {
 }
 
 #[test]
-fn what_is_committed_is_read_back_at_its_receipt() {
+fn reads_after_a_commit_carry_its_receipt() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p enter y");
     let receipt = driver.model.receipt.clone().expect("a receipt");
@@ -859,7 +859,7 @@ fn what_is_committed_is_read_back_at_its_receipt() {
 }
 
 #[test]
-fn an_answer_of_another_kind_than_asked_for_is_harmless() {
+fn a_reply_of_an_unexpected_type_does_not_crash_the_console() {
     let mut driver = Driver::settled();
     let effects = update(&mut driver.model, Msg::Input(event_of("4")));
     for effect in effects {
@@ -872,7 +872,7 @@ fn an_answer_of_another_kind_than_asked_for_is_harmless() {
 }
 
 #[test]
-fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
+fn lists_use_natural_order_and_can_be_sorted_by_column() {
     let mut driver = Driver::settled();
     driver.press("2");
     let keys =
@@ -896,7 +896,7 @@ fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
 }
 
 #[test]
-fn a_list_too_long_to_hold_says_how_to_sort_it() {
+fn a_partly_loaded_list_must_be_filtered_before_it_is_sorted() {
     let mut driver = Driver::over(with_stores(900));
     driver.press("2 s");
     assert!(driver.screen().contains("too long to sort; filter it first"), "{}", driver.screen());
@@ -905,7 +905,7 @@ fn a_list_too_long_to_hold_says_how_to_sort_it() {
 }
 
 #[test]
-fn a_store_has_a_page_of_its_own() {
+fn a_stores_record_shows_its_group_tills_and_managers() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("group:=self-checkout").press("enter enter");
     assert_eq!(driver.model.view, View::Allocate);
@@ -933,7 +933,7 @@ fn enter_goes_from_a_group_to_the_tills_of_its_store() {
 }
 
 #[test]
-fn a_till_is_made_where_the_tills_of_a_store_are() {
+fn the_create_key_on_a_stores_tills_tab_creates_a_till() {
     let mut driver = Driver::settled();
     driver
         .press("2 enter right tab n")
@@ -950,7 +950,7 @@ fn a_till_is_made_where_the_tills_of_a_store_are() {
 }
 
 #[test]
-fn who_could_do_something_then_is_asked_by_its_revision() {
+fn a_typed_who_can_command_answers_for_an_exact_past_revision() {
     let mut driver = Driver::settled();
     let who_can = "who-can --action GET --resource /v2/customers/42 --place store:west-7";
     driver.press("1 !").type_text(&format!("{who_can} --at at_exactly=12")).press("enter");
