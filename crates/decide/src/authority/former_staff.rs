@@ -7,7 +7,7 @@ use bailiwick_model::object::{CredentialKind, User};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, RecordValue, Stored};
+use bailiwick_model::stored::{AttachmentValue, Delta, RecordValue, Stored};
 
 use crate::authority::rights::AdminRights;
 
@@ -39,10 +39,22 @@ impl<'a> FormerStaff<'a> {
 
         // An attachment or a reviewed right does not say where its user was.
         if let Some(user) = subject_of(change).and_then(|id| self.rights.org.users.get(&id)) {
-            return self.hides_user(user);
+            let may_have_moved = user.meta.revision > self.revision && !self.is_own_entry;
+            return self.hides_user(user) || (may_have_moved && self.names_other_places(change));
         }
         let mut versions = change.before.iter().chain(&change.after);
         versions.any(|it| matches!(it, Stored::User(user) if self.hides_user(user)))
+    }
+
+    /// Whether a change lists a membership at a place that is not the viewer's.
+    fn names_other_places(&self, change: &Delta) -> bool {
+        let versions = change.before.iter().chain(&change.after);
+        versions.filter_map(Stored::attachment).any(|attachment| match &attachment.value {
+            AttachmentValue::PlacedMemberships(all) => {
+                all.iter().any(|membership| !self.rights.reaches(&membership.place))
+            }
+            _other => false,
+        })
     }
 
     fn hides_user(&self, then: &User) -> bool {

@@ -310,3 +310,22 @@ fn a_sale_warns_of_the_staff_whom_it_hides_from_both_owners() {
     done(&fake, "user edit pat --place birch-1");
     assert!(done(&signed_in(fake, "birch"), "user list").stdout.contains("pat"));
 }
+
+#[test]
+fn a_movers_new_admin_does_not_see_their_earlier_loans() {
+    let fake = staffed_chain();
+    done(&fake, "user-group members add Leads bea --place sold-1 --until 3d --reason shortfall");
+    done(&fake, "user-group members remove Leads bea --place sold-1");
+    done(&fake, "user move bea --to ash-1");
+
+    let (_, history) = read_as_ash(&fake, "audit list --object user:bea");
+    assert!(!history.to_string().contains("sold-1"), "{history}");
+    assert!(read_as_ash(&fake, "user show bea").0 == Exit::Done);
+}
+
+#[test]
+fn a_denial_without_an_amount_names_the_limit_at_the_persons_store() {
+    let fake = staffed_chain();
+    done(&fake, "rule limit refund --place birch-1 --up-to 333");
+    assert!(run(&fake, "check bea refund/issue").stdout.contains("up to 333"));
+}
