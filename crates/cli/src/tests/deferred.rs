@@ -47,6 +47,7 @@ fn a_scheduled_move_warns_of_what_it_leaves_before_and_after_its_run() {
 
     let promotion = done(&fake, "user-group members add Supervisors kit --place north-7").stderr;
     assert_has(&promotion, &format!("the pending `schedule:{id}` warns"));
+    assert_has(&promotion, REMAINS);
     assert_has(&done(&fake, &format!("schedule show {id}")).stderr, REMAINS);
 
     let fake = fake.later(2 * DAY_MS);

@@ -105,7 +105,10 @@ pub(crate) fn warn_of_voided(
         match effect_on(work, state, after, actor, now) {
             Effect::None => {}
             Effect::Voids => voided.push(work.id()),
-            Effect::AddsWarning(added) => warnings.extend(pass_on(work, state, actor, &added)),
+            Effect::AddsWarnings(added) => {
+                warnings.extend(added.iter().filter_map(|it| pass_on(work, state, actor, it)));
+                warnings.dedup();
+            }
         }
     }
 
@@ -150,7 +153,7 @@ fn involves_any(work: Pending<'_>, state: &State, objects: &BTreeSet<ObjectId>) 
 enum Effect {
     None,
     Voids,
-    AddsWarning(Arc<str>),
+    AddsWarnings(Vec<Arc<str>>),
 }
 
 fn effect_on(work: Pending<'_>, before: &State, after: &State, actor: &Actor, now: Tick) -> Effect {
@@ -167,7 +170,7 @@ fn effect_on(work: Pending<'_>, before: &State, after: &State, actor: &Actor, no
         (None, _) => Effect::None,
         (Some(_), None) => Effect::Voids,
         (Some(old), Some(new)) => {
-            new.into_iter().find(|it| !old.contains(it)).map_or(Effect::None, Effect::AddsWarning)
+            Effect::AddsWarnings(new.into_iter().filter(|it| !old.contains(it)).collect())
         }
     }
 }
