@@ -50,7 +50,7 @@ pub enum UserNote {
     Leaver,
     Rehire,
     StillSuspended,
-    EndLifted,
+    DateLifted,
     LoansEnded,
     Skipped,
 }
@@ -76,7 +76,7 @@ impl UserNote {
             Self::Mover => "movers",
             Self::Leaver => "leavers",
             Self::Rehire => "rehires",
-            Self::EndLifted => "end_lifted",
+            Self::DateLifted => "date_lifted",
             Self::LoansEnded => "loans_ended",
             Self::Skipped => "skipped",
         }
@@ -103,7 +103,9 @@ impl UserNote {
             Self::Leaver => "leavers",
             Self::Rehire => "rehires, who stay suspended",
             Self::StillSuspended => "have a job in the file, but stay suspended",
-            Self::EndLifted => "get a job without an end, in place of a membership that had one",
+            Self::DateLifted => {
+                "get a job without a start or an end, in place of a membership that had one"
+            }
             Self::LoansEnded => "a loan ends, or ends earlier",
             Self::Skipped => "skipped, as an owner, a service account or a removed user",
         }

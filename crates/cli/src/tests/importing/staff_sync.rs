@@ -227,3 +227,14 @@ fn um_18_a_sync_announces_that_a_row_outlasts_a_loan() {
     let seen = imported(&fake, "users --sync", &list(&["kim,Kim,east-1,Managers,Active"]));
     assert!(seen.stderr.contains("in place of a membership that had one: kim"), "{seen:?}");
 }
+
+#[test]
+fn um_18_a_sync_announces_that_a_job_starts_early() {
+    let fake = shop();
+    done(&fake, "user edit kim --place north-7,east-1");
+    done(&fake, "user-group members add Managers kim --from 10d");
+
+    let rows = ["kim,Kim,north-7,Cashiers,Active", "kim,Kim,east-1,Managers,Active"];
+    let seen = imported(&fake, "users --sync", &list(&rows));
+    assert!(seen.stderr.contains("in place of a membership that had one: kim"), "{seen:?}");
+}

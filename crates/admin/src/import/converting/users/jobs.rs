@@ -44,7 +44,7 @@ pub(super) struct JobReader<'a> {
     /// an export, and not to the row.
     pub pools_places: bool,
     periods: Periods,
-    has_start_column: bool,
+    pub has_start_column: bool,
     pub has_end_column: bool,
     administrative_groups: HashSet<UserGroupId>,
     has_placed_memberships: bool,

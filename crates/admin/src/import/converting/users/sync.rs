@@ -104,8 +104,8 @@ pub(super) async fn compare(
     }
     jobs.finish(findings);
 
-    let remedy = "to limit them, add the column `End date`, or delete their rows";
-    findings.notes.warn_of(UserNote::EndLifted, remedy);
+    let remedy = "to limit them, add the columns `Start date` and `End date`, or delete their rows";
+    findings.notes.warn_of(UserNote::DateLifted, remedy);
 
     let mut leavers = Leavers::among(people, jobs.existing);
     if let Some(selector) = &options.suspend_missing {
@@ -175,8 +175,8 @@ impl Sync<'_> {
 
         let after = Position { places, memberships };
         person.effect.changes = changes::of_person(self.org, person, &after, reader);
-        if jobs.iter().any(|job| periods::lifts_end(job, &before, rows, reader)) {
-            findings.note(UserNote::EndLifted, person);
+        if jobs.iter().any(|job| periods::lifts_date(job, &before, rows, reader)) {
+            findings.note(UserNote::DateLifted, person);
         }
         if let Some(note) = self.classify(person, &before, &after, &jobs, reader) {
             findings.note(note, person);

@@ -31,22 +31,24 @@ impl Sync<'_> {
     }
 }
 
-/// Whether a job has no end only because the file has no such column, although the person's
-/// memberships for it all had one.
-pub(super) fn lifts_end(
+/// Whether a job has no end or no start only because the file has no such column, although the
+/// person's memberships for it all had one.
+pub(super) fn lifts_date(
     job: &Job,
     before: &Position,
     rows: &[Listed],
     reader: &JobReader<'_>,
 ) -> bool {
-    if reader.has_end_column || job.period.not_after.is_some() {
-        return false;
-    }
-
     let was_own = reader.stores.cover(&before.places, &job.place);
     let counts_ordinary = was_own || takes_along(&job.group, before, rows);
     let held = before.memberships.periods(&job.group, &job.place, counts_ordinary);
-    !held.is_empty() && held.iter().all(|period| period.not_after.is_some())
+    let lifts = |has_column: bool, has_date: &dyn Fn(&Bounds) -> bool| {
+        !has_column && !has_date(&job.period) && !held.is_empty() && held.iter().all(has_date)
+    };
+
+    let starts_later = |period: &Bounds| period.not_before.is_some_and(|start| start > reader.now);
+    lifts(reader.has_end_column, &|period| period.not_after.is_some())
+        || lifts(reader.has_start_column, &starts_later)
 }
 
 /// Whether the rows give a group at each own place, for one and the same period.
