@@ -49,16 +49,19 @@ pub(super) async fn limits(
     let mut rights = read_actions(context.api, held.with_rules()).await.unwrap_or_default();
     rights.retain(|it| it.entity.as_str() == asked.entity && *it.action == *asked.action);
 
-    let selects_by_missing_value =
-        |test: &Test| test.is_selector() && test.result(&asked.properties).is_none();
-    if !rights.iter().filter_map(clause).any(|it| it.tests.iter().any(selects_by_missing_value)) {
+    // With one limit, the failed test names it, unless that test only selects a currency or such.
+    let hides_limit = |test: &Test| {
+        test.result(&asked.properties).is_none() && (test.is_selector() || rights.len() > 1)
+    };
+    if !rights.iter().filter_map(clause).any(|it| it.tests.iter().any(hides_limit)) {
         return Vec::new();
     }
-    rights
-        .iter()
-        .filter_map(|it| compare_amount(it, &asked.properties))
-        .map(|(text, _)| text)
-        .collect()
+
+    let describe = |right| match compare_amount(right, &asked.properties) {
+        Some((comparison, _)) => comparison,
+        None => format!("permitted here: {}", right.words()),
+    };
+    rights.iter().map(describe).collect()
 }
 
 /// Why a request was decided so. Only its code is known to a caller who may not explain it.

@@ -7,6 +7,7 @@ use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_policy::action_resource::{ActionResource, parse_time};
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::moment::moment;
+use bailiwick_policy::report::names::NameKind;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
@@ -194,13 +195,21 @@ pub(crate) async fn request(
         context: CheckContext {
             place: question.asked.place.clone(),
             instance: question.instance,
-            created_by: question.created_by.clone(),
-            assigned_to: question.assigned_to.clone(),
+            created_by: person(context, question.created_by.as_deref()).await?,
+            assigned_to: person(context, question.assigned_to.as_deref()).await?,
             body_type: question.body_type.clone(),
             ..CheckContext::default()
         },
         ..CheckRequest::default()
     })
+}
+
+/// The ID of an instance's creator or assignee. A name that means no user stays as it is.
+async fn person(context: &Context<'_>, name: Option<&str>) -> Result<Option<String>, CliError> {
+    let Some(name) = name else { return Ok(None) };
+
+    let user = context.names().meaning(NameKind::User, name).await?;
+    Ok(Some(user.as_deref().map_or(name, |id| id.trim_start_matches("user:")).to_owned()))
 }
 
 fn validate_subject(text: &str) -> Result<(), CliError> {

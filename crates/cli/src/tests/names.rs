@@ -32,6 +32,7 @@ const READS: &[&str] = &[
     "explain {subject} refund/issue amount=5 place={store}",
     "what-can {subject} --place {store}",
     "what-can --subject {subject}",
+    "check kit refund/peek --place {store} --created-by {user}",
     "who-can refund/issue --place {store}",
     "who-can --table refund --do issue --place {store}",
     "policy compare {subject} ada --place {store}",
@@ -128,6 +129,7 @@ fn shop() -> Fake {
         "permission-set create Desk --grant 'Member Care/Customer PII=V'",
         "access-control create Orders --scope order.order_read",
         "rule create refund --group Cashiers --allow refund/issue --if 'resource.amount in 0..50'",
+        "rule create peek --group Cashiers --allow refund/peek --if 'creator == subject'",
         "store hours set store:north-7 --open 'Mon 08:00-12:00'",
         "user create kit --name 'Kit Arden' --email kit@acme.example --external-id E1042 \
          --place store:north-7 --group Cashiers --set Care",

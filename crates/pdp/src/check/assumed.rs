@@ -148,7 +148,7 @@ fn decide_all(
     Ok(reply)
 }
 
-/// Replaces a check's subject and place with the IDs that they stand for. Also returns the error
+/// Replaces a check's people and place with the IDs that they stand for. Also returns the error
 /// for one that is ambiguous. A bare subject without one meaning is taken as a user's ID.
 fn with_resolved_names(
     resolver: Option<&Resolver<'_>>,
@@ -172,6 +172,12 @@ fn with_resolved_names(
         if place.contains('/') && !place.contains(':') {
             place.insert_str(0, "till:");
         }
+    }
+
+    let people = [&mut check.context.created_by, &mut check.context.assigned_to];
+    for person in people.into_iter().flatten() {
+        resolve(NameKind::User, person);
+        *person = person.trim_start_matches("user:").to_owned();
     }
 
     if Subject::parse(&check.subject).is_err() {
