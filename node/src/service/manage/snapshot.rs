@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::rule_view::RuleView;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserGroupId, UserId};
@@ -85,6 +86,15 @@ impl Snapshot {
             }
             hours @ Stored::Hours(_) => Some(hours),
             _other => None,
+        }
+    }
+
+    /// Removes the places of rules that the caller may not see. No change may be derived from the
+    /// result.
+    pub fn with_visible_rules(self) -> Self {
+        match RuleView::of(&self.viewer, &self.state) {
+            Some(view) => Self { state: Arc::new(view.definitions(&self.state)), ..self },
+            None => self,
         }
     }
 

@@ -173,7 +173,7 @@ async fn get(
     reading: Reading,
 ) -> Result<Tagged<Rule>, Problem> {
     let id = AccessRule::object_id(&org, &path.id.0);
-    let snapshot = reading.snapshot().await?;
+    let snapshot = reading.snapshot().await?.with_visible_rules();
     reading.tagged(&snapshot, &id, find(&snapshot, &id)?)
 }
 
