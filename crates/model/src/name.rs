@@ -69,8 +69,16 @@ pub fn search_form(text: &str) -> String {
 }
 
 /// Returns whether a text contains each word of a search. The words are in their form for searches,
-/// separated by spaces.
+/// separated by spaces. If the search has [alternatives](SEARCH_OR), one of them must match.
 pub fn has_words(text: &str, words: &str) -> bool {
+    words.split(SEARCH_OR).any(|alternative| has_all_words(text, alternative))
+}
+
+/// Separates the alternatives of a search, such as the cells of a pasted column. A comma or a plain
+/// bar could be part of a name or an external ID.
+pub const SEARCH_OR: char = '¦';
+
+fn has_all_words(text: &str, words: &str) -> bool {
     if !text.is_ascii() {
         let text = search_form(text);
         return words.split(' ').all(|word| text.contains(word));

@@ -10,7 +10,7 @@ use bailiwick_policy::action_resource::failed_test;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::name::fold;
+use bailiwick_policy::name::{SEARCH_OR, fold};
 use bailiwick_rpc::api::*;
 use parking_lot::Mutex;
 
@@ -238,7 +238,7 @@ impl DenyFeed {
         // Rows are filtered without a lock, because a check that finds one held is not recorded.
         let text = fold(text);
         reply.rows.retain(|row| {
-            matches_text(row, &text)
+            text.split(SEARCH_OR).any(|alternative| matches_text(row, alternative))
                 && observed.is_none_or(|observed| row.observed == observed)
                 && is_visible(row)
         });

@@ -10,7 +10,7 @@ use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::model::local_limits::written_changes;
-use bailiwick_policy::name::fold;
+use bailiwick_policy::name::{SEARCH_OR, fold};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::attachment_ids;
 use bailiwick_policy::report::history::audit_part;
@@ -146,13 +146,15 @@ impl Search {
             }
             events.extend(found);
         }
+
+        let mentions = |text: &str| {
+            AuditEntry::from_row(&row, state).mentions(&codec::changes(row.changes.clone()), text)
+                || row.changes.iter().any(|change| refers_to(change, text))
+                || events.iter().any(|event| fold(&event.text).contains(text))
+        };
         let is_match = self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
             && (self.objects.is_none() || !listed.is_empty() || !events.is_empty())
-            && (self.text.is_empty()
-                || AuditEntry::from_row(&row, state)
-                    .mentions(&codec::changes(row.changes.clone()), &self.text)
-                || row.changes.iter().any(|change| refers_to(change, &self.text))
-                || events.iter().any(|event| fold(&event.text).contains(&self.text)));
+            && (self.text.is_empty() || self.text.split(SEARCH_OR).any(mentions));
         truncate_events(&mut events, row.revision);
 
         let changes = is_match.then(|| shown.into_owned())?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bailiwick_model::ids::UserId;
-use bailiwick_model::name::fold;
+use bailiwick_model::name::{has_words, search_form};
 pub use bailiwick_model::report::reviews::{ItemFilter, ItemStatus, Target};
 use bailiwick_model::report::reviews::{ReviewItem, is_named};
 
@@ -11,7 +11,7 @@ use bailiwick_model::report::reviews::{ReviewItem, is_named};
 pub(super) struct Matcher<'a> {
     filter: &'a ItemFilter,
     targets: BTreeMap<&'a UserId, Vec<&'a Target>>,
-    words: Vec<String>,
+    words: String,
 }
 
 impl<'a> Matcher<'a> {
@@ -20,7 +20,7 @@ impl<'a> Matcher<'a> {
         for target in &filter.targets {
             targets.entry(&target.user).or_default().push(target);
         }
-        Self { filter, targets, words: filter.text.split_whitespace().map(fold).collect() }
+        Self { filter, targets, words: search_form(&filter.text) }
     }
 
     /// Whether any item of a user can match.
@@ -45,7 +45,6 @@ impl<'a> Matcher<'a> {
         let ReviewItem { user, user_name, right, .. } = item;
         let places: Vec<String> = right.places.iter().map(ToString::to_string).collect();
         let text = format!("{user} {user_name} {} {} {}", right.key, right.name, places.join(" "));
-        let text = fold(&text);
-        self.words.iter().all(|word| text.contains(word.as_str()))
+        has_words(&text, &self.words)
     }
 }
