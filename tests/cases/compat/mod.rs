@@ -271,7 +271,7 @@ async fn the_commands_of_6c001bde_keep_their_results_at_cluster_version_4() {
     // The release had nothing to upgrade.
     let mut differences = release.transcript(commands::COMMANDS).differences(&observed);
     differences.retain(|line| !line.contains("bailiwick cluster upgrade --dry-run: "));
-    assert!(differences.is_empty(), "{differences:#?}");
+    release.assert_no_differences(differences);
 }
 
 #[tokio::test]
