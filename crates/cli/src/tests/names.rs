@@ -129,7 +129,7 @@ fn shop() -> Fake {
         "permission-set create Desk --grant 'Member Care/Customer PII=V'",
         "access-control create Orders --scope order.order_read",
         "rule create refund --group Cashiers --allow refund/issue --if 'resource.amount in 0..50'",
-        "rule create peek --group Cashiers --allow refund/peek --if 'creator == subject'",
+        "rule create peek --group Cashiers --allow refund/peek --if 'creator = subject'",
         "store hours set store:north-7 --open 'Mon 08:00-12:00'",
         "user create kit --name 'Kit Arden' --email kit@acme.example --external-id E1042 \
          --place store:north-7 --group Cashiers --set Care",
