@@ -35,7 +35,6 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use bailiwick_help::completion::Shell;
-use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::Build;
 use clap::Parser;
 
@@ -405,13 +404,13 @@ Examples:
     #[command(hide = true)]
     Decline {
         /// Proposal ID
-        id: RequestId,
+        id: ProposalName,
     },
     /// Alias of `proposal withdraw`
     #[command(hide = true)]
     Withdraw {
         /// Proposal ID
-        id: RequestId,
+        id: ProposalName,
     },
     /// `schedule list`, `show` and `cancel`, which [`Verb::Schedule`] parses.
     #[command(skip)]

@@ -1,5 +1,6 @@
 //! Arguments for proposals: changes that wait for a second person's approval.
 
+use std::str::FromStr;
 use std::time::Duration;
 
 use bailiwick_policy::ids::RequestId;
@@ -7,6 +8,36 @@ use clap::Args;
 
 use super::{Listing, Subcommand};
 use crate::parse::parse_lifetime;
+
+/// A shorter prefix would too easily name a newer proposal than the one that was listed.
+const PREFIX_CHARS_MIN: usize = 4;
+
+/// A proposal, as it is named on the command line.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ProposalName {
+    Id(RequestId),
+    /// The start of an ID, in upper case.
+    Prefix(String),
+}
+
+impl FromStr for ProposalName {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if let Ok(id) = text.parse() {
+            return Ok(Self::Id(id));
+        }
+
+        let starts_an_id = format!("{text:0<26}").parse::<RequestId>().is_ok();
+        if starts_an_id && text.len() >= PREFIX_CHARS_MIN {
+            return Ok(Self::Prefix(text.to_ascii_uppercase()));
+        }
+        Err(format!(
+            "expected an ID from `bailiwick proposal list`, or at least its first \
+             {PREFIX_CHARS_MIN} characters"
+        ))
+    }
+}
 
 /// Arguments of `propose`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
@@ -30,8 +61,8 @@ pub enum ProposalVerb {
     /// Show a proposal's changes, impact and digest, evaluated against the current policy
     #[command(after_help = "Example:\n  bailiwick --dev proposal show 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Show {
-        /// Proposal ID
-        id: RequestId,
+        /// Proposal ID, or a unique prefix of it
+        id: ProposalName,
     },
     /// Approve and apply another person's proposal
     #[command(after_help = "\
@@ -44,24 +75,24 @@ Examples:
 Example:
   bailiwick --dev proposal decline 01JD3ZK5V8ABCDEFGHJKMNPQRS --reason 'not before the sale'")]
     Decline {
-        /// Proposal ID
-        id: RequestId,
+        /// Proposal ID, or a unique prefix of it
+        id: ProposalName,
     },
     /// Withdraw your own proposal
     #[command(
         after_help = "Example:\n  bailiwick --dev proposal withdraw 01JD3ZK5V8ABCDEFGHJKMNPQRS"
     )]
     Withdraw {
-        /// Proposal ID
-        id: RequestId,
+        /// Proposal ID, or a unique prefix of it
+        id: ProposalName,
     },
 }
 
 /// Arguments of `proposal approve`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Approve {
-    /// Proposal ID, as listed by `proposal list`
-    pub id: RequestId,
+    /// Proposal ID, as listed by `proposal list`, or a unique prefix of it
+    pub id: ProposalName,
     /// Approve only if the impact still matches this digest from `proposal show`
     #[arg(long, value_name = "DIGEST")]
     pub expect: Option<String>,

@@ -11,20 +11,45 @@ use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_policy::object::Proposal;
-use bailiwick_policy::report::list::Item;
+use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::report::names::describe_ambiguity;
 use bailiwick_rpc::api::{ApiError, At, SubmitRequest, encode_command};
 use bailiwick_rpc::call::DeferredPreviewRequest;
 use serde::Serialize;
 
 use super::deferred;
 use crate::api::CallError;
-use crate::args::Approve;
+use crate::args::{Approve, ProposalName};
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::output::out::Out;
 use crate::output::render::{Render, Text};
 use crate::output::sentence;
 use crate::write::{self, PreviewResult, WriteOptions, WriteResult, confirm};
+
+/// The ID of the one pending proposal that a name means.
+pub(crate) async fn resolve(
+    context: &Context<'_>,
+    name: &ProposalName,
+) -> Result<RequestId, CliError> {
+    let prefix = match name {
+        ProposalName::Id(id) => return Ok(*id),
+        ProposalName::Prefix(prefix) => prefix,
+    };
+
+    let pending = context.list(Some(context.org().await?), List::Proposals, "", None).await?;
+    let mut ids = Vec::from_iter(pending.items.iter().map(Item::key));
+    ids.retain(|id| id.starts_with(prefix));
+    if ids.len() > 1 {
+        return Err(CliError::Usage(describe_ambiguity(prefix, &ids)));
+    }
+
+    ids.pop().and_then(|id| id.parse().ok()).ok_or_else(|| {
+        let message =
+            format!("no pending proposal starts with `{prefix}`: see `bailiwick proposal list`");
+        CallError::new(ApiError::NOT_FOUND, message).into()
+    })
+}
 
 /// The outcome of an approval.
 #[derive(Serialize)]
@@ -43,7 +68,8 @@ pub(crate) async fn approve(
     out: &mut Out<'_>,
 ) -> Result<Approval, CliError> {
     context.writable()?;
-    let command = Command::Approve { org: context.org().await?, proposal: args.id };
+    let proposal = resolve(context, &args.id).await?;
+    let command = Command::Approve { org: context.org().await?, proposal };
     let encoded = encode_command(&command).map_err(CallError::Api)?;
     let id = request_id::derive(context.request_id().await?, &encoded);
     let commands = slice::from_ref(&command);
@@ -66,7 +92,7 @@ pub(crate) async fn approve(
     let outcome = write::with_warnings(context.api.submit(request).await, preview.as_ref(), &[]);
     Ok(Approval {
         write: WriteResult::new(outcome, id),
-        proposal: args.id,
+        proposal,
         impact: preview.map(|preview| (&preview.impact).into()),
     })
 }
@@ -104,7 +130,11 @@ pub(crate) struct ProposalView {
 }
 
 /// Reads a proposal, and previews it as it will run.
-pub(crate) async fn show(context: &Context<'_>, id: RequestId) -> Result<ProposalView, CliError> {
+pub(crate) async fn show(
+    context: &Context<'_>,
+    name: &ProposalName,
+) -> Result<ProposalView, CliError> {
+    let id = resolve(context, name).await?;
     let object = ObjectId::Proposal(context.org().await?, id);
     let (item, revision) = match context.get(object.clone()).await {
         Err(error) if error.code() == ApiError::NOT_FOUND => {

@@ -94,19 +94,21 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -
             Action::query(read::list(context, List::Proposals, listing))
         }
         Subcommand::Proposal(ProposalVerb::Show { id }) => {
-            Action::query(proposals::show(context, *id))
+            Action::query(proposals::show(context, id))
         }
         Subcommand::Proposal(ProposalVerb::Approve(args)) | Subcommand::Approve(args) => {
             Action::Change(Change::Approve(args))
         }
         Subcommand::Proposal(ProposalVerb::Decline { id }) | Subcommand::Decline { id } => {
             Action::command(async {
-                Ok(Command::Decline { org: context.org().await?, proposal: *id })
+                let proposal = proposals::resolve(context, id).await?;
+                Ok(Command::Decline { org: context.org().await?, proposal })
             })
         }
         Subcommand::Proposal(ProposalVerb::Withdraw { id }) | Subcommand::Withdraw { id } => {
             Action::command(async {
-                Ok(Command::Withdraw { org: context.org().await?, proposal: *id })
+                let proposal = proposals::resolve(context, id).await?;
+                Ok(Command::Withdraw { org: context.org().await?, proposal })
             })
         }
 
@@ -147,7 +149,8 @@ pub(crate) async fn plan(
         Change::Enrol(args) => (enrolment::prepare(context, args).await?.plan, None),
         Change::Apply(args) => (files::commands(context, args).await?, None),
         Change::Approve(args) => {
-            (vec![Command::Approve { org: context.org().await?, proposal: args.id }].into(), None)
+            let proposal = proposals::resolve(context, &args.id).await?;
+            (vec![Command::Approve { org: context.org().await?, proposal }].into(), None)
         }
     })
 }

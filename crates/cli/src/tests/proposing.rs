@@ -46,6 +46,30 @@ fn refused(seen: &Seen, code: &str) {
 }
 
 #[test]
+fn a_unique_prefix_names_a_proposal() {
+    let fake = checked();
+    for store in ["north-7", "north-8"] {
+        done(&fake, &format!("store allocate --group Instore {store} --propose"));
+    }
+    let listed = done(&fake, "proposal list --json").json();
+    let [first, second] = [0, 1].map(|at| listed["items"][at]["id"].as_str().unwrap().to_owned());
+    let common = first.bytes().zip(second.bytes()).take_while(|(a, b)| a == b).count();
+
+    let ambiguous = bailiwick(&fake, &format!("proposal withdraw {}", &first[..common]));
+    assert_eq!(ambiguous.exit, Exit::Usage);
+    assert!(ambiguous.stderr.contains(&first) && ambiguous.stderr.contains(&second));
+    refused(&bailiwick(&fake, "proposal show 7ZZZ --json"), "not_found");
+
+    done(&fake, &format!("proposal withdraw {}", first[..=common].to_lowercase()));
+    assert_eq!(waiting(&fake), second);
+    assert_eq!(bailiwick(&fake, "proposal withdraw 0").exit, Exit::Usage, "too short");
+
+    let fake = as_(fake, "bob-key");
+    let approved = done(&fake, &format!("proposal approve {} --json", &second[..4]));
+    assert_eq!(approved.field("proposal"), second);
+}
+
+#[test]
 fn a_refused_change_can_be_proposed_with_the_same_request_id() {
     let fake = checked();
     let line = "default clear --request-id 01HF7YAT00ABCDEFGHJKMNPQRS";

@@ -10,7 +10,7 @@ use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest};
 
 use super::prelude::*;
 use super::{home, pending};
-use crate::cli::args::{Approve, ProposalVerb};
+use crate::cli::args::{Approve, ProposalName, ProposalVerb};
 use crate::cli::deferred;
 use crate::console::effect::Effects;
 use crate::console::stage::summary;
@@ -293,14 +293,17 @@ fn submit_cover_request(model: &mut Model, form: &Form, _: &mut Effects) -> Resu
 fn approve(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
     ask(model, &["proposal", "approve", IT], |_| {
-        Subcommand::Proposal(ProposalVerb::Approve(Approve { id, expect: None }))
+        Subcommand::Proposal(ProposalVerb::Approve(Approve {
+            id: ProposalName::Id(id),
+            expect: None,
+        }))
     });
 }
 
 fn decline(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
     let build = move |_, [reason]: [FormEntry; 1]| {
-        let subcommand = Subcommand::Proposal(ProposalVerb::Decline { id });
+        let subcommand = Subcommand::Proposal(ProposalVerb::Decline { id: ProposalName::Id(id) });
         Ok(Invocation::with_reason(reason.text, subcommand))
     };
 
@@ -311,6 +314,6 @@ fn decline(model: &mut Model) {
 fn withdraw(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
     ask(model, &["proposal", "withdraw", IT], |_| {
-        Subcommand::Proposal(ProposalVerb::Withdraw { id })
+        Subcommand::Proposal(ProposalVerb::Withdraw { id: ProposalName::Id(id) })
     });
 }
