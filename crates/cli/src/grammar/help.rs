@@ -4,10 +4,10 @@
 use std::ffi::OsString;
 
 use clap::builder::StyledStr;
-use clap::{Args, Command, CommandFactory};
+use clap::{Arg, Args, Command, CommandFactory};
 
 use super::spellings::{MOVED, find};
-use crate::args::{Cli, Mode};
+use crate::args::{Cli, Common, Mode};
 
 /// The output of `bailiwick -h`, which fits a terminal of 80 × 24 characters.
 const SHORT_HELP: &str = "\
@@ -33,6 +33,9 @@ Add --dry-run to a change to see what it would do.
 Run `bailiwick` without a command to open the console.
 Run `bailiwick --help` for all commands and options.
 ";
+
+const COMMON_FLAGS: &str =
+    "Common flags (--org, --json, --reason, --yes and more): see `bailiwick --help`";
 
 /// The headings, each with its commands in the order in which they are listed.
 const GROUPS: [(&str, &str); 9] = [
@@ -97,8 +100,26 @@ pub fn presented() -> Command {
 
 /// Adds the headings to [`presented`]. Only the top level has a short help.
 pub(crate) fn for_args(program: Command, args: &[OsString]) -> Command {
+    let program = program.mut_subcommands(summarise_common_flags);
     let grouped = group(program.override_usage("bailiwick [OPTIONS] [COMMAND]"));
     if args.iter().any(|arg| arg == "-h") { grouped.help_template(SHORT_HELP) } else { grouped }
+}
+
+/// Replaces the common flags with one line, in the help of a command and of those below it.
+fn summarise_common_flags(command: Command) -> Command {
+    let common = Common::augment_args(Command::new(""));
+    let is_own = |flag: &Arg| command.get_arguments().any(|own| own.get_id() == flag.get_id());
+    let inherited = Vec::from_iter(common.get_arguments().filter(|flag| !is_own(flag)).cloned());
+
+    mention_common_flags(command.args(inherited.into_iter().map(|flag| flag.hide(true))))
+}
+
+fn mention_common_flags(command: Command) -> Command {
+    let text = match command.get_after_help() {
+        Some(examples) => format!("{COMMON_FLAGS}\n\n{examples}"),
+        None => COMMON_FLAGS.to_owned(),
+    };
+    command.after_help(text).mut_subcommands(mention_common_flags)
 }
 
 /// Changes the command at a path such as `user/erase`.

@@ -44,6 +44,17 @@ fn the_short_help_fits_one_screen_and_names_existing_commands() {
 }
 
 #[test]
+fn the_help_of_a_subcommand_has_one_line_about_the_common_flags() {
+    let help = parse("cluster status -h").expect_err("help").to_string();
+    assert!(help.contains("--hashes") && !help.contains("--token-file"), "{help}");
+    assert_eq!(help.matches("Common flags").count(), 1, "{help}");
+    assert!(help.lines().count() <= 24, "{help}");
+
+    let parsed = parse("cluster status --json --org acme").expect("the flags still work");
+    assert!(parsed.common.json);
+}
+
+#[test]
 fn every_command_is_in_one_group() {
     let program = help::presented();
     let mut visible = Vec::from_iter(visible(&program).map(Command::get_name));
