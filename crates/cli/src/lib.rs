@@ -61,5 +61,5 @@ pub use self::reports::{audit, denies};
 pub use self::run::open_console::{Opening, SignIn};
 pub use self::run::start::main;
 pub use self::run::{answer, as_of};
-pub use self::write::periods;
 pub use self::write::requesting::AccessRequest;
+pub use self::write::{periods, rejection};

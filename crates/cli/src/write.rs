@@ -10,7 +10,7 @@ mod outcome;
 pub mod periods;
 mod preview;
 pub(crate) mod proposing;
-mod rejection;
+pub mod rejection;
 pub(crate) mod requesting;
 pub(crate) mod secret;
 pub(crate) mod widening;
@@ -37,6 +37,7 @@ pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::output::irreversible::cannot_be_undone;
 use crate::output::out::Out;
 use crate::output::progress::Progress;
 
@@ -106,6 +107,9 @@ pub(crate) async fn execute(
         Summary::new(context, commands, base_id.made_at(), out).await
     };
 
+    let is_immediate = context.proposing.is_none() && context.scheduling.is_none();
+    let is_final = is_immediate && commands.iter().any(|it| cannot_be_undone(it, preview.as_ref()));
+
     let commands = wrap_all(context, commands)?;
     context.writable()?;
     let submission = Submission {
@@ -136,6 +140,7 @@ pub(crate) async fn execute(
         scheduled: Scheduled::new(context, submitted.schedules),
         impact: show_impact.then(|| preview.map(|preview| ImpactReport::from(&preview.impact))),
         summary,
+        is_final,
     })))
 }
 

@@ -3,6 +3,7 @@
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::{CredentialKind, Object};
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::plan::is_undoable;
@@ -23,6 +24,18 @@ pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
                     && !is_undoable(command, &codec::deltas(&reply.changes)))
         }
     }
+}
+
+/// Like [`is_irreversible`], for a result. A script's change has no preview, so the commands that
+/// are always final are named here.
+pub(crate) fn cannot_be_undone(command: &Command, preview: Option<&PreviewReply>) -> bool {
+    let is_always_final = matches!(
+        command,
+        Command::RevokeCredential { .. }
+            | Command::RotateKey { overlap_ms: None | Some(0), .. }
+            | Command::Remove { target: ObjectId::User(..) | ObjectId::Application(..), .. }
+    );
+    is_always_final || preview.is_some_and(|reply| is_irreversible(command, reply))
 }
 
 /// Whether a change revokes a key or a token. An unused invitation can simply be issued again.

@@ -14,7 +14,7 @@ use bailiwick_admin::results::item::ItemRecord;
 pub use bailiwick_admin::results::item::object_of;
 use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
 use bailiwick_policy::access::Grant;
-use bailiwick_policy::impact::{Impact, PeopleRow, counted};
+use bailiwick_policy::impact::{Impact, PeopleRow, PlacesRow, counted};
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::MemberSets;
@@ -430,9 +430,23 @@ pub(crate) fn total(impact: &Impact) -> String {
         parts.push(format!("{subjects}: {change}"));
     }
     parts.extend(impact.places.iter().map(|row| {
-        format!("{} {}", counted(row.places, "place"), if row.opens { "opened" } else { "closed" })
+        format!("{} {}", count_places([row]), if row.opens { "opened" } else { "closed" })
     }));
     parts.join("; ")
+}
+
+/// Counts the places of some rows, by their kind if that is known, as in `1 till` or `30 places`.
+pub fn count_places<'a>(rows: impl IntoIterator<Item = &'a PlacesRow> + Clone) -> String {
+    let count: u64 = rows.clone().into_iter().map(|row| row.places).sum();
+    let examples = rows.into_iter().flat_map(|row| &row.examples);
+    let kinds = Vec::from_iter(examples.filter_map(|id| Some(id.split_once(':')?.0)));
+
+    match kinds.first() {
+        Some(kind) if kinds.len() as u64 == count && kinds.iter().all(|it| it == kind) => {
+            counted(count, kind)
+        }
+        _ => counted(count, "place"),
+    }
 }
 
 fn gained_and_lost(gained: u64, lost: u64, noun: &str) -> String {

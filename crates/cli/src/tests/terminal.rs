@@ -387,3 +387,13 @@ fn another_warning_does_not_stop_a_script_that_inherits_a_terminal() {
     let seen = bailiwick_typing(&fake, line, || Ok("no\n".to_owned()));
     assert!(seen.exit == Exit::Done && seen.stderr.contains("warning: "), "{}", seen.stderr);
 }
+
+#[test]
+fn the_result_of_an_irreversible_change_says_so() {
+    let fake = Fake::acme();
+    let says_so = |line: &str| done(&fake, line).stderr.contains("cannot be undone");
+
+    assert!(!says_so("user create kit --place org"));
+    assert!(!says_so("user suspend kit"));
+    assert!(says_so("user remove kit"));
+}

@@ -3,6 +3,8 @@
 use bailiwick_rpc::api::RejectionBody;
 use serde::Serialize;
 
+const EXAMPLES_SHOWN: usize = 3;
+
 /// A rejection in `--json` output.
 #[derive(Serialize)]
 pub struct RejectionJson<'a> {
@@ -17,11 +19,25 @@ impl<'a> From<&'a RejectionBody> for RejectionJson<'a> {
     }
 }
 
-/// Formats a rejection as text.
+/// Formats a rejection as text. The advice comes before the examples, which can be long.
 pub fn rejection(body: &RejectionBody) -> String {
-    match remedy(&body.code) {
-        Some(remedy) => format!("rejected: {body}; {remedy}"),
-        None => format!("rejected: {body}"),
+    let remedy = remedy(&body.code).map(|remedy| format!("; {remedy}")).unwrap_or_default();
+    format!("rejected: {}: {}{remedy}{}", body.code, body.message, examples_in_brackets(body))
+}
+
+/// The first examples of a rejection, and the number of the others.
+pub fn examples(body: &RejectionBody) -> (&[String], u64) {
+    let shown = body.examples.get(..EXAMPLES_SHOWN).unwrap_or(&body.examples);
+    let total = body.count.max(body.examples.len() as u64);
+    (shown, total - shown.len() as u64)
+}
+
+/// The text to append to a rejection's message, such as ` (a, b, c and 9 more)`.
+pub fn examples_in_brackets(body: &RejectionBody) -> String {
+    match examples(body) {
+        ([], _) => String::new(),
+        (shown, 0) => format!(" ({})", shown.join(", ")),
+        (shown, more) => format!(" ({} and {more} more)", shown.join(", ")),
     }
 }
 
@@ -78,6 +94,20 @@ fn remedy(code: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_advice_precedes_three_examples_and_a_count() {
+        let body = RejectionBody {
+            code: "zone_unknown".to_owned(),
+            message: "zones not found".to_owned(),
+            examples: ["a", "b", "c", "d"].map(str::to_owned).to_vec(),
+            count: 30,
+        };
+        assert_eq!(
+            rejection(&body),
+            "rejected: zone_unknown: zones not found; see `bailiwick zone list` (a, b, c and 27 more)"
+        );
+    }
 
     #[test]
     fn the_hint_depends_on_the_code_and_not_on_the_message() {
