@@ -1,9 +1,13 @@
 //! Functions that the test cases share.
 
 use std::collections::BTreeSet;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
 
 use bailiwick_node::config::RaftTiming;
 use bailiwick_rpc::api::At;
+use bailiwick_tests::harness::process::signal;
 use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
@@ -103,4 +107,32 @@ pub async fn until_printed(shell: &Shell, script: &str, expected: &str) {
         printed => Err(printed),
     })
     .await;
+}
+
+/// The development cluster with the demo organisation. It stops when dropped.
+pub struct Demo(Child);
+
+impl Demo {
+    pub fn start(home: &Path) -> Self {
+        let child = Command::new(settings().node_program)
+            .env_remove("BAILIWICK_DEV_STATE")
+            .env("XDG_STATE_HOME", home.join("state"))
+            .args(["dev", "--base-port", &ports::block().to_string()])
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn();
+        let mut demo = Self(child.expect("the cluster starts"));
+        let mut line = String::new();
+        let output = demo.0.stdout.as_mut().expect("a pipe");
+        BufReader::new(output).read_line(&mut line).expect("a line");
+        assert!(line.starts_with("ready"), "{line}");
+        demo
+    }
+}
+
+impl Drop for Demo {
+    fn drop(&mut self) {
+        signal(self.0.id(), libc::SIGTERM);
+        self.0.wait().expect("the cluster stops");
+    }
 }

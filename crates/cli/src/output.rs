@@ -10,3 +10,4 @@ pub(crate) mod progress;
 pub(crate) mod render;
 pub mod sentence;
 pub mod show;
+pub(crate) mod table;

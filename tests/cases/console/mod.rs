@@ -3,3 +3,4 @@
 pub(crate) mod console_failover;
 pub(crate) mod console_far_away;
 pub(crate) mod console_terminal;
+mod tables;

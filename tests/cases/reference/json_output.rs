@@ -1,18 +1,14 @@
 //! Compares `json-output.md` with the result types, and its examples with real output.
 
 use std::collections::BTreeSet;
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
 
-use bailiwick_tests::harness::process::signal;
-use bailiwick_tests::harness::{Cli, ports};
+use bailiwick_tests::harness::Cli;
 use bailiwick_tests::tidy;
 use serde_json::Value;
 
 use super::page::{Page, code_blocks, code_spans};
 use super::source;
-use crate::support::settings;
+use crate::support::{Demo, settings};
 
 const PAGE: &str = "json-output.md";
 /// Fields whose content depends on the machine, or on which node answered.
@@ -91,33 +87,5 @@ fn assert_same_shape(example: &Value, real: &Value, path: &str) {
             std::mem::discriminant(example) == std::mem::discriminant(real),
             "{path}: the example has {example}, but the output has {real}"
         ),
-    }
-}
-
-/// The development cluster with the demo organisation. It stops when dropped.
-struct Demo(Child);
-
-impl Demo {
-    fn start(home: &Path) -> Self {
-        let child = Command::new(settings().node_program)
-            .env_remove("BAILIWICK_DEV_STATE")
-            .env("XDG_STATE_HOME", home.join("state"))
-            .args(["dev", "--base-port", &ports::block().to_string()])
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn();
-        let mut demo = Self(child.expect("the cluster starts"));
-        let mut line = String::new();
-        let output = demo.0.stdout.as_mut().expect("a pipe");
-        BufReader::new(output).read_line(&mut line).expect("a line");
-        assert!(line.starts_with("ready"), "{line}");
-        demo
-    }
-}
-
-impl Drop for Demo {
-    fn drop(&mut self) {
-        signal(self.0.id(), libc::SIGTERM);
-        self.0.wait().expect("the cluster stops");
     }
 }

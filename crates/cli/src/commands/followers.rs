@@ -206,7 +206,7 @@ impl Render for FollowerList {
             "status",
             "last contact",
             "revision",
-            "offline for",
+            if text.is_for_terminal { "may be offline" } else { "offline for" },
             "build",
             "clock",
             "TLS expiry",

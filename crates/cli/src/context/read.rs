@@ -149,7 +149,13 @@ impl Render for ListView {
         if let Some(message) = self.empty {
             return text.note(message);
         }
-        let rows: Vec<Value> = self.list.items.iter().map(show::table_row).collect();
+        let mut rows: Vec<Value> = self.list.items.iter().map(show::table_row).collect();
+        if text.is_for_terminal {
+            // The console and the filters say `inherited`.
+            let sources = rows.iter_mut().filter_map(|row| row.get_mut("via"));
+            sources.filter(|via| *via == "default").for_each(|via| *via = "inherited".into());
+        }
+
         let is_set = |column: &str| {
             let mut values = rows.iter().filter_map(|row| row.get(column));
             values.any(|value| !matches!(value, Value::Null | Value::Bool(false)))

@@ -9,8 +9,8 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::escape::{for_output, safe, safe_json};
 use crate::exit::{CliError, Exit};
-use crate::output::bands;
 use crate::output::render::{Block, Report, Text};
+use crate::output::{bands, table};
 
 /// Where output goes.
 pub struct Out<'a> {
@@ -43,7 +43,8 @@ impl Out<'_> {
         if self.json {
             self.value(&result.to_json()?)?;
         } else {
-            let mut text = Text::default();
+            let is_for_terminal = self.columns.is_some() && !self.csv;
+            let mut text = Text { is_for_terminal, ..Text::default() };
             result.render(&mut text);
             self.text(&if self.csv { text.into_csv()? } else { text })?;
         }
@@ -57,7 +58,14 @@ impl Out<'_> {
         for block in &text.blocks {
             match block {
                 Block::Line(line) => self.line(line)?,
-                Block::Table { header, rows } => self.lines(table(header, rows, self.columns))?,
+                Block::Table { header, rows } => {
+                    let table = table::layout(header, rows, self.columns);
+                    self.lines(table.lines)?;
+                    let room = self.columns.unwrap_or(usize::MAX);
+                    for line in table.note.iter().flat_map(|note| wrap(note, room)) {
+                        self.note(&line)?;
+                    }
+                }
                 Block::Grid(rows) => self.lines(bands::lines(rows, self.columns))?,
                 Block::Raw(content) => self.raw(content.as_bytes())?,
                 Block::Note(note) => self.note(note)?,
@@ -134,7 +142,7 @@ pub(crate) fn to_lines(
     json: bool,
     columns: usize,
 ) -> Result<Vec<RenderedLine>, CliError> {
-    let mut text = Text::default();
+    let mut text = Text { is_for_terminal: true, ..Text::default() };
     if json {
         text.line(safe_json(&result.to_json()?));
     } else {
@@ -147,7 +155,9 @@ pub(crate) fn to_lines(
         match block {
             Block::Line(text) => lines.push(line(text)),
             Block::Table { header, rows } => {
-                lines.extend(table(header, rows, Some(columns)).iter().map(line))
+                let table = table::layout(header, rows, Some(columns));
+                lines.extend(table.lines.iter().map(line));
+                lines.extend(table.note.map(|text| RenderedLine { text, is_note: true }));
             }
             Block::Grid(rows) => lines.extend(bands::lines(rows, Some(columns)).iter().map(line)),
             Block::Raw(content) => lines.extend(content.lines().map(|text| line(&text.to_owned()))),
@@ -161,53 +171,6 @@ pub(crate) fn to_lines(
 /// counts them.
 pub(crate) fn width(text: &str) -> usize {
     text.graphemes(true).map(UnicodeWidthStr::width).sum()
-}
-
-/// Formats rows under a header. Columns are as wide as their widest cell; the last one isn't
-/// padded. If the table is wider than the terminal, cells with several words are wrapped. A word is
-/// never broken, so that ids can be copied.
-fn table(header: &[impl AsRef<str>], rows: &[Vec<String>], room: Option<usize>) -> Vec<String> {
-    const GAP: usize = 2;
-    let head: Vec<String> = header.iter().map(|h| h.as_ref().to_uppercase()).collect();
-    let rows: Vec<Vec<String>> = std::iter::once(head)
-        .chain(rows.iter().map(|row| row.iter().map(|cell| safe(cell)).collect()))
-        .collect();
-    let widest = |of: &dyn Fn(&str) -> usize| -> Vec<usize> {
-        (0..header.len())
-            .map(|at| {
-                rows.iter().filter_map(|row| row.get(at)).map(|cell| of(cell)).max().unwrap_or(0)
-            })
-            .collect()
-    };
-    let mut widths = widest(&width);
-    let least = widest(&|cell| cell.split(' ').map(width).max().unwrap_or(0));
-    let room = room.unwrap_or(usize::MAX).saturating_sub(GAP * header.len().saturating_sub(1));
-    while widths.iter().sum::<usize>() > room {
-        let Some((widest, _)) =
-            widths.iter_mut().zip(&least).filter(|(width, least)| **width > **least).max()
-        else {
-            break;
-        };
-        *widest -= 1;
-    }
-    rows.iter().flat_map(|row| lines_of(row, &widths, GAP)).collect()
-}
-
-/// The lines of a row: as many as its tallest cell has.
-fn lines_of(row: &[String], widths: &[usize], gap: usize) -> Vec<String> {
-    let cells: Vec<Vec<String>> =
-        row.iter().zip(widths).map(|(cell, width)| wrap(cell, *width)).collect();
-    let height = cells.iter().map(Vec::len).max().unwrap_or(0);
-    let line = |at: usize| {
-        let mut text = String::new();
-        for (cell, column) in cells.iter().zip(widths) {
-            let part = cell.get(at).map_or("", String::as_str);
-            text.push_str(part);
-            text.extend(std::iter::repeat_n(' ', gap + column.saturating_sub(width(part))));
-        }
-        text.trim_end().to_owned()
-    };
-    (0..height).map(line).collect()
 }
 
 /// Wraps a text to lines of this width. A word that is wider has a line of its own.
@@ -239,68 +202,6 @@ mod tests {
         let text = safe_json(&value);
         assert!(!text.contains(is_unsafe), "{text:?}");
         assert_eq!(serde_json::from_str::<Value>(&text).ok(), Some(value));
-    }
-
-    fn row(cells: &[&str]) -> Vec<String> {
-        cells.iter().map(|cell| (*cell).to_owned()).collect()
-    }
-
-    #[test]
-    fn columns_line_up() {
-        let rows = [row(&["north-7", "Hexham"]), row(&["a", ""])];
-        assert_eq!(
-            table(&["code", "name"], &rows, None),
-            ["CODE     NAME", "north-7  Hexham", "a"]
-        );
-    }
-
-    #[test]
-    fn columns_hold_whatever_names_are_written_in() {
-        // Wide characters; a base with a mark beside it; an emoji of several; letters that join; a
-        // control character as its escape.
-        for (name, columns) in [
-            ("北京店", 6),
-            ("Zoe\u{308}", 3),
-            ("👩\u{200d}🚀", 2),
-            ("السلام", 6),
-            ("קפה", 3),
-            ("a\u{1b}b", 8),
-            ("हिन्दी", 5),
-            ("", 0),
-        ] {
-            let shown =
-                table(&["n", "zone"], &[row(&[name, "north"]), row(&["0123456789", "east"])], None);
-            let line = shown.get(1).expect("a row");
-            let blanks = line
-                .strip_suffix("north")
-                .expect("the second column")
-                .chars()
-                .rev()
-                .take_while(|c| *c == ' ')
-                .count();
-            assert_eq!(blanks, 12 - columns, "{line}");
-        }
-    }
-
-    #[test]
-    fn a_narrow_terminal_breaks_cells_and_no_words() {
-        let rows =
-            [row(&["01JD3ZK5V8ABCDEFGHJKMNPQRS", "the till software is being replaced", "x"])];
-        let shown = table(&["id", "reason", "by"], &rows, Some(50));
-        assert_eq!(
-            shown,
-            [
-                "ID                          REASON              BY",
-                "01JD3ZK5V8ABCDEFGHJKMNPQRS  the till software   x",
-                "                            is being replaced"
-            ]
-        );
-        assert_eq!(
-            table(&["id", "reason", "by"], &rows, Some(10)).len(),
-            5,
-            "a terminal that has no room for the words breaks the lines"
-        );
-        assert_eq!(table(&["id", "reason", "by"], &rows, None).len(), 2, "a file has room");
     }
 
     #[test]

@@ -45,6 +45,8 @@ impl<T: Render + Serialize> Report for T {
 #[derive(Default)]
 pub(crate) struct Text {
     pub blocks: Vec<Block>,
+    /// Whether a person reads the text. Programs may depend on the released wording of tables.
+    pub is_for_terminal: bool,
 }
 
 /// A part of a [`Text`].
@@ -106,7 +108,7 @@ impl Text {
 
         let csv = rows_to_csv(&all).map_err(|error| CliError::Local(error.to_string()))?;
         let csv = Block::Raw(String::from_utf8_lossy(&csv).into_owned());
-        Ok(Self { blocks: std::iter::once(csv).chain(notes).collect() })
+        Ok(Self { blocks: std::iter::once(csv).chain(notes).collect(), is_for_terminal: false })
     }
 
     /// Adds a message that is not part of the result, so that scripts don't see it.

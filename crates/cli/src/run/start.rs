@@ -116,7 +116,10 @@ fn streams_backup(cli: &Cli) -> bool {
 pub(crate) fn width(size: std::io::Result<(u16, u16)>) -> usize {
     match size {
         Ok((columns @ 1.., _)) => columns.into(),
-        Ok(_) | Err(_) => COLUMNS,
+        Ok(_) | Err(_) => environment("COLUMNS")
+            .and_then(|text| text.parse().ok())
+            .filter(|columns| *columns > 0)
+            .unwrap_or(COLUMNS),
     }
 }
 
