@@ -65,9 +65,9 @@ async fn the_terminal_is_restored_on_suspension_and_on_exit() {
     shell.press("1");
     shell.expect(HOME);
     shell.press("ctrl-l ?");
-    shell.expect("Show this help");
+    shell.expect("Global keys");
     shell.press("esc");
-    shell.expect_gone("Show this help");
+    shell.expect_gone("Global keys");
 
     progress.phase("an end by the operator");
     quit(&shell, "an end", &modes);
@@ -188,17 +188,42 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.expect("space Cycle T All/granted");
 
     progress.phase("judge: what is on the screen is what a screen drawn anew has");
-    // The header shows the age of the data, and the message disappears by itself. Both are left
-    // out.
+    // The header and the message can change by themselves, so they are left out.
     let still = |text: String| {
         text.lines().skip(1).take(usize::from(SIZE.1) - 3).map(str::to_owned).collect::<Vec<_>>()
     };
     let left = still(console.text());
     console.press("ctrl-l ?");
-    console.expect("Show this help");
+    console.expect("Global keys");
     console.press("esc");
-    console.expect_gone("Show this help");
+    console.expect_gone("Global keys");
     assert_eq!(left, still(console.text()));
     console.press("q tab enter");
     assert!(console.ended(BOUND).success());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unusual_terminal_works_or_is_refused_clearly() {
+    let progress = Progress::begin();
+    let cluster = retailer().await;
+    let shell = cluster.cli(ORG).shell((80, 24));
+
+    progress.phase("Moby #35407: a terminal that reports no size");
+    shell.type_text("stty rows 0 cols 0\r");
+    start_console(&shell);
+    shell.press("q");
+    shell.has_the_keys();
+    shell.type_text("stty size | tr ' ' x\r");
+    shell.expect("0x0");
+
+    progress.phase("a size that is too small, which `q` still leaves");
+    shell.type_text("COLUMNS=40 LINES=10 $CONSOLE\r");
+    shell.expect("too small");
+    shell.press("q");
+    shell.has_the_keys();
+    expect_exit_code_0(&shell);
+
+    progress.phase("a terminal that cannot move its cursor");
+    shell.type_text("clear; TERM=dumb $CONSOLE\r");
+    shell.expect("the console requires a terminal that can move");
 }

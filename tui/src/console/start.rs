@@ -2,6 +2,7 @@
 //! terminal, and prints what would be lost with the console.
 
 use std::io::{BufWriter, stdout};
+use std::mem::ManuallyDrop;
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -21,7 +22,7 @@ use super::keys::Keymap;
 use super::model::Model;
 use super::runtime::run;
 use super::sign_in;
-use super::terminal::{self, SUSPEND, SystemHost};
+use super::terminal::{self, AssumedSize, SUSPEND, SystemHost};
 use super::theme::{Background, Theme, ThemeName};
 use crate::api::Api;
 use crate::cli::exit::CliError;
@@ -53,8 +54,12 @@ pub async fn start(api: impl Api, opening: Opening) -> Result<Option<SignIn>, Cl
     }
 
     terminal::restore_on_panic();
+    let _size = AssumedSize::if_unknown();
     let ended = run_in_terminal(api, &mut model).await;
     terminal::restore();
+    if terminal::is_closed() {
+        std::process::exit(HANGUP_EXIT_CODE);
+    }
 
     // Standard output is a terminal. Standard error may be a file, which must not get a secret.
     for line in left_open(&model) {
@@ -70,32 +75,34 @@ async fn run_in_terminal(api: impl Api, model: &mut Model) -> std::io::Result<()
     // theme has no colours.
     crossterm::style::force_color_output(true);
     terminal::set_up()?;
-    let mut screen =
-        Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, stdout())))?;
+
+    // ratatui panics if it is dropped after the terminal has closed. `restore` does its work.
+    let backend = CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, stdout()));
+    let mut screen = ManuallyDrop::new(Terminal::new(backend)?);
 
     // The terminal's events, until reading fails.
     let events = EventStream::new()
         .take_while(|event| ready(event.is_ok()))
         .filter_map(|event| ready(event.ok()));
 
-    let watchdog = spawn_hangup_watchdog()?;
+    let watchdog = spawn_hangup_watchdog();
     let ended = run(&mut screen, events, signals()?, Arc::new(api), &mut SystemHost, model).await;
     watchdog.abort();
     ended
 }
 
-/// Exits the process after a hangup, unless the event loop ends by itself in time.
+/// Exits the process once the terminal has closed, unless the event loop ends by itself in time.
 ///
-/// After a hangup crossterm's reader never returns (it reads nothing, again and again), so the
-/// event loop, which shares its thread, can't react any more.
-fn spawn_hangup_watchdog() -> std::io::Result<JoinHandle<()>> {
-    let mut hangup = signal(SignalKind::hangup())?;
-    Ok(tokio::spawn(async move {
-        if hangup.recv().await.is_some() {
+/// crossterm's reader then never returns (it reads nothing, again and again), so the event loop,
+/// which shares its thread, can't react any more. Only a controlling terminal sends SIGHUP.
+fn spawn_hangup_watchdog() -> JoinHandle<()> {
+    tokio::spawn(async {
+        while !terminal::is_closed() {
             tokio::time::sleep(HANGUP_GRACE).await;
-            std::process::exit(HANGUP_EXIT_CODE);
         }
-    }))
+        tokio::time::sleep(HANGUP_GRACE).await;
+        std::process::exit(HANGUP_EXIT_CODE);
+    })
 }
 
 /// The signals that end or suspend the console.

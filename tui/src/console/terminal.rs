@@ -5,6 +5,7 @@ use std::io::{Write, stdout};
 use std::sync::Mutex;
 use std::thread;
 
+use bailiwick_client::home::environment;
 use base64::Engine;
 use crossterm::event::{DisableBracketedPaste, EnableBracketedPaste};
 use crossterm::style::Print;
@@ -14,6 +15,7 @@ use crossterm::terminal::{
 };
 use crossterm::{cursor, execute};
 use rustix::process::{Signal, getpgrp, getsid, kill_current_process_group};
+use rustix::termios::{Winsize, tcgetwinsize, tcsetwinsize};
 use tokio::signal::unix::SignalKind;
 
 use super::runtime::Host;
@@ -38,6 +40,36 @@ const MOUSE_OFF: Print<&str> = Print("\x1b[?1006l\x1b[?1000l");
 pub fn set_up() -> std::io::Result<()> {
     enable_raw_mode()?;
     execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, MOUSE_ON, cursor::Hide)
+}
+
+/// Gives a terminal that reports no size, as a serial line does, the size in `COLUMNS` and `LINES`,
+/// or else 80 × 24. The terminal forgets it again when this is dropped.
+pub struct AssumedSize(Winsize);
+
+impl AssumedSize {
+    pub fn if_unknown() -> Option<Self> {
+        let reported = tcgetwinsize(stdout()).ok()?;
+        if reported.ws_col > 0 && reported.ws_row > 0 {
+            return None;
+        }
+
+        let variable = |name| environment(name)?.parse().ok().filter(|number| *number > 0);
+        let ws_col = variable("COLUMNS").unwrap_or(80);
+        let ws_row = variable("LINES").unwrap_or(24);
+        tcsetwinsize(stdout(), Winsize { ws_col, ws_row, ..reported }).ok()?;
+        Some(Self(reported))
+    }
+}
+
+impl Drop for AssumedSize {
+    fn drop(&mut self) {
+        let _restored = tcsetwinsize(stdout(), self.0);
+    }
+}
+
+/// Whether the terminal has been closed, as by its window or by a lost connection.
+pub fn is_closed() -> bool {
+    tcgetwinsize(stdout()).is_err()
 }
 
 /// Restores the terminal, and prints the panics that were kept until then.

@@ -70,13 +70,15 @@ pub(crate) fn run(
 
 /// Fails where there is no terminal to draw on.
 fn need_terminal() -> Result<(), CliError> {
-    if stdout().is_terminal() && stdin().is_terminal() {
+    let problem = if !stdout().is_terminal() || !stdin().is_terminal() {
+        "the console requires a terminal: for scripts, use a subcommand"
+    } else if environment("TERM").is_some_and(|name| name == "dumb") {
+        "the console requires a terminal that can move its cursor, but TERM is `dumb`: set TERM \
+         to your terminal's type, such as `xterm`, or use a subcommand"
+    } else {
         return Ok(());
-    }
-    Err(CliError::Local(
-        "the console requires a terminal: for scripts, use a subcommand (see `bailiwick --help`)"
-            .to_owned(),
-    ))
+    };
+    Err(CliError::Local(format!("{problem} (see `bailiwick --help`)")))
 }
 
 /// Runs one console. Returns the sign-in that ended it, if any.
