@@ -39,6 +39,7 @@ use crate::escape::safe_json;
 use crate::exit::{CliError, Exit};
 use crate::input::document::read_document;
 use crate::input::file_error;
+use crate::output::file_format::{self, YAML};
 use crate::output::out::Out;
 use crate::output::render::{Render, Text};
 use crate::output::{new_file, show};
@@ -54,6 +55,7 @@ pub(crate) async fn export(
     json: bool,
 ) -> Result<Exported, CliError> {
     let file = new_file::named(file);
+    let json = file_format::is_json(file, json, YAML)?;
     let org = context.org().await?;
     let (mut state, revision) = read_state(context, &org).await?;
     for version in [ClusterVersion::V5, ClusterVersion::V4] {

@@ -1,6 +1,7 @@
 //! Text for people and programs: results, tables, sentences, files and mail.
 
 pub(crate) mod bands;
+pub(crate) mod file_format;
 pub mod irreversible;
 pub mod limit_table;
 pub(crate) mod mail;

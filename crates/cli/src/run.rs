@@ -182,7 +182,9 @@ pub(crate) async fn download(
 ) -> Result<Exit, CliError> {
     match what {
         Download::Export(what) => export::export(context, &what, out.json).await?.print(out),
-        Download::Audit { file, filter } => audit::export(context, filter, file, out).await,
+        Download::Audit { file, filter, text } => {
+            audit::export(context, filter, text, file, out).await
+        }
         Download::Report(file) => crate::cluster::cluster_report::write(context, file, out).await,
         Download::Backup(args) => backup::backup(context, args, out).await,
     }

@@ -81,16 +81,20 @@ pub enum AuditVerb {
         /// Revision of the entry
         revision: u64,
     },
-    /// Export audit log entries with their changes as JSON lines, oldest first
+    /// Export audit log entries, oldest first, as JSON lines with their changes or as CSV
     #[command(
         after_help = "Example:\n  bailiwick --dev audit export audit.jsonl --since 2026-01-01"
     )]
     Export {
-        /// File to create, or `-` for standard output
+        /// File to create, or `-` for standard output; a name that ends in .csv gets the table of
+        /// `audit list`
         file: PathBuf,
         /// The filter.
         #[command(flatten)]
         filter: AuditFilter,
+        /// Export only the entries that mention this text
+        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+        text: String,
     },
     /// List the revocations, suspensions, removals and erasures that the last restore undid, each
     /// with the command that repeats it

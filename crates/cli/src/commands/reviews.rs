@@ -20,6 +20,7 @@ use crate::context::{Context, versions};
 use crate::escape::safe_json;
 use crate::exit::CliError;
 use crate::input::build;
+use crate::output::file_format::{self, DELIMITED};
 use crate::output::new_file::{self, NewFile};
 use crate::output::show;
 use crate::write::action::{Action, Plan};
@@ -156,7 +157,7 @@ async fn export(
     let at = context.at_for_change();
     let report =
         ReviewReport::from(read(context, id, ItemFilter::default(), usize::MAX, at).await?);
-    let csv = report.to_csv(to.delimiter.unwrap_or(b','));
+    let csv = report.to_csv(file_format::delimiter(to.file.as_deref(), to.delimiter));
     let csv = csv.map_err(|error| CliError::Local(error.to_string()))?;
     let Some(path) = new_file::named(to.file.as_deref()) else {
         return Ok(ReviewExport::Printed {
@@ -164,8 +165,9 @@ async fn export(
             report,
         });
     };
+    let is_json = file_format::is_json(Some(path), context.common.json, DELIMITED)?;
     let mut file = NewFile::create(path)?;
-    if context.common.json {
+    if is_json {
         file.write((safe_json(&show::fields(&report)) + "\n").as_bytes())?;
     } else {
         if !csv.is_ascii() {

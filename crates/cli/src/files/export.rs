@@ -18,6 +18,7 @@ use crate::context::{Context, attachments, rows};
 use crate::escape::safe_json;
 use crate::exit::{CliError, Exit};
 use crate::files;
+use crate::output::file_format::{self, DELIMITED};
 use crate::output::new_file::{self, NewFile};
 use crate::output::out::Out;
 
@@ -98,6 +99,7 @@ async fn list(
     to: &Destination,
     json: bool,
 ) -> Result<Exported, CliError> {
+    let json = file_format::is_json(to.file.as_deref(), json, DELIMITED)?;
     let org = context.org().await?;
     let listed =
         context.list(Some(org.clone()), kind.list().selected_by(selector), "", None).await?;
@@ -122,7 +124,8 @@ async fn list(
         let hours = rows::read_hours(context.api, &org, At::AtExactly(listed.revision)).await?;
         table = table.with_hours(&listed.items, &hours);
     }
-    let (file, delimiter) = (new_file::named(to.file.as_deref()), to.delimiter.unwrap_or(b','));
+    let file = new_file::named(to.file.as_deref());
+    let delimiter = file_format::delimiter(file, to.delimiter);
     let content = match (json, file) {
         (true, _) => Ok((safe_json(&json!(table)) + "\n").into_bytes()),
         (false, Some(_)) => table.to_csv_file(delimiter),

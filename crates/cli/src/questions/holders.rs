@@ -15,6 +15,7 @@ use crate::args::{SubjectOf, WhoCan};
 use crate::context::Context;
 use crate::escape::safe_json;
 use crate::exit::CliError;
+use crate::output::file_format::{self, CSV};
 use crate::output::new_file::{self, NewFile};
 use crate::output::render::{Block, Render, Text};
 use crate::output::show;
@@ -44,9 +45,10 @@ pub(crate) enum WhoCanView {
 /// Finds the subjects that may do something.
 pub(crate) async fn who_can(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanView, CliError> {
     let json = context.common.json;
+    let saves_json = file_format::is_json(args.out.as_deref(), json, CSV)?;
     let report = read(context, args).await?;
     if let Some(file) = new_file::named(args.out.as_deref()) {
-        save(file, json.then_some(&report), report.to_csv())?;
+        save(file, saves_json.then_some(&report), report.to_csv())?;
         let subjects = report.rows.len();
         return Ok(WhoCanView::Saved { file: file.to_owned(), subjects, report });
     }

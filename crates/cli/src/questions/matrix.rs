@@ -20,6 +20,7 @@ use crate::context::Context;
 use crate::context::built_ins::BuiltIns;
 use crate::escape::safe_json;
 use crate::exit::CliError;
+use crate::output::file_format::{self, DELIMITED};
 use crate::output::new_file;
 use crate::output::render::{Block, Render, Text};
 
@@ -48,7 +49,8 @@ pub(crate) async fn matrix(
     context: &Context<'_>,
     verb: &MatrixVerb,
 ) -> Result<MatrixOutput, CliError> {
-    let (flags, json) = (verb.flags(), context.common.json);
+    let flags = verb.flags();
+    let json = file_format::is_json(flags.out.as_deref(), context.common.json, DELIMITED)?;
     if json && (flags.csv || flags.delimiter.is_some()) {
         let message = "--json cannot be combined with --csv or --delimiter: choose one format";
         return Err(CliError::Usage(message.to_owned()));
@@ -78,7 +80,7 @@ pub(crate) async fn matrix(
         ));
     }
     let csv = || {
-        let bytes = matrix.to_csv(flags.delimiter.unwrap_or(b','));
+        let bytes = matrix.to_csv(file_format::delimiter(flags.out.as_deref(), flags.delimiter));
         let bytes = bytes.map_err(|error| CliError::Local(error.to_string()))?;
         Ok::<_, CliError>(String::from_utf8_lossy(&bytes).into_owned())
     };

@@ -15,6 +15,7 @@ use crate::args::WhoCan;
 use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::exit::CliError;
+use crate::output::file_format::{self, CSV};
 use crate::output::new_file;
 use crate::output::render::{Block, Render, Text};
 use crate::questions::holders;
@@ -61,7 +62,8 @@ pub(crate) async fn who_could(
     report.more |= report.rows.len() > limit;
     report.rows.truncate(limit);
     if let Some(file) = new_file::named(args.out.as_deref()) {
-        holders::save(file, context.common.json.then_some(&report), report.to_csv())?;
+        let is_json = file_format::is_json(Some(file), context.common.json, CSV)?;
+        holders::save(file, is_json.then_some(&report), report.to_csv())?;
         return Ok(TenuresView::Saved {
             file: file.to_owned(),
             rows: report.rows.len(),

@@ -5,6 +5,7 @@ pub mod history;
 mod legacy_feed;
 pub(crate) mod retention;
 pub mod rights;
+mod sentences;
 mod stream;
 mod undone;
 mod verify;
@@ -76,7 +77,9 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
         AuditVerb::Retention { period: Some(period) } => {
             Action::command(async { Ok(retention::command(period.0)) })
         }
-        AuditVerb::Export { file, filter } => Action::Download(Download::Audit { file, filter }),
+        AuditVerb::Export { file, filter, text } => {
+            Action::Download(Download::Audit { file, filter, text })
+        }
     }
 }
 
@@ -219,6 +222,9 @@ struct AuditView {
     /// The cells of the table.
     #[serde(skip)]
     rows: Vec<Vec<String>>,
+    /// The cells of the table for a terminal.
+    #[serde(skip)]
+    sentence_rows: Vec<Vec<String>>,
     /// Whether the nodes left out the relations of the requested object.
     #[serde(skip)]
     lacks_relations: bool,
@@ -246,15 +252,31 @@ async fn list(
         more = reply.next.is_some();
     }
     let empty = if entries.is_empty() { Some(context.none().await) } else { None };
+    let mut sentence_rows = Vec::new();
+    if !context.common.json {
+        sentence_rows = sentences::rows(context.api, &entries).await;
+    }
+
     let AuditReply { next, floor, revision, in_force, .. } = reply;
     let page = AuditPage { entries, next, floor, revision, in_force };
-    Ok(AuditView { page, oldest_first: query.oldest_first, more, empty, rows, lacks_relations })
+    Ok(AuditView {
+        page,
+        oldest_first: query.oldest_first,
+        more,
+        empty,
+        rows,
+        sentence_rows,
+        lacks_relations,
+    })
 }
 
 impl Render for AuditView {
     fn render(&self, text: &mut Text) {
         match self.empty {
             Some(message) => text.note(message),
+            None if text.is_for_terminal => {
+                text.table(&sentences::COLUMNS, self.sentence_rows.iter().cloned());
+            }
             None => text.table(&COLUMNS, self.rows.iter().cloned()),
         }
         if self.lacks_relations {

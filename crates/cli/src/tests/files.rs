@@ -863,3 +863,43 @@ fn an_org_is_exported_by_whoever_sees_all_of_it() {
         Exit::Done
     );
 }
+
+#[test]
+fn an_export_honours_or_refuses_the_extension_of_its_file() {
+    let fake = Fake::acme();
+    let directory = tempfile::tempdir().expect("a directory");
+    let export = |command: &str, name: &str| {
+        let path = directory.path().join(name);
+        let seen = super::in_acme::run(&fake, &format!("{command} {}", path.display()));
+        (seen, std::fs::read_to_string(&path).ok())
+    };
+
+    for (command, name, start) in [
+        ("export stores", "stores.csv", "code,"),
+        ("export stores", "stores.JSON", "["),
+        ("export stores", "stores.txt", "code,"),
+        ("export stores --json", "json.csv", "code,"),
+        ("export stores", "stores.tsv", "code\t"),
+        ("export org", "org.json", "{"),
+        ("audit export", "audit.csv", "revision,"),
+        ("audit export", "audit.jsonl", "{"),
+        ("policy matrix access-groups --out", "matrix.json", "{"),
+        ("who-can GET /v2/customers --out", "holders.json", "{"),
+    ] {
+        let (seen, content) = export(command, name);
+        let content = content.unwrap_or_else(|| panic!("{name}: {}", seen.stderr));
+        assert!(content.trim_start_matches('\u{feff}').starts_with(start), "{name}: {content}");
+    }
+
+    for (command, name) in [
+        ("export stores", "stores.xlsx"),
+        ("export stores", "stores.csv.gz"),
+        ("export org", "org.csv"),
+        ("audit export", "audit.pdf"),
+        ("policy matrix actions --out", "limits.xlsx"),
+    ] {
+        let (seen, content) = export(command, name);
+        assert_eq!((seen.exit, content), (Exit::Usage, None), "{name}");
+        assert!(seen.stderr.contains("use a name that ends in"), "{}", seen.stderr);
+    }
+}

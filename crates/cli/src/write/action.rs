@@ -65,7 +65,7 @@ pub(crate) struct Plan {
 /// Something that is written to a file.
 pub(crate) enum Download<'a> {
     Export(Export),
-    Audit { file: &'a Path, filter: &'a AuditFilter },
+    Audit { file: &'a Path, filter: &'a AuditFilter, text: &'a str },
     Backup(&'a BackupArgs),
     Report(&'a Path),
 }

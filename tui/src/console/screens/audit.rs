@@ -306,7 +306,7 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
             let lines = changes_lines(&entry.changes, entry.changes_total, LINES_MAX);
             model.audit.full_entry = FullEntry { revision: entry.revision, lines };
         }
-        (Read::Lookup(_), result) => (BLANK.respond)(model, key, read, result),
+        (Read::Lookup(_), result) => keep_reply(model, key, read, result),
         _ => {}
     }
 }

@@ -63,7 +63,7 @@ mod prelude {
     pub use crate::console::keys::Binding;
     pub use crate::console::model::{Model, Tone};
     pub(in crate::console) use crate::console::names;
-    pub use crate::console::query::{Fresh, Load, Query, QueryKey};
+    pub use crate::console::query::{Fresh, Load, Query, QueryKey, keep_reply};
     pub use crate::console::screen::{BLANK, Focus, Screen, View, go};
     pub use crate::console::screens::allocate::{SUSPEND, status};
     pub use crate::console::screens::records::*;

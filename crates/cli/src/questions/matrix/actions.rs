@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::{Content, MatrixOutput, create, marked, write_error};
 use crate::context::Context;
 use crate::exit::CliError;
+use crate::output::file_format::{self, CSV};
 use crate::output::limit_table::{self, Line};
 use crate::output::render::{Render, Text};
 
@@ -31,6 +32,7 @@ pub(crate) async fn read(context: &Context<'_>) -> Result<ActionMatrixView, CliE
 
 /// Saves a row for each action and place, and a column for each group.
 pub(crate) async fn save(context: &Context<'_>, path: &Path) -> Result<MatrixOutput, CliError> {
+    file_format::extension(path, CSV)?;
     let request = ActionMatrixRequest::new(Some(context.org().await?), context.at()).with_rules();
     let reply = context.api.call(request).await?;
     let lines = limit_table::lines(&reply.matrix);

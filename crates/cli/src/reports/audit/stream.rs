@@ -4,16 +4,18 @@
 use std::path::Path;
 use std::time::Duration;
 
+use bailiwick_admin::export::rows_to_csv;
 use bailiwick_admin::results::audit::{AuditLine, AuditRecord};
-use bailiwick_rpc::api::{AuditEntry, FeedStart};
+use bailiwick_rpc::api::{AuditEntry, AuditQuery, FeedStart};
 use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::feed::{Feed, Line};
-use super::{query, table_rows};
+use super::{COLUMNS, query, table_rows};
 use crate::args::AuditFilter;
 use crate::context::Context;
 use crate::escape::safe_json;
 use crate::exit::{CliError, Exit};
+use crate::output::file_format;
 use crate::output::new_file::{self, NewFile};
 use crate::output::out::Out;
 use crate::output::show;
@@ -77,10 +79,15 @@ pub(crate) async fn stream(
 pub(crate) async fn export(
     context: &Context<'_>,
     filter: &AuditFilter,
+    text: &str,
     file: &Path,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    let mut feed = Feed::new(query(context, filter, true).await?, FeedStart::Oldest);
+    let is_csv = file_format::extension(file, &["jsonl", "json", "csv"])? == Some("csv");
+    let query = AuditQuery { text: text.to_owned(), ..query(context, filter, true).await? };
+    let object = query.object.clone();
+    let mut feed = Feed::new(query, FeedStart::Oldest);
+
     let mut to = match new_file::named(Some(file)) {
         Some(file) if file.is_file() => {
             return Err(CliError::Local(format!(
@@ -90,7 +97,15 @@ pub(crate) async fn export(
         }
         file => file.map(NewFile::create).transpose()?,
     };
-    let (mut count, mut exit, mut has_more) = (0u64, Exit::Done, true);
+    if is_csv && let Some(to) = &mut to {
+        // Without a byte order mark, some spreadsheets assume a legacy encoding.
+        to.write("\u{feff}".as_bytes())?;
+        to.write(&to_csv(&[COLUMNS.map(str::to_owned).to_vec()])?)?;
+    }
+
+    let mut count = 0u64;
+    let mut exit = Exit::Done;
+    let mut has_more = true;
     while has_more {
         let page = feed.next_page(context.api, usize::MAX, false).await?;
         page.notes.iter().try_for_each(|note| out.note(note))?;
@@ -99,10 +114,15 @@ pub(crate) async fn export(
             if note_missing(&line.entry, out)? {
                 exit = Exit::Failed;
             }
-            let text = format!("{}\n", safe_json(&to_json(line)));
+            let bytes = if is_csv {
+                let record = AuditRecord::with_events(&line.entry, &line.events);
+                to_csv(&table_rows(&record, object.as_ref()))?
+            } else {
+                format!("{}\n", safe_json(&to_json(line))).into_bytes()
+            };
             match &mut to {
-                Some(to) => to.write(text.as_bytes())?,
-                None => out.raw(text.as_bytes())?,
+                Some(to) => to.write(&bytes)?,
+                None => out.raw(&bytes)?,
             }
             count += 1;
         }
@@ -122,6 +142,10 @@ pub(crate) async fn export(
         )?;
     }
     Ok(exit)
+}
+
+fn to_csv(rows: &[Vec<String>]) -> Result<Vec<u8>, CliError> {
+    rows_to_csv(rows).map_err(|error| CliError::Local(error.to_string()))
 }
 
 fn to_json(Line { entry, receipt, hash, events }: Line) -> serde_json::Value {

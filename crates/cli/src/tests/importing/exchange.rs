@@ -257,7 +257,8 @@ fn changes_nothing(fake: &Fake, kind: &str, file: &Path) {
 }
 
 fn exported(fake: &Fake, kind: &str) -> PathBuf {
-    let file = fake.jobs.path().join(format!("{kind}.csv"));
+    let extension = if kind == "org" { "yaml" } else { "csv" };
+    let file = fake.jobs.path().join(format!("{kind}.{extension}"));
     let seen = bailiwick(fake, &format!("--org acme export {kind} '{}'", file.display()));
     assert_eq!(seen.exit, Exit::Done, "{kind}: {}", seen.stderr);
     file

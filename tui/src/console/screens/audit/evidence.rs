@@ -11,7 +11,7 @@ pub const EXPORT: Binding = Binding::new(
     "export",
     "X",
     "Export",
-    "Export the entries that match the filter as JSON lines",
+    "Export the entries that match the filter as JSON lines or CSV",
     |model, _| match export_form(model) {
         Ok(form) => form.open(model),
         Err(why) => model.notify(Tone::Warn, why),
@@ -31,8 +31,8 @@ fn may_verify(model: &Model) -> bool {
 
 fn export_form(model: &Model) -> Result<Form, String> {
     let (columns, text) = split(model.filter_text(View::Audit), COLUMNS)?;
-    if !text.is_empty() || columns.contains_key("right") {
-        return Err("to export, filter only with by:, actor:, object:, since: or until:".to_owned());
+    if columns.contains_key("right") {
+        return Err("a right's history cannot be exported: filter with object: instead".to_owned());
     }
 
     let column = |name: &str| columns.get(name).copied();
@@ -43,17 +43,23 @@ fn export_form(model: &Model) -> Result<Form, String> {
         since: column("since").map(parse_past).transpose()?,
         until: column("until").map(parse_past_until).transpose()?,
     };
+    let text_flag = (!text.is_empty()).then(|| format!("--text={text}"));
     let build = move |[file]: [FormEntry; 1]| {
         let file = file.required()?.into();
-        Ok(Subcommand::Audit(AuditVerb::Export { file, filter: filter.clone() }))
+        Ok(Subcommand::Audit(AuditVerb::Export {
+            file,
+            filter: filter.clone(),
+            text: text.clone(),
+        }))
     };
 
     let note = "Saves every entry that matches the filter, such as since:90d, with its changes. \
-                A platform operator can verify the log with `bailiwick audit verify`.";
+                A name that ends in .csv gets a table instead. A platform operator can verify the log with `bailiwick audit verify`.";
     let file = format!("audit-r{}.jsonl", model.revision);
     let lines = [(fields::NEW_FILE, file.as_str())];
     let mut form = Form::command("Export the audit log", note, &["audit", "export"], lines, build);
     form.words.extend(columns.iter().map(|(name, value)| format!("--{name}={value}")));
+    form.words.extend(text_flag);
     Ok(form)
 }
 

@@ -38,12 +38,19 @@ fn job_export_holders_and_audit_entries_for_an_auditor() {
 }
 
 #[test]
+fn an_audit_export_takes_the_text_of_the_filter_and_the_format_of_its_extension() {
+    let mut driver = console(busy(), (80, 24));
+    driver.press("7 /").type_text("kit").press("enter");
+
+    let log = export(&mut driver, "kit.csv");
+    assert!(log.starts_with("\u{feff}revision,") && log.contains("kit"), "{log}");
+    assert!(log.lines().count() < export(driver.press("esc"), "all.csv").lines().count());
+}
+
+#[test]
 fn an_audit_export_contains_only_the_entries_that_the_user_may_see() {
     let mut driver = console(busy().acting_as(id("nell-1")), (80, 24));
-    driver.press("7 /").type_text("kit").press("enter X");
-    assert_shows(&driver, &["to export, filter only with"], &["Save as"]);
-
-    let log = export(driver.press("esc"), "north.jsonl");
+    let log = export(driver.press("7"), "north.jsonl");
     assert!(log.contains("Kit Arden") && !log.contains("Sam Downs"), "{log}");
 }
 

@@ -1,0 +1,70 @@
+//! The audit log's table for a terminal, which describes each entry as the console does.
+
+use std::collections::BTreeMap;
+
+use bailiwick_admin::results::audit::AuditRecord;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_rpc::api::AUDIT_PAGE_MAX;
+use bailiwick_rpc::call::SummariesRequest;
+
+use super::{changed_objects, command_of};
+use crate::api::Api;
+use crate::time::moment;
+
+pub(super) const COLUMNS: [&str; 6] = ["revision", "time", "by", "change", "reason", "org"];
+
+pub(super) async fn rows(api: &dyn Api, entries: &[AuditRecord]) -> Vec<Vec<String>> {
+    let summaries = read_summaries(api, entries).await;
+
+    let mut rows = Vec::new();
+    for entry in entries {
+        let changes = describe(entry, summaries.get(&entry.revision));
+        rows.extend(changes.into_iter().map(|change| cells(entry, change)));
+    }
+    rows
+}
+
+/// The sentences that the nodes have. Older nodes have none, and no node has one for an entry
+/// outside the organisations.
+async fn read_summaries(api: &dyn Api, entries: &[AuditRecord]) -> BTreeMap<Revision, String> {
+    let mut by_org: BTreeMap<&OrgCode, Vec<Revision>> = BTreeMap::new();
+    for entry in entries {
+        if let Some(org) = &entry.org {
+            by_org.entry(org).or_default().push(entry.revision);
+        }
+    }
+
+    let mut summaries = BTreeMap::new();
+    for (org, revisions) in by_org {
+        for page in revisions.chunks(AUDIT_PAGE_MAX) {
+            let request = SummariesRequest::new(Some(org.clone()), page.to_vec());
+            let found = api.call(request).await.unwrap_or_default();
+            summaries.extend(found.into_iter().map(|summary| (summary.revision, summary.action)));
+        }
+    }
+    summaries
+}
+
+/// One text for an entry or, in the history of an object, one for each event.
+fn describe(entry: &AuditRecord, summary: Option<&String>) -> Vec<String> {
+    if !entry.events.is_empty() {
+        return entry.events.iter().map(|event| event.text.clone()).collect();
+    }
+
+    vec![match (summary, entry.undone_by) {
+        (Some(summary), Some(by)) => format!("(undone by {by}) {summary}"),
+        (Some(summary), None) => summary.clone(),
+        (None, _) => format!("{} {}", command_of(entry), changed_objects(entry)),
+    }]
+}
+
+fn cells(entry: &AuditRecord, change: String) -> Vec<String> {
+    vec![
+        entry.revision.to_string(),
+        moment(entry.at),
+        entry.actor_label.clone(),
+        change,
+        entry.reason.clone().unwrap_or_default(),
+        entry.org.as_ref().map(ToString::to_string).unwrap_or_default(),
+    ]
+}
