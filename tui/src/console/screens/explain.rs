@@ -45,7 +45,8 @@ const ACTIONS: fields::Choices = &[
     ("use", "a scope"),
 ];
 
-const ACTION: FormField = FormField::choice("Action", "An HTTP method, or an action.", ACTIONS);
+const ACTION: FormField =
+    FormField::new("Action", "An HTTP method, or an action.", Kind::Action(ACTIONS));
 const RESOURCE: FormField = FormField::new(
     "Path or module",
     "A path such as /v2/customers/42, or module:MODULE/SUB-MODULE.",
@@ -282,7 +283,7 @@ fn user_without_store(model: &Model) -> Option<ObjectId> {
 /// Stores a reply. If the request's user works at exactly one store, that store becomes the place.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     if key != USER {
-        return (BLANK.respond)(model, key, read, result);
+        return keep_reply(model, key, read, result);
     }
 
     let is_awaited =

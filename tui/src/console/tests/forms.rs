@@ -220,3 +220,28 @@ fn tab_completes_a_path() {
     driver.press(":jobs i enter").type_text(&format!("{root}/im")).press("tab tab");
     assert_eq!(focused_text(&driver), format!("{root}/imports/stores.csv"));
 }
+
+#[test]
+fn enter_takes_the_only_suggestion_and_shows_one_of_several() {
+    let typed_after_enter = |text: &str| {
+        let mut driver = Driver::over(staffed());
+        driver.press("3 n z enter Z enter").type_text(text).press("enter");
+        let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("no form") };
+        let place = form.lines.iter().position(|(field, _)| field.label == "Places").unwrap();
+        (form.inputs[place].value().to_owned(), form.focus == place)
+    };
+
+    assert_eq!(typed_after_enter("flagsh"), ("concept:flagship".to_owned(), false));
+    assert_eq!(typed_after_enter("north-4"), ("north-4".to_owned(), false));
+    assert_eq!(typed_after_enter("nor"), ("zone:north".to_owned(), true));
+}
+
+#[test]
+fn an_action_is_found_as_its_rule_spells_it() {
+    let mut driver = super::limits::shop();
+    driver.press("x").type_text("ines").press("enter").type_text("payback/is").press("enter enter");
+    assert_shows(driver.seconds(1), &["Can user:ines issue payback"]);
+
+    driver.press("esc W").seconds(1).type_text("payback/issue").seconds(1);
+    assert!(!driver.screen().contains("Nothing matches"), "{}", driver.screen());
+}

@@ -18,7 +18,6 @@ use crossterm::event::{KeyCode, KeyEvent};
 
 pub(super) use self::draw::draw;
 use self::field::{FormField, Kind};
-pub use self::resolve::is_loading;
 use self::suggest::Suggestion;
 use super::command_form::Builder;
 use super::dialog::Overlay;
@@ -257,6 +256,10 @@ pub(super) fn on_key(
     key: &KeyEvent,
     effects: &mut Effects,
 ) -> Option<Overlay> {
+    if key.code == KeyCode::Enter && complete_name(model, &mut form) == Completed::OneOfSeveral {
+        return Some(Overlay::Form(form));
+    }
+
     let count = form.lines.len().max(1);
     let next = (form.focus + 1) % count;
     let previous = (form.focus + count - 1) % count;
@@ -293,6 +296,35 @@ pub(super) fn on_key(
     Some(Overlay::Form(form))
 }
 
+/// What Enter made of a partly typed name.
+#[derive(PartialEq, Eq)]
+enum Completed {
+    Nothing,
+    TheOnlyOne,
+    /// The user has to see the choice before going on.
+    OneOfSeveral,
+}
+
+/// Takes the best suggestion, if the focused field must name an existing object.
+fn complete_name(model: &Model, form: &mut Form) -> Completed {
+    if form.highlighted.is_some() || !form.field(form.focus).kind.names_existing() {
+        return Completed::Nothing;
+    }
+
+    let suggestions = suggest::suggestions(model, form);
+    let Some(best) = completion(model, form, &suggestions) else { return Completed::Nothing };
+    let is_certain = suggestions.len() == 1 && best.contains(form.typed());
+
+    form.accept(best);
+    if is_certain { Completed::TheOnlyOne } else { Completed::OneOfSeveral }
+}
+
+/// Whether Enter must wait for a suggestion, or for the kind of an ID.
+pub fn is_loading(model: &Model, form: &Form) -> bool {
+    let may_complete = form.field(form.focus).kind.names_existing() && !form.typed().is_empty();
+    resolve::is_loading(model, form) || (may_complete && !suggest::is_loaded(model, form))
+}
+
 /// The suggestion that Tab completes to: the best one, unless the typed value is complete or may be
 /// a new one.
 fn completion<'a>(
@@ -304,7 +336,7 @@ fn completion<'a>(
     let best = suggestions.first()?;
     let may_be_new = match form.field(form.focus).kind {
         Kind::File { must_exist: false } => !best.value.ends_with('/'),
-        Kind::Resource | Kind::Choice(_) => {
+        Kind::Resource | Kind::Choice(_) | Kind::Action(_) => {
             !best.value.to_lowercase().contains(&typed.to_lowercase())
         }
         _ => false,

@@ -212,7 +212,7 @@ fn store_query(model: &Model, text: &str) -> ListQuery {
         List::Stores { zone: None, concept: None, group: None, active: None, below: false };
     let text = text.strip_prefix("store:").unwrap_or(text);
 
-    // A filter such as `zone:north` is search_text for as plain text. Otherwise the stores of that
+    // A filter such as `zone:north` is searched for as plain text. Otherwise the stores of that
     // zone would be listed beside the zone itself.
     let selected = parse_stores(text).ok().filter(|(list, _)| list.as_selection().is_some());
     let (list, text) = selected.unwrap_or_else(|| (all_stores, text.to_owned()));
@@ -289,7 +289,8 @@ fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
 
     entries.retain(|entry| {
         let search_text = fold(&format!("{} {}", entry.label, entry.detail));
-        text.split_whitespace().all(|word| search_text.contains(word))
+        // A rule writes `issue refund` as `refund/issue`.
+        text.split([' ', '/']).all(|word| search_text.contains(word))
     });
 
     entries.sort_by_cached_key(|entry| !is_exact_match(entry, &text));

@@ -34,6 +34,8 @@ pub enum Kind {
     Checked(fn(&str) -> Result<(), String>),
     /// One of a few values. The form's own parser has the last word, so it may accept others.
     Choice(Choices),
+    /// Like `Choice`, or an action of a rule or an action table, as in `refund/issue`.
+    Action(Choices),
     /// The ID of a record of a list.
     Record(fn() -> List),
     /// A bundle that the form's record has now.
@@ -54,6 +56,22 @@ pub enum Kind {
     Day(Day),
     /// The labels of a store, as `KEY=VALUE`.
     Labels,
+}
+
+impl Kind {
+    /// Whether only an object that exists, or one of a few values, makes sense in the field.
+    pub fn names_existing(self) -> bool {
+        matches!(
+            self,
+            Self::Record(_)
+                | Self::Held
+                | Self::GroupSet
+                | Self::Place
+                | Self::Subject
+                | Self::Choice(_)
+                | Self::Action(_)
+        )
+    }
 }
 
 /// What a date stands for. Access starts and ends by the store's clock.

@@ -86,7 +86,9 @@ fn with_kind(model: &Model, form: &Form, kind: &Kind, id: &str) -> Result<String
     let mut found = Vec::new();
     for (prefix, _) in suggest::lists(kind) {
         let lookup = lookups.iter().find(|lookup| lookup.id == id && lookup.prefix == prefix);
-        let Some(rows) = lookup.and_then(|lookup| suggest::rows(model, &lookup.query)) else {
+        // A pasted column has more IDs than are looked up here. The command resolves the others.
+        let Some(lookup) = lookup else { return Ok(id.to_owned()) };
+        let Some(rows) = suggest::rows(model, &lookup.query) else {
             return Err(format!("cannot look up `{id}`: add its kind, as in `store:{id}`"));
         };
         if rows.iter().any(|row| row.key() == id) {
@@ -99,7 +101,8 @@ fn with_kind(model: &Model, form: &Form, kind: &Kind, id: &str) -> Result<String
         [] if matches!(kind, Kind::Place) => {
             Err(format!("no store, zone or concept has the code `{id}`"))
         }
-        [] => Err(format!("no user, application, store or till has the ID `{id}`")),
+        // The node resolves a person's other names, such as an email address.
+        [] => Ok(id.to_owned()),
         _ => Err(format!("`{id}` is ambiguous: write `{}`", found.join("` or `"))),
     }
 }
@@ -125,7 +128,9 @@ fn canonical_value(model: &Model, form: &Form, at: usize, value: &str) -> Result
             }
             canonical_day(model, value, day)
         }
-        Kind::Choice(choices) => Ok(find_choice(choices, value).unwrap_or(value).to_owned()),
+        Kind::Choice(choices) | Kind::Action(choices) => {
+            Ok(find_choice(choices, value).unwrap_or(value).to_owned())
+        }
         _ if lacks_kind(&kind, value) => with_kind(model, form, &kind, value),
         _ => Ok(value.to_owned()),
     }

@@ -13,9 +13,10 @@ use crate::console::abilities;
 use crate::console::effect::{Read, Response};
 use crate::console::model::Model;
 use crate::console::query::{Fresh, Query, QueryKey};
-use crate::console::screens::records;
+use crate::console::screens::{limits, records};
 use crate::console::widgets::table::natural;
 
+const ACTIONS: QueryKey = QueryKey::Suggest(0);
 /// The number of suggestions that are shown.
 pub const SHOWN: usize = 5;
 /// The rows that are loaded from the start of a list.
@@ -24,6 +25,8 @@ const FIRST_ROWS: usize = 200;
 const SEARCH_ROWS: usize = 20;
 /// The interval at which a directory is listed again.
 const DIRECTORY_REFRESH_MS: u64 = 2_000;
+/// The rank of a record that has only the typed letters, in their order.
+const SCATTERED: u8 = 3;
 /// The most lists that one field draws on. Each has two query keys.
 pub const LISTS_MAX: u8 = 4;
 
@@ -43,6 +46,11 @@ impl Suggestion {
     /// Whether a typed text is this value already, with or without its kind.
     pub fn has_value(&self, typed: &str) -> bool {
         [self.value.as_str(), self.key()].iter().any(|text| text.eq_ignore_ascii_case(typed))
+    }
+
+    /// Whether the value or the name has the typed words, rather than just their letters.
+    pub fn contains(&self, typed: &str) -> bool {
+        rank(typed, &self.value, &self.note).is_some_and(|rank| rank < SCATTERED)
     }
 
     fn key(&self) -> &str {
@@ -98,13 +106,26 @@ pub fn queries(model: &Model, form: &Form) -> Vec<Query> {
             vec![Query::read(QueryKey::Suggest(0), read, Fresh::Every(DIRECTORY_REFRESH_MS))]
         }
         _ if model.org.is_none() => Vec::new(),
+        Kind::Action(_) => vec![limits::query(model, ACTIONS)],
         _ => sources(model, form).into_iter().map(|(_, query)| query).collect(),
     }
 }
 
-/// Whether all queries for the suggestions have been answered.
+/// The actions that start with the typed text. Any other text may be an action without its entity.
+fn actions(model: &Model, typed: &str) -> Vec<Suggestion> {
+    let Some(Response::ActionMatrix(reply)) = reply(model, &limits::query(model, ACTIONS)) else {
+        return Vec::new();
+    };
+
+    let names = reply.matrix.actions.iter().map(|(entity, action)| format!("{entity}/{action}"));
+    names.filter(|name| name.starts_with(typed)).map(|name| Suggestion::new(name, "")).collect()
+}
+
+/// Whether all queries for the suggestions have been answered, or have failed.
 pub fn is_loaded(model: &Model, form: &Form) -> bool {
-    queries(model, form).iter().all(|query| reply(model, query).is_some())
+    queries(model, form)
+        .iter()
+        .all(|query| reply(model, query).is_some() || model.requests.error(query.key).is_some())
 }
 
 fn reply<'a>(model: &'a Model, query: &Query) -> Option<&'a Response> {
@@ -136,6 +157,9 @@ pub fn suggestions(model: &Model, form: &Form) -> Vec<Suggestion> {
             (from_choices(choices.get(..1).unwrap_or_default()), true)
         }
         Kind::Choice(choices) => (from_choices(choices), true),
+        Kind::Action(choices) => {
+            ([from_choices(choices), actions(model, form.typed())].concat(), true)
+        }
         Kind::Held => (assigned_bundles(form.about.as_ref()), true),
         Kind::GroupSet => (group_sets(model, form), true),
         _ => (records(model, form, &field.kind), form.typed().is_empty()),
@@ -190,7 +214,7 @@ pub fn rank(typed: &str, value: &str, name: &str) -> Option<u8> {
     } else if typed.split_whitespace().all(|word| texts.iter().any(|text| text.contains(word))) {
         Some(2)
     } else {
-        texts.iter().any(|text| is_subsequence(&typed, text)).then_some(3)
+        texts.iter().any(|text| is_subsequence(&typed, text)).then_some(SCATTERED)
     }
 }
 
