@@ -77,7 +77,10 @@ pub fn on_key(model: &mut Model, key: &KeyEvent, effects: &mut Effects) {
 /// typed and can't be pasted. Returns false if the line has no room for it.
 pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
     match &mut model.overlay {
-        Some(Overlay::Palette { input, .. }) => input.insert(pasted),
+        Some(Overlay::Palette { input, cursor }) => {
+            *cursor = 0;
+            input.insert(pasted)
+        }
         Some(Overlay::Picker(picker)) => picker.input.insert(pasted),
         Some(Overlay::Form(form)) => form.paste(pasted),
         _ => true,
@@ -87,9 +90,7 @@ pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
 /// Keys of an overlay, for the key bar.
 pub fn hints(model: &Model, overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
     match overlay {
-        Overlay::Help { .. } => {
-            vec![("esc", "Close"), ("up/down", "Scroll"), ("y", "Copy command")]
-        }
+        Overlay::Help { .. } => help::hints(model),
         Overlay::Palette { .. } => vec![("enter", "Open"), ("up/down", "Move"), ("esc", "Close")],
         Overlay::Picker(picker) if picker.has_several_lists() => {
             vec![("enter", "Select"), ("tab", "Next list"), ("esc", "Close")]
@@ -104,7 +105,7 @@ pub fn hints(model: &Model, overlay: &Overlay) -> Vec<(&'static str, &'static st
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.overlay {
         None => {}
-        Some(Overlay::Help { scroll }) => help::draw(model, canvas, area, *scroll),
+        Some(Overlay::Help { scroll }) => help::draw(model, canvas, *scroll),
         Some(Overlay::Palette { input, cursor }) => {
             palette::draw(model, canvas, area, input, *cursor)
         }

@@ -316,31 +316,15 @@ pub fn is_expected(model: &Model, text: &str, cursor: usize) -> bool {
     !text.is_empty() && is_searching && cursor >= find_actions(model, text).exact.len()
 }
 
-/// Whether each typed word is part of the label, or abbreviates consecutive words of it: `ag` finds
-/// Access groups, and `user` doesn't find Cl-us-t-er.
+/// Whether each typed word is part of the label, or the initials of consecutive words of it: `ag`
+/// finds Access groups.
 fn label_matches(typed: &str, label: &str) -> bool {
     let typed = typed.to_lowercase();
     let label = label.to_lowercase();
-    let words: Vec<&str> = label.split(|c: char| !c.is_alphanumeric()).collect();
+    let words = label.split(|c: char| !c.is_alphanumeric());
+    let initials = String::from_iter(words.filter_map(|word| word.chars().next()));
 
-    typed.split_whitespace().all(|typed| {
-        label.contains(typed)
-            || (0..words.len()).any(|at| abbreviates(typed, words.get(at..).unwrap_or_default()))
-    })
-}
-
-/// Whether `typed` consists of a prefix of the first word, then one of the second, and so on.
-fn abbreviates(typed: &str, words: &[&str]) -> bool {
-    if typed.is_empty() {
-        return true;
-    }
-    let Some((word, later_words)) = words.split_first() else { return false };
-
-    typed
-        .char_indices()
-        .map(|(at, character)| typed.split_at(at + character.len_utf8()))
-        .take_while(|(prefix, _)| word.starts_with(*prefix))
-        .any(|(_, rest)| abbreviates(rest, later_words))
+    typed.split_whitespace().all(|typed| label.contains(typed) || initials.contains(typed))
 }
 
 pub fn on_key(
