@@ -21,6 +21,11 @@ use crate::console::mouse::Target;
 const COLUMN_WIDTH_MAX: u16 = 22;
 /// The widest that a column gets for the sake of its name.
 const NAME_WIDTH_MAX: u16 = 14;
+/// The same in a grid that is narrower than `WIDE_GRID`, where more columns matter more.
+const NARROW_NAME_WIDTH_MAX: u16 = 9;
+const WIDE_GRID: u16 = 100;
+/// The space between the names of two columns. A single one would join them into a phrase.
+const NAME_GAP: u16 = 2;
 /// The columns of the terminal around a cell's text: a bracket and a mark on each side.
 const CELL_MARGIN: u16 = 4;
 /// The columns of the terminal before a row's name: the cursor, a fold marker and a space.
@@ -164,9 +169,9 @@ impl Geometry {
         let columns = u16::try_from(total.column).unwrap_or(u16::MAX).max(1);
         let [width_in_two_lines, width_in_three_lines] = extent.name_in_lines;
         let is_tall = area.height >= TALL_HEIGHT_MIN;
-        let name =
-            NAME_WIDTH_MAX.min(if is_tall { width_in_three_lines } else { width_in_two_lines });
-        let narrowest = (extent.value + CELL_MARGIN).max(name.max(extent.note) + 1);
+        let name_max = if area.width < WIDE_GRID { NARROW_NAME_WIDTH_MAX } else { NAME_WIDTH_MAX };
+        let name = name_max.min(if is_tall { width_in_three_lines } else { width_in_two_lines });
+        let narrowest = (extent.value + CELL_MARGIN).max(name.max(extent.note) + NAME_GAP);
 
         // Row names get what the columns leave, and at least two fifths of the width.
         let spare = area.width.saturating_sub(narrowest.saturating_mul(columns).saturating_add(2));
@@ -178,7 +183,7 @@ impl Geometry {
         let visible_columns = (room / narrowest).clamp(1, columns);
         let column = (room / visible_columns).clamp(1, COLUMN_WIDTH_MAX.max(narrowest));
 
-        let name_lines = match column - 1 {
+        let name_lines = match column.saturating_sub(NAME_GAP) {
             text if extent.name <= text => 1,
             text if width_in_two_lines <= text || !is_tall => 2,
             _ => 3,
@@ -329,17 +334,16 @@ impl Grid<'_> {
 
         let is_current = column == self.viewport.cursor.column;
         let style = if is_current { header.style.patch(theme.accent) } else { header.style };
-        let name = heading::wrap(&header.name, geometry.column - 1, geometry.name_lines);
+        let name = heading::wrap(
+            &header.name,
+            geometry.column.saturating_sub(NAME_GAP),
+            geometry.name_lines,
+        );
 
         // All names end on the same line.
         let top = area.y + geometry.name_lines - saturating_u16(name.len());
         for (line, y) in name.iter().zip(top..) {
             draw_centred(canvas, Rect { y, ..area }, line, style);
-
-            // A single space would join the name to that of the next column.
-            if width(line) + 1 == geometry.column && column + 1 < geometry.total.column {
-                canvas.text((area.right() - 1, y), 1, "╎", theme.dim);
-            }
         }
 
         if geometry.has_notes {
@@ -525,6 +529,6 @@ fn saturating_u16(number: usize) -> u16 {
 
 /// Writes a text in the middle of the first line of a column, and leaves a gap to the next column.
 fn draw_centred(canvas: &mut Canvas<'_>, area: Rect, text: &str, style: Style) {
-    let shown = width(text).min(area.width.saturating_sub(1));
+    let shown = width(text).min(area.width.saturating_sub(NAME_GAP));
     canvas.text((area.x + (area.width - shown) / 2, area.y), shown, text, style);
 }

@@ -14,8 +14,8 @@ pub fn fits(name: &str, columns: u16, lines: usize) -> bool {
 pub fn wrap(name: &str, columns: u16, lines: u16) -> Vec<String> {
     let limit = usize::from(columns).max(1);
     let lines = usize::from(lines).max(1);
-    let pieces = split_words(name).into_iter().flat_map(|word| split_long_word(word, limit));
-    let mut all = fill_lines(pieces, limit);
+    let pieces = split_words(name).into_iter().flat_map(|word| fit_long_word(word, limit));
+    let mut all = fill_lines(Vec::from_iter(pieces).iter().map(String::as_str), limit);
 
     // If the name is too long, its last line shows the end of the name.
     if all.len() > lines {
@@ -67,7 +67,16 @@ fn is_word_boundary(previous: char, next: char) -> bool {
     (is_separator && next != ' ') || (previous.is_lowercase() && next.is_uppercase())
 }
 
-/// Splits a word that is wider than a line.
+/// Abbreviates a word that is wider than a line, because its parts would read as other words. Codes,
+/// and scripts without spaces, are split instead.
+fn fit_long_word(word: &str, columns: usize) -> Vec<String> {
+    let letters = word.trim_end();
+    if letters.len() > columns && letters.bytes().all(|byte| byte.is_ascii_alphabetic()) {
+        return vec![format!("{}… ", head(letters, columns - 1))];
+    }
+    split_long_word(word, columns).into_iter().map(str::to_owned).collect()
+}
+
 fn split_long_word(mut word: &str, columns: usize) -> Vec<&str> {
     let mut pieces = Vec::new();
     while word.trim_end().width() > columns && !head(word, columns).is_empty() {
@@ -120,6 +129,7 @@ mod tests {
         assert_eq!(wrap("Click and collect", 10, 3), ["Click and", "collect"]);
         assert_eq!(wrap("MemberCare Authorise", 9, 3), ["Member", "Care", "Authorise"]);
         assert_eq!(wrap("ORDERS_EDITOR", 8, 2), ["ORDERS_", "EDITOR"]);
+        assert_eq!(wrap("Zone administration", 9, 3), ["Zone", "administ…"]);
         assert_eq!(wrap("東京駅前店", 5, 3), ["東京", "駅前", "店"]);
         assert!(fits("Self-checkout", 8, 2) && !fits("Self-checkout", 7, 3));
     }
