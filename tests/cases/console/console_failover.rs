@@ -107,12 +107,12 @@ async fn commit_both_edits(cluster: &Cluster, console: &Terminal) {
     console.press("p up");
     console.expect("Set Customer (Data) to Read+Write in Kiosk");
     console.expect("2 tills gain Write on Customer (Data)");
-    console.press("enter y");
+    console.press("enter");
     console.expect("± 1 pending");
     console.expect_gone("in flight");
 
     console.expect("previewed Create access group Night shift tills");
-    console.press("enter y");
+    console.press("enter");
     console.expect_gone("1 pending");
     console.expect_gone("in flight");
 
@@ -141,7 +141,7 @@ async fn commit_the_allocation(cluster: &Cluster, console: &Terminal) {
     console.press("enter p");
     console.expect("Allocate Instore to 1 store");
     console.expect("1 till gains");
-    console.press("enter y");
+    console.press("enter");
     console.expect_gone("1 pending");
     console.expect_gone("in flight");
     answers(cluster, ORG, "till:s12/t1", "GET", "/v2/tasks", "permit_group").await;

@@ -139,8 +139,7 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
     step("enter", "Customer │ [ Read ]");
     step("b", "±Read+Write");
     step("p", "2 tills gain Write on Customer (Data)");
-    step("enter", "[ Apply (y) ]");
-    step("y", "press z to undo");
+    step("enter", "press z to undo");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
     console.press("q");
     assert!(console.ended(BOUND).success());

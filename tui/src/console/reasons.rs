@@ -4,6 +4,8 @@ use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_rpc::api::RejectionBody;
 
+use crate::cli::rejection::examples_in_brackets;
+
 /// Describes a reason code. Returns `None` for an unknown code, which a newer node may send.
 pub fn describe(code: &str) -> Option<&'static str> {
     let reason = match DecisionReason::from_code(code)? {
@@ -56,9 +58,7 @@ pub fn describe(code: &str) -> Option<&'static str> {
 
 /// Why a change was rejected, without the code that programs read.
 pub fn refusal(body: &RejectionBody) -> String {
-    let text = body.to_string();
-
-    text.strip_prefix(&format!("{}: ", body.code)).unwrap_or(&text).to_owned()
+    format!("{}{}", body.message, examples_in_brackets(body))
 }
 
 /// Formats a reason as `description (code)`, or as the code alone if it is unknown.

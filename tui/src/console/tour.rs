@@ -32,7 +32,7 @@ const STEPS: &[Step] = &[
         is_done: |model| model.view == View::Pending,
     },
     Step {
-        text: "Press enter, then y to apply the change.",
+        text: "Press enter to apply the change. If someone would lose access, confirm it with y.",
         is_done: |model| model.stage.edits.is_empty(),
     },
     Step {

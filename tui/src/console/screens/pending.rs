@@ -12,7 +12,6 @@ use ratatui::style::Style;
 use super::prelude::*;
 use crate::console::effect::Effects;
 use crate::console::model::Cursor;
-use crate::console::reasons;
 use crate::console::stage::pipeline::{PREVIEW, current, current_mut, gone};
 use crate::console::stage::{Phase, Previewed, Risk, request, schedule, summary, together};
 use crate::console::theme::Theme;
@@ -117,7 +116,7 @@ const KEYS: &[Binding] = &[
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     match read {
         Read::Preview(request) if key == PREVIEW => pipeline::on_preview(model, request, result),
-        _ => (BLANK.respond)(model, key, read, result),
+        _ => keep_reply(model, key, read, result),
     }
 }
 
@@ -162,7 +161,7 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
     Some(words)
 }
 
-fn apply(model: &mut Model, _: &mut Effects) {
+fn apply(model: &mut Model, effects: &mut Effects) {
     if is_dependent(model) {
         together::confirm(model);
     } else if can_request(model) {
@@ -171,7 +170,7 @@ fn apply(model: &mut Model, _: &mut Effects) {
         // List the stores that prevent the change.
         show_filtered(model, View::Allocate, &format!("group:={group}"));
     } else {
-        pipeline::confirm(model);
+        pipeline::apply(model, effects);
     }
 }
 
@@ -458,18 +457,27 @@ fn sending_status(
 /// The reason for a rejection, and the keys that can resolve it.
 fn rejection_lines(model: &Model, staged: &Staged, rejection: &RejectionBody) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut lines = vec![(format!("✗ rejected: {}", reasons::refusal(rejection)), theme.bad)];
+    let mut lines = Vec::new();
 
     if let Some(advice) = request::advice(staged, rejection) {
-        lines.push((format!("  {advice}"), theme.accent));
+        lines.push((advice.to_owned(), theme.accent));
     }
     if blocking_group(model).is_some() {
-        lines.push(("  Press enter to list these stores.".to_owned(), theme.accent));
+        lines.push((
+            "Press enter to list the stores that prevent the change.".to_owned(),
+            theme.accent,
+        ));
     }
     if !gone(model).is_empty() {
         let key = model.keymap.key(Some(View::Pending), "rebase");
-        lines
-            .push((format!("  Press {key} to continue without the deleted stores."), theme.accent));
+        lines.push((format!("Press {key} to continue without the deleted stores."), theme.accent));
+    }
+
+    lines.push((format!("✗ rejected: {}", rejection.message), theme.bad));
+    let (examples, more) = crate::cli::rejection::examples(rejection);
+    lines.extend(examples.iter().map(|example| (format!("  {example}"), theme.text)));
+    if more > 0 {
+        lines.push((format!("  and {} more", count(more)), theme.dim));
     }
     lines
 }

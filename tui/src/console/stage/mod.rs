@@ -107,7 +107,7 @@ pub struct Stage {
     pub run: Option<together::Run>,
     /// How far the last run got and why it stopped, until an edit is added or removed.
     pub stopped: Option<String>,
-    /// The first change that has not reached a shop, until the operator looks at the offline shops.
+    /// The first change that has not reached a store, until the operator looks at the offline stores.
     undelivered: Option<Revision>,
     last_id: u64,
     /// The revisions that this console has made. They are never reported as conflicts.

@@ -19,6 +19,7 @@ use bailiwick_rpc::api::{
 };
 use serde_bytes::ByteBuf;
 
+use super::risk::is_harmless;
 use super::together::{self, TOGETHER};
 use super::{
     Cells, Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
@@ -281,8 +282,21 @@ fn apply_preview(model: &mut Model, id: StagedId, previewed: Previewed) {
     }
 }
 
+/// Sends the edit under the cursor if its preview is on the screen and is harmless. Otherwise asks
+/// for confirmation.
+pub fn apply(model: &mut Model, effects: &mut Effects) {
+    match current(model) {
+        Some(Staged { id, command, phase: Phase::Previewed(previewed), .. })
+            if is_harmless(command, &previewed.reply) =>
+        {
+            send(model, *id, effects);
+        }
+        _ => confirm(model),
+    }
+}
+
 /// Asks the operator to confirm the edit under the cursor, as soon as its preview is there.
-pub fn confirm(model: &mut Model) {
+fn confirm(model: &mut Model) {
     let Some(staged) = current(model) else { return };
     let id = staged.id;
     match &staged.phase {
@@ -403,7 +417,7 @@ pub fn settle(model: &mut Model, effects: &mut Effects) {
     remind_of_offline_shops(model);
 }
 
-/// Repeats that a shop still decides by the old policy, whenever no other message is shown.
+/// Repeats that a store still decides by the old policy, whenever no other message is shown.
 fn remind_of_offline_shops(model: &mut Model) {
     if model.view == View::Followers {
         model.stage.undelivered = None;
@@ -411,7 +425,7 @@ fn remind_of_offline_shops(model: &mut Model) {
 
     let has_no_toast = model.toast.as_ref().is_none_or(|toast| toast.until_ms <= model.now_ms);
     if let Some(revision) = model.stage.undelivered.filter(|_| has_no_toast) {
-        let text = format!("revision {revision} did not reach every shop: see Stores › Offline");
+        let text = format!("revision {revision} did not reach every store: see Stores › Offline");
         model.notify(Tone::Warn, text);
     }
 }
@@ -483,13 +497,13 @@ fn on_committed(model: &mut Model, request: RequestId, commit: Commit) {
     let can_undo = can_be_undone(staged, &sent.reply, is_limited);
     // No undo is promised if the preview left some changes out, although it can be tried.
     let is_preview_complete = sent.reply.changes_total <= sent.reply.changes.len() as u64;
-    let undo_key = if is_latest { "z" } else { "7" };
-    let undo_key = (can_undo && is_preview_complete).then_some(undo_key);
+    let undo_key = model.keymap.key(None, if is_latest { "undo" } else { "go-audit" });
+    let undo_key = (can_undo && is_preview_complete).then_some(undo_key.as_str());
     let text = describe_commit(staged, &commit, undo_key, Tick(model.wall_ms));
 
     let id = staged.id;
     let title = staged.title();
-    let new_user = created_user(&staged.command).filter(|_| !staged.is_deferred());
+    let new_user = first_created_user(&staged.command).filter(|_| !staged.is_deferred());
     model.secrets.extend(staged.secret.take());
     remove(model, id);
     model.forms.remove(&id);
@@ -537,7 +551,7 @@ fn describe_commit(staged: &Staged, commit: &Commit, undo_key: Option<&str>, now
 }
 
 /// Records a commit for conflict detection, for the current run, and for the reminder of offline
-/// shops.
+/// stores.
 fn record_commit(stage: &mut Stage, id: StagedId, commit: &Commit) {
     if commit.has_changed {
         stage.own.insert(commit.revision);
@@ -555,7 +569,7 @@ fn suspends_user(command: &Command) -> bool {
     Mutation::from(command).suspended().iter().any(|target| matches!(target, ObjectId::User(..)))
 }
 
-fn created_user(command: &Command) -> Option<UserId> {
+fn first_created_user(command: &Command) -> Option<UserId> {
     let first = match Mutation::from(command) {
         Mutation::Compound { parts, .. } => parts.into_iter().next()?,
         single => single,

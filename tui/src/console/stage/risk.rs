@@ -1,8 +1,9 @@
-//! How much a confirmation asks for. That depends only on the access that is lost.
+//! Whether a change needs a confirmation, and how much that asks for.
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
+use bailiwick_policy::object::{Object, User, UserType};
 use bailiwick_policy::outcome::Change;
 use bailiwick_rpc::api::PreviewReply;
 
@@ -33,6 +34,28 @@ impl Risk {
             Self::Plain
         }
     }
+}
+
+/// Whether its preview is confirmation enough: nobody loses access, nobody gains a way to administer
+/// or to sign in, and there is no warning.
+pub fn is_harmless(command: &Command, reply: &PreviewReply) -> bool {
+    let is_credential = |change: &Change| matches!(change.after, Some(Object::Credential(_)));
+
+    Risk::assess(command, reply) == Risk::Plain
+        && reply.warnings.is_empty()
+        && appointed(reply).next().is_none()
+        && !reply.changes.iter().any(is_credential)
+}
+
+/// The users whom a change makes admins or owners.
+pub fn appointed(reply: &PreviewReply) -> impl Iterator<Item = &User> {
+    reply.changes.iter().filter_map(|change| {
+        let Some(Object::User(user)) = &change.after else { return None };
+        let is_kept =
+            matches!(&change.before, Some(Object::User(old)) if old.user_type == user.user_type);
+
+        (user.user_type != UserType::Standard && !is_kept).then_some(&**user)
+    })
 }
 
 fn is_large(impact: &Impact) -> bool {

@@ -11,11 +11,12 @@ use bailiwick_policy::impact::{
     Impact, ImpactRow, PeopleRow, PlacesRow, among, counted, stores_and_tills,
 };
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
+use super::risk::appointed;
 use crate::console::screens::records::styled::{action_name, action_names};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
@@ -23,7 +24,7 @@ use crate::irreversible::{ends_sign_in, is_irreversible};
 use crate::sentence::capitalised;
 use crate::show::impact::{self, Listed};
 use crate::show::warnings::grouped;
-use crate::show::{change_lines, changes_lines, highlights};
+use crate::show::{change_lines, changes_lines, count_places, highlights};
 
 /// The classes of stores, or of people, that the short form describes.
 const SHORT_ROWS: usize = 4;
@@ -98,12 +99,16 @@ pub fn combined_outcome(
         commands.iter().filter_map(|command| credential_line(theme, command, reply)),
     );
     lines.dedup();
+
+    // A new key extends the application's access in time, which the impact counts as a gain.
+    let rotates_keys = commands.iter().all(|command| matches!(command, Command::RotateKey { .. }));
     if lines.is_empty() {
         lines = headline(theme, &reply.impact);
-    } else {
+    } else if !rotates_keys {
         lines.extend(losses_and_gains(theme, &reply.impact));
     }
 
+    lines.extend(appointments(reply).map(|text| (text, theme.warn)));
     for line in highlights(reply) {
         let style = change_style(theme, &line);
         lines.push((line, style));
@@ -118,6 +123,19 @@ pub fn combined_outcome(
     lines
 }
 
+/// A line for those who become owners, and one for those who become admins.
+fn appointments(reply: &PreviewReply) -> impl Iterator<Item = String> {
+    [UserType::Owner, UserType::Admin].into_iter().filter_map(|user_type| {
+        let users = Vec::from_iter(appointed(reply).filter(|user| user.user_type == user_type));
+
+        match users.as_slice() {
+            [] => None,
+            [user] => Some(format!("▲ {} becomes an {user_type}", user.name)),
+            several => Some(format!("▲ {} users become {user_type}s", several.len())),
+        }
+    })
+}
+
 /// The warning for a command that creates an operator's credential, or revokes credentials.
 fn credential_line(theme: &Theme, command: &Command, reply: &PreviewReply) -> Option<TextLine> {
     let revokes = reply.changes.iter().any(ends_sign_in);
@@ -129,7 +147,9 @@ fn credential_line(theme: &Theme, command: &Command, reply: &PreviewReply) -> Op
             ("✗ The credential stops working at once", theme.bad)
         }
         // This revokes only keys that have expired.
-        Some(Command::RotateKey { overlap_ms: Some(1..), .. }) => return None,
+        Some(Command::RotateKey { overlap_ms: Some(1..), .. }) => {
+            ("✓ The new key works at once, and the old keys until the overlap ends", theme.good)
+        }
         Some(Command::RotateKey { .. }) if revokes => {
             ("✗ The old keys stop working at once", theme.bad)
         }
@@ -172,14 +192,20 @@ fn losses_and_gains(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
     lines
 }
 
-/// `1 place opens`, or `3 places close`; `None` if none does.
+/// `1 store opens`, or `3 tills stop working`; `None` if no place does.
 fn describe_places(impact: &Impact, opens: bool) -> Option<String> {
     let rows = impact.places.iter().filter(|row| row.opens == opens);
-    let count: u64 = rows.map(|row| row.places).sum();
+    let count: u64 = rows.clone().map(|row| row.places).sum();
 
-    let verb = if opens { "open" } else { "close" };
+    let places = count_places(rows);
+    let are_tills = places == counted(count, "till");
     let ending = if count == 1 { "s" } else { "" };
-    (count > 0).then(|| format!("{} {verb}{ending}", counted(count, "place")))
+    (count > 0).then(|| match (are_tills, opens) {
+        (true, true) => format!("{places} start{ending} working"),
+        (true, false) => format!("{places} stop{ending} working"),
+        (false, true) => format!("{places} open{ending}"),
+        (false, false) => format!("{places} close{ending}"),
+    })
 }
 
 /// `2 stores and 6 tills lose access`; `None` if nobody does.

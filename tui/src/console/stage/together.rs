@@ -46,7 +46,7 @@ pub struct Run {
     /// The digest that each edit had by itself; none if it depends on an earlier one.
     initial_digests: BTreeMap<StagedId, String>,
     /// The last revision up to which only this run has changed anything.
-    undisturbed: Option<Revision>,
+    undisturbed_until: Option<Revision>,
     applied: usize,
 }
 
@@ -79,7 +79,7 @@ impl Run {
                 .collect(),
             steps,
             initial_digests: BTreeMap::new(),
-            undisturbed: None,
+            undisturbed_until: None,
             applied: 0,
         }
     }
@@ -102,8 +102,8 @@ impl Run {
 
         self.steps.pop_front();
         self.applied += 1;
-        if revision == self.undisturbed.map(|last| Revision(last.0 + 1)) {
-            self.undisturbed = revision;
+        if revision == self.undisturbed_until.map(|last| Revision(last.0 + 1)) {
+            self.undisturbed_until = revision;
         }
     }
 }
@@ -240,7 +240,7 @@ fn take_step(model: &mut Model, run: &mut Run, effects: &mut Effects) -> Result<
             if reply.rejected.is_some() || reply.digest != run.digest {
                 return Err(OUTDATED.to_owned());
             }
-            run.undisturbed = Some(reply.revision);
+            run.undisturbed_until = Some(reply.revision);
         }
         (Step::Send(id), Some((request, reply))) => {
             let command = check_unchanged(model, run, id, &reply)?;
@@ -299,7 +299,7 @@ fn check_confirmed(run: &Run, id: StagedId, reply: &PreviewReply) -> Result<(), 
         return Err("it takes access away at once, so confirm it by itself".to_owned());
     }
 
-    let is_confirmed = run.undisturbed == Some(reply.revision)
+    let is_confirmed = run.undisturbed_until == Some(reply.revision)
         || run.initial_digests.get(&id) == Some(&reply.digest);
     if is_confirmed { Ok(()) } else { Err(OUTDATED.to_owned()) }
 }
