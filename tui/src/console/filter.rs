@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::ids::{GroupId, StoreCode};
-use bailiwick_policy::name::{fold, has_words};
+use bailiwick_policy::ids::{GroupId, StoreCode, UserId};
+use bailiwick_policy::name::{SEARCH_OR, fold, has_words};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::selector::{Selector, UserSelector};
 
@@ -22,6 +22,9 @@ pub const STORE_COLUMNS: &str = "LABEL:VALUE name:TEXT code:CODE zone:CODE conce
 pub const USER_COLUMNS: &str = "place:CODE store:CODE zone:CODE set:NAME group:NAME role:NAME name:TEXT \
     email:TEXT type:owner|admin|standard status:active|suspended inactive:* (a set outside the \
     user's places). Quote a value with spaces. Values can be A,B or PREFIX*, and ! negates a term";
+
+/// The filter of a matrix.
+pub const MATRIX_NAMES: &str = "several names separated by commas; `=NAME` matches the whole name";
 
 /// Splits a filter into the values of its columns and free text. `columns` names the columns that
 /// exist, as in `zone:CODE status:…`. A column without a value is an error: a space after the
@@ -94,33 +97,54 @@ pub fn parse_tills(text: &str) -> Result<(List, String), String> {
 
 /// Parses a filter of users.
 pub fn parse_users(text: &str) -> Result<(List, String), String> {
-    if text.trim().is_empty() {
-        return Ok((List::Users, String::new()));
+    if text.trim().is_empty() || text.contains(SEARCH_OR) {
+        return Ok((List::Users, text.trim().to_owned()));
     }
 
     let selector = text.parse::<UserSelector>().map_err(|error| error.to_string())?;
     Ok((selector.list(), String::new()))
 }
 
-/// The term that selects a column of store codes, if one is pasted into a filter of stores. As
-/// separate words, the codes would all have to match the same store.
-pub fn from_pasted_codes(model: &Model, pasted: &str) -> Option<String> {
-    if !model.is_filtering || model.view.screen().filter != Some(STORE_COLUMNS) {
-        return None;
-    }
-
-    let codes: Vec<&str> =
-        pasted.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty()).collect();
-    if codes.len() < 2 || codes.iter().any(|code| code.parse::<StoreCode>().is_err()) {
-        return None;
-    }
-
+/// The filter that matches each cell of a pasted column. As separate words, the cells would all have
+/// to match the same row.
+pub fn from_column(model: &Model, cells: &[&str]) -> String {
     let continues_term = model
         .filters
         .get(&model.view)
         .is_some_and(|input| !input.selected && input.value().ends_with([':', ',']));
-    let prefix = if continues_term { "" } else { "store:" };
-    Some(format!("{prefix}{}", codes.join(",")))
+    let values = || Vec::from_iter(cells.iter().map(|cell| quote(cell))).join(",");
+
+    let column = match model.view.screen().filter {
+        Some(STORE_COLUMNS | USER_COLUMNS) if continues_term => return values(),
+        Some(MATRIX_NAMES) => return cells.join(","),
+        Some(STORE_COLUMNS) => store_column(cells),
+        Some(USER_COLUMNS) => user_column(cells),
+        _ => None,
+    };
+    match column {
+        Some(column) => format!("{column}:{}", values()),
+        None => cells.join(&SEARCH_OR.to_string()),
+    }
+}
+
+/// `None` for the IDs of tills, which no column of a store has.
+fn store_column(cells: &[&str]) -> Option<&'static str> {
+    if cells.iter().all(|cell| cell.parse::<StoreCode>().is_ok()) {
+        return Some("store");
+    }
+    cells.iter().any(|cell| cell.contains(' ') || !cell.contains('/')).then_some("name")
+}
+
+/// `None` for names, which may be mixed with IDs and addresses.
+fn user_column(cells: &[&str]) -> Option<&'static str> {
+    if cells.iter().all(|cell| cell.contains('@')) {
+        return Some("email");
+    }
+    cells.iter().all(|cell| cell.parse::<UserId>().is_ok()).then_some("id")
+}
+
+fn quote(value: &str) -> String {
+    if value.contains([' ', ',']) { format!("\"{value}\"") } else { value.to_owned() }
 }
 
 /// Parses a selector of stores. A blank text has none.
@@ -189,7 +213,7 @@ pub fn status(word: &str, opposite: &str) -> Result<bool, String> {
 /// Replaces the value of a column in the text of a filter, or removes the column.
 pub fn with_column(text: &str, column: &str, value: Option<&str>) -> String {
     let head = format!("{column}:");
-    let kept = text.split_whitespace().filter(|word| !word.starts_with(&head)).map(str::to_owned);
+    let kept = split_words(text).filter(|word| !word.starts_with(&head)).map(str::to_owned);
     let new = value.map(|value| format!("{head}{value}"));
     new.into_iter().chain(kept).collect::<Vec<_>>().join(" ")
 }
@@ -239,6 +263,7 @@ mod tests {
     fn a_column_is_replaced_in_place() {
         assert_eq!(with_column("zone:a kingston", "zone", Some("b")), "zone:b kingston");
         assert_eq!(with_column("zone:a kingston", "zone", None), "kingston");
+        assert_eq!(with_column("group:\"a b\" kingston", "group", None), "kingston");
         assert_eq!(with_column("", "group", Some("pos")), "group:pos");
     }
 }

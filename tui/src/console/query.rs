@@ -29,7 +29,7 @@ pub const REST_MS: u64 = 100;
 /// Milliseconds before a read that failed is sent again.
 const RETRY_EVERY_MS: u64 = 2_000;
 /// Least time in milliseconds between answers to the same query, however fast changes come.
-const REFRESH_EVERY_MS: u64 = 500;
+const REFRESH_GAP_MIN_MS: u64 = 500;
 /// Milliseconds after which a list is read again even if no change is known. Otherwise the age in
 /// the header would only grow.
 const LISTS_EVERY_MS: u64 = 5_000;
@@ -303,7 +303,7 @@ fn is_due(model: &Model, query: &Query) -> bool {
         Fresh::OnChange => {
             // A slow read is repeated less often, so that it leaves bandwidth for the others.
             let poll_ms = LISTS_EVERY_MS.max(POLL_LATENCY_FACTOR * sent.took_ms);
-            let refresh_ms = REFRESH_EVERY_MS.max(REFRESH_LATENCY_FACTOR * sent.took_ms);
+            let refresh_ms = REFRESH_GAP_MIN_MS.max(REFRESH_LATENCY_FACTOR * sent.took_ms);
             let has_changed = model.revision > sent.revision;
             elapsed_ms >= poll_ms || (has_changed && elapsed_ms >= refresh_ms)
         }

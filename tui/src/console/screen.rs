@@ -104,11 +104,10 @@ views! {
         LimitMatrix => limits::SCREEN,
         SetMatrix => matrices::SETS,
         UserMatrix => matrices::USERS,
-        [
-            ControlMatrix => matrices::CONTROLS,
-            RoleMatrix => matrices::ROLES,
-            ZoneMatrix => zone_groups::SCREEN,
-        ]
+        ControlMatrix => matrices::CONTROLS,
+        RoleMatrix => matrices::ROLES,
+        ZoneMatrix => zone_groups::SCREEN,
+        []
     "6" "Checks":
         Denies => denies::SCREEN,
         Explain => explain::SCREEN,

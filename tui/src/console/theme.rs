@@ -129,9 +129,9 @@ impl Theme {
 
 /// The console's symbols. A symbol accompanies a word and never replaces one: `✓` good, `▲`
 /// warning, `✗` bad, `◌` waiting, `±` staged, `●` marked, `★` the default, `◑` in part.
-const SYMBOLS: &str = "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓▾◦×▏▎▍▌▋▊▉░┃┼┬┴├┤↳←";
+const SYMBOLS: &str = "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓▾¦×▏▎▍▌▋▊▉░┃┼┬┴├┤↳←";
 /// The ASCII replacement for each of [`SYMBOLS`], in the same order.
-const ASCII_SYMBOLS: &str = ">>>*~~=%+++++!x?--|||..::##u^vvox|||####.|+++++><";
+const ASCII_SYMBOLS: &str = ">>>*~~=%+++++!x?--|||..::##u^vv|x|||####.|+++++><";
 
 /// The ASCII replacement for a symbol. Other characters, such as the letters of names, have none.
 pub fn ascii(symbol: &str) -> Option<char> {

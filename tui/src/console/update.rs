@@ -297,6 +297,10 @@ fn on_key(model: &mut Model, key: &KeyEvent, effects: &mut Effects) {
 
     // The effect of any other key could not be seen.
     if model.is_too_small() {
+        let is_typing = model.overlay.is_some() || model.is_filtering;
+        if let Some(quit) = binding.filter(|binding| binding.name == "quit" && !is_typing) {
+            quit.perform(model, effects);
+        }
         return;
     }
 
@@ -438,8 +442,7 @@ fn on_filter_key(model: &mut Model, key: &KeyEvent) {
 }
 
 fn on_paste(model: &mut Model, pasted: &str) {
-    let store_filter = filter::from_pasted_codes(model, pasted);
-    let line = to_single_line(store_filter.as_deref().unwrap_or(pasted));
+    let line = to_single_line(&join_column(model, pasted).unwrap_or_else(|| pasted.to_owned()));
 
     let fits = if model.overlay.is_some() {
         dialog::on_paste(model, line.trim())
@@ -454,6 +457,21 @@ fn on_paste(model: &mut Model, pasted: &str) {
             Tone::Warn,
             format!("cannot paste: a field is limited to {LINE_CHARS_MAX} characters"),
         );
+    }
+}
+
+/// Joins the cells of a pasted column, if the field that has the focus takes several values.
+fn join_column(model: &Model, pasted: &str) -> Option<String> {
+    let lines = pasted.split(['\r', '\n']).map(str::trim);
+    let cells = Vec::from_iter(lines.filter(|line| !line.is_empty()));
+    if cells.len() < 2 {
+        return None;
+    }
+
+    match &model.overlay {
+        Some(Overlay::Form(form)) => form.field(form.focus).is_list.then(|| cells.join(",")),
+        Some(_) => None,
+        None => Some(filter::from_column(model, &cells)),
     }
 }
 

@@ -79,7 +79,7 @@ pub static SCREEN: Screen = Screen {
         field("name", 16, 28, 0),
         own(text("status", 8, 10, 4), status),
         own(text("created by", 10, 20, 5), origin_cell),
-        own(text("default", 13, 13, 3), default_word),
+        own(text("default", 13, 13, 3), default_group_marker),
         own(text("grants", 14, 26, 2), grants_cell),
         own(figure("stores", 6, 1), |_, item| count(store_counts(item).total()).into()),
         own(text("share", 10, 20, 6), share_cell),
@@ -247,7 +247,7 @@ fn selected_group(model: &Model) -> Option<&Arc<Group>> {
 
 /// The cell that marks the default group: whether it only observes, and whether a change of the
 /// default is staged.
-pub fn default_word(model: &Model, item: &Item) -> Cell {
+pub fn default_group_marker(model: &Model, item: &Item) -> Cell {
     let Item::Group { group, default, .. } = item else { return Cell::default() };
     let theme = &model.theme;
     let staged_default = model.stage.commands().find_map(|command| {

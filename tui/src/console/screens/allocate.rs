@@ -302,6 +302,11 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
     if let Some((staged_group, is_observing)) = model.stage.allocation(&store.code) {
         let staged_name = staged_group.map_or("default", |(_, name)| name);
         let mode = if is_observing { " observing" } else { "" };
+        // A store may only change how it gets its group, which the second cell then says.
+        if staged_name == current_name && !is_observing {
+            return (Cell::from(current_name), Cell::new("→ explicit", theme.changed));
+        }
+
         let change = format!("{current_name} → {staged_name}{mode}");
         return (Cell::new(change, theme.changed), Cell::new("staged", theme.dim));
     }
@@ -319,7 +324,7 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
         (Some(Via::Explicit), None) if store.observe => Cell::new("observing", theme.accent),
         (Some(Via::Explicit), None) => Cell::new("explicit", theme.dim),
         (Some(Via::Default), None) if model.default_observes() => {
-            Cell::new("default, observing", theme.accent)
+            Cell::new("inherited, observing", theme.accent)
         }
         (Some(Via::Default), None) => Cell::new("inherited", theme.dim),
         (None, None) => Cell::default(),

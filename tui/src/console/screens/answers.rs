@@ -110,8 +110,8 @@ impl Output {
         }
 
         let inner = padded(inner, 1);
-        let filter = model.filter_text(model.view).to_lowercase();
-        let matching = self.lines.iter().filter(|(_, line)| line.to_lowercase().contains(&filter));
+        let filter = search_form(model.filter_text(model.view));
+        let matching = self.lines.iter().filter(|(_, line)| has_words(line, &filter));
 
         let mut sheet = Sheet::new(inner.width);
         for (line_tone, line) in matching {
@@ -371,7 +371,8 @@ pub fn on_tried(
         Some(_) if is_busy => model
             .notify(Tone::Warn, "the preview arrived while you were typing: run the command again"),
         Some(typed) => {
-            let risk = Risk::Typed(typed.clone());
+            // Leadership can simply be moved back.
+            let risk = if is_transfer(&command) { Risk::Plain } else { Risk::Typed(typed.clone()) };
             let text = std::iter::once(quoted(&command.words)).chain(lines).collect();
             Confirm::open(model, text, risk, Act::Run(command, tried));
         }
@@ -391,6 +392,10 @@ pub fn on_tried(
             );
         }
     }
+}
+
+fn is_transfer(command: &Invocation) -> bool {
+    matches!(*command.subcommand, Subcommand::Cluster(args::ClusterVerb::Transfer { .. }))
 }
 
 /// Runs a confirmed command. An import is refused if its file or its impact has changed since the
@@ -423,6 +428,8 @@ pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     } else if model.jobs.is_upgrade() {
         super::cluster::refresh_versions(model);
         ("the upgrade", "open Cluster (8) to check the version")
+    } else if model.jobs.command.as_ref().is_some_and(is_transfer) {
+        ("the transfer of leadership", "open Cluster (8) to check the leader")
     } else {
         ("the membership change", "open Cluster (8) to check the members")
     };

@@ -48,9 +48,9 @@ const KEYS: &[Binding] = &[Binding::new(
 const COLUMNS: &[Column] = &[
     figure("age", 6, 0),
     figure("rev", 5, 3),
-    text("subject", 14, 30, 0),
+    text("subject", 20, 30, 0),
     text("request", 20, 64, 0),
-    text("reason", 30, 40, 1),
+    text("reason", 24, 40, 1),
     figure("count", 5, 2),
     text("place", 12, 24, 3),
     // Wider than its text, so that it appears only if the request and the place have room.
@@ -99,7 +99,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 /// on the first row.
 fn respond(model: &mut Model, query: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let selected = current(model).map(key).filter(|_| model.cursor(View::Denies).at > 0);
-    (BLANK.respond)(model, query, read, result);
+    keep_reply(model, query, read, result);
 
     if let Some(selected) = selected
         && let Some(at) = rows(model).iter().position(|row| key(row) == selected)

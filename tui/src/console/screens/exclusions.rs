@@ -73,16 +73,15 @@ fn all_exclusions(model: &Model) -> Vec<ExclusionRecord> {
 }
 
 fn rows(model: &Model) -> Vec<ExclusionRecord> {
-    let filter = model.filter_text(View::Exclusions).to_lowercase();
+    let filter = search_form(model.filter_text(View::Exclusions));
     let mut rows = all_exclusions(model);
     rows.retain(|row| matches_filter(model, row, &filter));
     rows
 }
 
-/// Whether the row, as displayed, contains every word of a lowercase filter.
+/// Whether the row, as displayed, contains every word of a filter.
 fn matches_filter(model: &Model, row: &ExclusionRecord, filter: &str) -> bool {
-    let text = format!("{} {}", row.id, names::in_text(model, &row.describe())).to_lowercase();
-    filter.split_whitespace().all(|word| text.contains(word))
+    has_words(&format!("{} {}", row.id, names::in_text(model, &row.describe())), filter)
 }
 
 fn current(model: &Model) -> Option<ExclusionRecord> {

@@ -1,4 +1,4 @@
-//! Offline: the followers that decide for shops whose link is down, the unreachable ones first.
+//! Offline: the followers that decide for stores whose link is down, the unreachable ones first.
 
 pub mod copy;
 
@@ -56,7 +56,7 @@ pub static SCREEN: Screen = Screen {
             "open",
             "enter",
             "Details",
-            "Show all that the shop has not received",
+            "Show all that the store has not received",
             |model, _| {
                 *pane_mut(model) = 1;
             },
@@ -100,7 +100,7 @@ pub fn alert(model: &Model) -> Option<String> {
     match (offline.len() as u64, unheard.len() as u64) {
         (0, 0) => None,
         (0, unheard) => Some(format!("no contact with {} yet", counted(unheard, "follower"))),
-        (offline, _) => Some(format!("changes do not reach {}", counted(offline, "offline shop"))),
+        (offline, _) => Some(format!("changes do not reach {}", counted(offline, "offline store"))),
     }
 }
 
@@ -140,7 +140,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 /// Stores a reply. The cursor stays on its follower, wherever a new status moves the row.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let before = selected(model).map(|row| row.id.clone());
-    (BLANK.respond)(model, key, read, result);
+    keep_reply(model, key, read, result);
 
     let at = rows(model).iter().position(|row| Some(&row.id) == before.as_ref());
     if let Some(at) = at.filter(|_| model.view == View::Followers) {
@@ -170,7 +170,7 @@ fn status_counts(model: &Model) -> String {
 /// The followers that match the filter. Those that decide by an old copy come first, and the
 /// current ones last.
 fn rows(model: &Model) -> Vec<&FollowerRow> {
-    let filter = model.filter_text(View::Followers).to_lowercase();
+    let filter = search_form(model.filter_text(View::Followers));
 
     let mut rows = all(model);
     rows.retain(|row| matches_filter(row, &filter) || is_at_named_store(model, row));
@@ -178,7 +178,7 @@ fn rows(model: &Model) -> Vec<&FollowerRow> {
     rows
 }
 
-/// Whether the follower's ID, place, status and note contain every word of a lowercase filter.
+/// Whether the follower's ID, place, status and note contain every word of a filter.
 fn matches_filter(row: &FollowerRow, filter: &str) -> bool {
     // The rows are filtered for every frame, so no text is built without a filter.
     if filter.is_empty() {
@@ -187,9 +187,8 @@ fn matches_filter(row: &FollowerRow, filter: &str) -> bool {
 
     let record = FollowerRecord::from(row);
     let text =
-        format!("{} {} {} {}", record.id, record.settings.place, record.status, record.note())
-            .to_lowercase();
-    filter.split_whitespace().all(|word| text.contains(word))
+        format!("{} {} {} {}", record.id, record.settings.place, record.status, record.note());
+    has_words(&text, filter)
 }
 
 fn is_at_named_store(model: &Model, row: &FollowerRow) -> bool {
@@ -257,7 +256,7 @@ fn create(model: &mut Model) {
         }))
     };
 
-    let note = "The key is shown once: save it on the shop's computer.";
+    let note = "The key is shown once: save it on the store's computer.";
     Form::command("New follower", note, &["follower", "create"], lines, build).open(model);
 }
 
@@ -297,7 +296,7 @@ fn revoke(model: &mut Model) {
 /// The follower's place, in the form that [`names`] replaces.
 fn place_of(row: &FollowerRow) -> String {
     match &row.settings.place {
-        _ if row.is_hidden => "a shop that you cannot see".to_owned(),
+        _ if row.is_hidden => "a store that you cannot see".to_owned(),
         Place::Org => "all stores".to_owned(),
         place => place.to_string(),
     }
@@ -336,7 +335,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let rows = rows(model);
     if rows.is_empty() {
         let inner = canvas.titled(area, "Followers", "", true);
-        let empty = ("No followers", "A follower keeps a shop deciding while its link is down.");
+        let empty = ("No followers", "A follower keeps a store deciding while its link is down.");
         let is_filtered = !all(model).is_empty();
         return absent(canvas, inner, &model.load(ROWS), is_filtered, model.none(empty));
     }

@@ -11,7 +11,7 @@ use bailiwick_rpc::call::ActionMatrixRequest;
 
 pub use self::forms::new_rule;
 use super::prelude::*;
-use super::{matrices, rules, who_can};
+use super::{rules, who_can};
 use crate::console::effect::Effects;
 use crate::console::places;
 use crate::console::widgets::grid::{Extent, Point, Viewport};
@@ -97,8 +97,8 @@ const KEYS: &[Binding] = &[
         forms::remove,
     )
     .when(is_rule),
-    Binding::new("export", "X", "Save", "Save all limits to a CSV file", forms::export).rowless(),
-    matrices::MORE,
+    Binding::new("export", "X", "Export", "Export all limits to a CSV file", forms::export)
+        .rowless(),
 ];
 
 pub fn query(model: &Model, key: QueryKey) -> Query {
@@ -127,7 +127,7 @@ fn has_rules(matrix: &ActionMatrix) -> bool {
 }
 
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    (BLANK.respond)(model, key, read, result);
+    keep_reply(model, key, read, result);
     model.limits.filter = None;
 }
 

@@ -1,7 +1,6 @@
 //! Lint: what is valid in the policy, but probably a mistake.
 
 use bailiwick_policy::lint::Finding;
-use bailiwick_policy::name::fold;
 
 use super::prelude::*;
 use super::records::styled::padded;
@@ -62,13 +61,12 @@ fn findings(model: &Model) -> Vec<&Finding> {
         return Vec::new();
     };
 
-    let filter = fold(model.filter_text(View::Lint));
+    let filter = search_form(model.filter_text(View::Lint));
     reply.findings.iter().filter(|finding| matches_filter(finding, &filter)).collect()
 }
 
 fn matches_filter(finding: &Finding, filter: &str) -> bool {
-    let text = fold(&format!("{} {} {}", finding.place, finding.code, finding.text));
-    filter.split_whitespace().all(|word| text.contains(word))
+    has_words(&format!("{} {} {}", finding.place, finding.code, finding.text), filter)
 }
 
 /// The number of all findings, whether or not they are listed.

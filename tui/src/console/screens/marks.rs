@@ -115,7 +115,7 @@ pub fn awaits(model: &Model) -> Option<QueryKey> {
 
 /// Marks the records that [`query`] has loaded. Any other response is stored as usual.
 pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    let QueryKey::Data(view, 0) = key else { return (BLANK.respond)(model, key, read, result) };
+    let QueryKey::Data(view, 0) = key else { return keep_reply(model, key, read, result) };
 
     let was_loading = model.marks.entry(view).or_default().loading.take().is_some();
     match result {

@@ -49,6 +49,7 @@ mod prelude {
     pub use bailiwick_policy::command::Command;
     pub use bailiwick_policy::ids::ObjectId;
     pub use bailiwick_policy::impact::counted;
+    pub use bailiwick_policy::name::{has_words, search_form};
     pub use bailiwick_policy::report::list::{Item, List};
     pub use ratatui::layout::{Constraint, Layout, Rect};
 
@@ -148,7 +149,6 @@ pub fn draw_all(model: &Model, canvas: &mut Canvas<'_>) {
     tabs::sections(model, canvas, sections);
     tabs::views(model, canvas, views);
     draw_body(model, canvas, body);
-    header::toast(model, canvas, toast);
     key_bar::draw(model, canvas, bar);
 
     if model.overlay.is_some() {
@@ -156,6 +156,7 @@ pub fn draw_all(model: &Model, canvas: &mut Canvas<'_>) {
         canvas.targets.clear();
     }
     dialog::draw(model, canvas, body);
+    header::toast(model, canvas, toast);
 }
 
 fn draw_too_small(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
@@ -166,7 +167,7 @@ fn draw_too_small(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let hint = if dialog::asks_to_quit(model) {
         "Press ctrl-c again to quit and discard pending changes."
     } else {
-        "Enlarge the window to continue."
+        "Enlarge the window, or press ctrl-c to quit."
     };
     canvas.centered(area, &text, model.theme.warn, hint);
 }

@@ -23,7 +23,7 @@ pub use self::attached::{is_linked, permanent_places};
 pub use self::forms::*;
 use self::report_tabs::ReportTab;
 pub use self::view::{draw_list_above_summary, draw_rows};
-use super::access_groups::default_word;
+use super::access_groups::default_group_marker;
 use super::bundles::is_predefined;
 use super::prelude::*;
 use super::rights;
@@ -176,7 +176,7 @@ pub fn subject(item: &Item) -> Option<String> {
 pub fn is_staged(model: &Model, item: &Item) -> bool {
     // A new default group edits the organisation, but marks both the old and the new group.
     id(item).is_some_and(|id| model.stage.touches(&id))
-        || default_word(model, item).text.starts_with('±')
+        || default_group_marker(model, item).text.starts_with('±')
 }
 
 /// Whether the cursor is on something.

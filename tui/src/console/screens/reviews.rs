@@ -63,7 +63,7 @@ const CLOSE: Binding = Binding::change(
 .when(is_open);
 
 const EXPORT: Binding =
-    Binding::new("export", "X", "CSV", "Save the review's report as a CSV file", export)
+    Binding::new("export", "X", "Export", "Export the review's report as a CSV file", export)
         .when(has_review);
 
 const COLUMNS: &[Column] = &[
@@ -92,14 +92,14 @@ fn rows(model: &Model) -> Vec<&ReviewSummary> {
         _ => &[],
     };
 
-    let filter = model.filter_text(View::Reviews).to_lowercase();
+    let filter = search_form(model.filter_text(View::Reviews));
     all.iter().filter(|summary| matches_filter(summary, &filter)).collect()
 }
 
-/// Whether each word of a lower-case filter occurs in a review's ID, name, place or status.
+/// Whether each word of a filter occurs in a review's ID, name, place or status.
 fn matches_filter(ReviewSummary { review, .. }: &ReviewSummary, filter: &str) -> bool {
     let text = format!("{} {} {} {}", review.id, review.name, review.place, review.status.as_str());
-    filter.split_whitespace().all(|word| text.to_lowercase().contains(word))
+    has_words(&text, filter)
 }
 
 /// The review under the cursor, or the one whose rights are shown.
@@ -147,7 +147,7 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
     let cursor = model.cursor(View::Reviews).at;
     let selected = rows(model).get(cursor).map(|summary| summary.review.id.clone());
 
-    (BLANK.respond)(model, key, read, result);
+    keep_reply(model, key, read, result);
 
     let at = rows(model).iter().position(|it| Some(&it.review.id) == selected.as_ref());
     model.cursors.entry(View::Reviews).or_default().at = at.unwrap_or(0);

@@ -76,19 +76,16 @@ fn reply(model: &Model, key: QueryKey) -> Option<&SchedulesReply> {
 }
 
 fn rows(model: &Model) -> Vec<&ScheduleSummary> {
-    let filter = model.filter_text(View::Schedules).to_lowercase();
+    let filter = search_form(model.filter_text(View::Schedules));
     let schedules = reply(model, ROWS).into_iter().flat_map(|reply| &reply.schedules);
     schedules.filter(|schedule| matches_filter(schedule, &filter)).collect()
 }
 
-/// Whether every word of a lower-case filter is the schedule's ID or occurs in its text.
+/// Whether every word of a filter occurs in the schedule's ID or text.
 fn matches_filter(schedule: &ScheduleSummary, filter: &str) -> bool {
-    let reason = schedule.reason.as_deref().unwrap_or_default();
-    let parts =
-        [schedule.status.as_str(), schedule.change.as_str(), schedule.author.as_str(), reason];
-    let text = parts.join(" ").to_lowercase();
-
-    filter.split_whitespace().all(|word| text.contains(word) || word == schedule.id.to_string())
+    let ScheduleSummary { id, status, change, author, reason, .. } = schedule;
+    let reason = reason.as_deref().unwrap_or_default();
+    has_words(&format!("{id} {} {change} {author} {reason}", status.as_str()), filter)
 }
 
 fn current(model: &Model) -> Option<&ScheduleSummary> {
@@ -123,7 +120,7 @@ fn read_outcome(model: &Model) -> Option<Read> {
 /// Stores a reply. The cursor stays on its schedule, wherever the row has moved.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let selected = current(model).map(|schedule| schedule.id);
-    (BLANK.respond)(model, key, read, result);
+    keep_reply(model, key, read, result);
 
     let new_row = rows(model).iter().position(|schedule| Some(schedule.id) == selected);
     if let Some(row) = new_row {

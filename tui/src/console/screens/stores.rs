@@ -71,7 +71,7 @@ pub static SCREEN: Screen = Screen {
         own(text("status", 9, 9, 6), status),
         labels::COLUMN,
     ],
-    tabs: &[ABOUT, MAY_DO, TILLS, Tab::Report(&report_tabs::MANAGERS), GRANTS, HISTORY],
+    tabs: &[ABOUT, MAY_DO, TILLS, Tab::Report(&report_tabs::EDITORS), GRANTS, HISTORY],
     awaits: marks::awaits,
     queries,
     respond: marks::respond,

@@ -72,7 +72,7 @@ pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Res
         (STORES, Read::List(query, _), Ok(Response::List(reply))) => {
             cache_page(model, &query.anchor, reply);
         }
-        _ => (BLANK.respond)(model, key, read, result),
+        _ => keep_reply(model, key, read, result),
     }
 }
 

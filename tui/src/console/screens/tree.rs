@@ -10,7 +10,7 @@ use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::report::list::GroupFilter;
 use bailiwick_policy::state::Via;
 
-use super::access_groups::default_word;
+use super::access_groups::default_group_marker;
 use super::prelude::*;
 use super::stores::open_record;
 use crate::console::effect::Effects;
@@ -625,7 +625,7 @@ fn cells(model: &Model, row: &TreeRow) -> Row {
     let mut cells = vec![place_cell(model, row)];
 
     if let Some(item) = &row.item {
-        let default = Some(default_word(model, item)).filter(|word| !word.text.is_empty());
+        let default = Some(default_group_marker(model, item)).filter(|word| !word.text.is_empty());
         cells.extend([
             Cell::from(value(item, "name")),
             contents_cell(model, item),

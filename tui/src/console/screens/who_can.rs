@@ -93,7 +93,7 @@ const KEYS: &[Binding] = &[
         open_row,
     )
     .when(has_row),
-    Binding::new("export", "X", "Save CSV", "Save the whole list as a CSV file", open_save_form)
+    Binding::new("export", "X", "Export", "Export the whole list as a CSV file", open_save_form)
         .when(has_answer),
     Binding::new(
         "edit-request",
@@ -286,7 +286,7 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
             }
         }
         (Read::Tenures(..), Ok(Response::Tenures(reply))) => period::on_reply(model, read, reply),
-        (_, result) => (BLANK.respond)(model, key, read, result),
+        (_, result) => keep_reply(model, key, read, result),
     }
 }
 

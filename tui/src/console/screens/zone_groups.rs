@@ -5,7 +5,6 @@ use bailiwick_policy::report::zone_groups::ZoneGroups;
 use bailiwick_rpc::call::ZoneGroupsRequest;
 use ratatui::text::Span;
 
-use super::matrices;
 use super::prelude::*;
 use super::records::styled::padded;
 use crate::console::effect::Effects;
@@ -17,17 +16,14 @@ const COUNTS: QueryKey = QueryKey::Data(View::ZoneMatrix, 0);
 
 pub static SCREEN: Screen = Screen {
     title: "Zones",
-    keys: &[
-        Binding::new(
-            "open",
-            "enter",
-            "Stores",
-            "List the cell's stores, to allocate them",
-            list_stores,
-        )
-        .when(|model| selected_filter(model).map(drop).ok_or("no cell selected")),
-        matrices::MORE,
-    ],
+    keys: &[Binding::new(
+        "open",
+        "enter",
+        "Stores",
+        "List the cell's stores, to allocate them",
+        list_stores,
+    )
+    .when(|model| selected_filter(model).map(drop).ok_or("no cell selected"))],
     age_query: Some(COUNTS),
     queries: |model| {
         let read = Read::ZoneGroups(ZoneGroupsRequest::new(model.org.clone(), model.at()));

@@ -3,8 +3,9 @@
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
+use ratatui::widgets::{Clear, Widget};
 
-use super::canvas::{Canvas, tone, width};
+use super::canvas::{Canvas, tone, width, wrap};
 use super::figures::span_of;
 use crate::console::model::{Model, WAIT_CANCEL_MS, WAIT_MARK_MS};
 use crate::console::query::QueryKey;
@@ -13,8 +14,8 @@ use crate::console::{health, signed_out};
 
 /// The columns that the status leaves for the organisation's name.
 const NAME_WIDTH_MIN: u16 = 12;
-/// From this age, the header says how old the data on the screen is.
-const OLD_DATA_MS: u64 = 5_000;
+/// The most lines that a message takes.
+const TOAST_LINES_MAX: usize = 4;
 
 /// Draws the header: the org, the environment, the node that answers, and the cluster's health.
 pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
@@ -105,7 +106,6 @@ fn status_parts(model: &Model) -> Vec<(String, Style)> {
     });
 
     let parts = [
-        Some((format!("r{}", model.revision), theme.header)),
         connection_status(model),
         (under_way > 0).then(|| (format!("◌ {under_way} in flight"), theme.warn)),
         (staged > 0).then(|| (format!("± {staged} pending"), theme.changed)),
@@ -140,33 +140,48 @@ fn connection_status(model: &Model) -> Option<(String, Style)> {
     })
 }
 
-/// How old the data on the screen can be, unless it is current.
+/// Says that the data on the screen may be out of date, if a request is slow or has failed.
 fn data_age(model: &Model) -> Option<(String, Style)> {
     let theme = &model.theme;
-    let answered = model.view.age_query().and_then(|key| model.requests.answered(key));
-    let age_ms = answered.map(|answered_ms| model.now_ms.saturating_sub(answered_ms));
+    let query = model.view.age_query();
+    let answered_ms = query.and_then(|key| model.requests.answered(key));
+    let age_ms = answered_ms.map(|answered_ms| model.now_ms.saturating_sub(answered_ms));
 
-    // A slow request matters more than the age of the data, so its arms come first.
-    Some(match (model.waiting_ms(), age_ms) {
-        (Some(waiting), _) if waiting >= WAIT_CANCEL_MS => {
-            (format!("◌ waiting {}, esc cancels", span_of(waiting)), theme.warn)
+    let waiting_ms = model.waiting_ms();
+    if let Some(waiting_ms) = waiting_ms.filter(|ms| *ms >= WAIT_CANCEL_MS) {
+        return Some((format!("◌ waiting {}, esc cancels", span_of(waiting_ms)), theme.warn));
+    }
+
+    let is_slow = waiting_ms.is_some_and(|ms| ms >= WAIT_MARK_MS);
+    let has_failed = query.is_some_and(|key| model.requests.error(key).is_some());
+    match age_ms {
+        Some(age) if is_slow || has_failed => {
+            Some((format!("◌ stale {}", span_of(age)), theme.warn))
         }
-        (Some(waiting), Some(age)) if waiting >= WAIT_MARK_MS => {
-            (format!("◌ stale {}", span_of(age)), theme.warn)
-        }
-        (Some(_), None) => ("◌ loading".to_owned(), theme.dim),
-        (_, Some(age)) if age >= OLD_DATA_MS => (format!("{} old", span_of(age)), theme.warn),
-        (_, Some(_current)) => return None,
-        (None, None) if model.view.age_query().is_none() => return None,
-        (None, None) => ("no data yet".to_owned(), theme.dim),
-    })
+        None if waiting_ms.is_some() => Some(("◌ loading".to_owned(), theme.dim)),
+        _ => None,
+    }
 }
 
-/// Draws the last notification until it expires.
-pub fn toast(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    if let Some(toast) = model.toast.as_ref().filter(|toast| toast.until_ms > model.now_ms) {
-        let (glyph, style) = tone(&model.theme, toast.tone);
-        let text = format!("{glyph} {}", toast.text);
-        canvas.text((area.x + 1, area.y), area.width.saturating_sub(2), &text, style);
+/// Draws the last notification until it expires. A long one grows upwards from `last_line`, because
+/// its end usually says what to do.
+pub fn toast(model: &Model, canvas: &mut Canvas<'_>, last_line: Rect) {
+    let Some(toast) = model.toast.as_ref().filter(|toast| toast.until_ms > model.now_ms) else {
+        return;
+    };
+
+    let (glyph, style) = tone(&model.theme, toast.tone);
+    let mut lines = wrap(&toast.text, usize::from(last_line.width.saturating_sub(5)));
+    if lines.len() > TOAST_LINES_MAX {
+        lines.drain(TOAST_LINES_MAX - 2..lines.len() - 2);
+        lines.get_mut(TOAST_LINES_MAX - 3).into_iter().for_each(|line| line.push('…'));
+    }
+
+    let height = u16::try_from(lines.len()).unwrap_or(1);
+    let area = Rect { y: last_line.bottom().saturating_sub(height), height, ..last_line };
+    Clear.render(area, canvas.buffer);
+    canvas.text((area.x + 1, area.y), 1, glyph, style);
+    for (y, line) in (area.y..).zip(&lines) {
+        canvas.text((area.x + 3, y), area.width.saturating_sub(4), line, style);
     }
 }

@@ -1,4 +1,4 @@
-//! What the copy of an offline shop lacks, and whom it therefore still permits.
+//! What the copy of an offline store lacks, and whom it therefore still permits.
 
 use bailiwick_policy::object::User;
 use bailiwick_policy::report::fleet::{CopyUser, FollowerRow, Standing};
@@ -10,7 +10,7 @@ use crate::console::screens::prelude::*;
 const SELECTED: QueryKey = QueryKey::Data(View::Followers, 1);
 const OF_USER: QueryKey = QueryKey::Data(View::Followers, 2);
 
-/// The query that finds the offline shops in which a suspended user is still active.
+/// The query that finds the offline stores in which a suspended user is still active.
 pub fn user_query(model: &Model, user: &User) -> Query {
     Query::read(OF_USER, offline_access_read(model, user), Fresh::Every(REFRESH_MS))
 }
@@ -27,10 +27,10 @@ pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
         }
     }
 
-    // Nodes of earlier releases cannot answer, which matters only if there are shops.
+    // Nodes of earlier releases cannot answer, which matters only if there are stores.
     let error = model.requests.error(OF_USER);
     if error.is_some_and(|error| error.is_temporary() || !all(model).is_empty()) {
-        warnings.push("▲ The offline shops cannot be checked now".to_owned());
+        warnings.push("▲ The offline stores cannot be checked now".to_owned());
     }
     warnings
 }
@@ -48,7 +48,7 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
     let theme = &model.theme;
     let copy = reply(model, row).and_then(|reply| reply.copy.as_ref());
     if row.is_reachable() && copy.is_some_and(|copy| copy.missed_total == 0) {
-        return vec![("✓ The shop receives changes at once.".to_owned(), theme.good)];
+        return vec![("✓ The store receives changes at once.".to_owned(), theme.good)];
     }
 
     if row.contact.is_none() && silent_nodes(model).is_empty() {
@@ -58,7 +58,7 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
         )];
     }
     if row.contact.is_none() {
-        return vec![("▲ The shop may be deciding by an old copy.".to_owned(), theme.warn)];
+        return vec![("▲ The store may be deciding by an old copy.".to_owned(), theme.warn)];
     }
 
     let mut lines = Vec::new();
@@ -69,7 +69,7 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
         ));
     }
     if let Some(error) = model.requests.error(SELECTED) {
-        lines.push((format!("▲ The shop's copy cannot be read: {error}"), theme.warn));
+        lines.push((format!("▲ The store's copy cannot be read: {error}"), theme.warn));
         return lines;
     }
 
@@ -79,7 +79,7 @@ pub(super) fn describe(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
             lines.extend(describe_missed(model, copy));
         }
         Some(None) => {
-            lines.push(("▲ The shop's copy is older than the audit log.".to_owned(), theme.warn))
+            lines.push(("▲ The store's copy is older than the audit log.".to_owned(), theme.warn))
         }
         None => lines.push(("◌ Loading…".to_owned(), theme.dim)),
     }
@@ -101,7 +101,7 @@ fn describe_leavers(model: &Model, copy: &FollowerCopy) -> Vec<TextLine> {
 
     if !lines.is_empty() {
         lines.push((
-            "Ask the store manager to run `bailiwick-node block` in the shop.".to_owned(),
+            "Ask the store manager to run `bailiwick-node block` in the store.".to_owned(),
             theme.text,
         ));
     }
@@ -122,7 +122,7 @@ fn should_be_denied(user: &CopyUser) -> bool {
 fn describe_missed(model: &Model, copy: &FollowerCopy) -> Vec<TextLine> {
     let theme = &model.theme;
     if copy.missed_total == 0 {
-        return vec![("✓ The shop has every change that concerns it.".to_owned(), theme.good)];
+        return vec![("✓ The store has every change that concerns it.".to_owned(), theme.good)];
     }
 
     let mut lines =

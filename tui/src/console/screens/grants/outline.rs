@@ -221,8 +221,8 @@ fn build(model: &Model) -> Option<Outline> {
     }
 
     let groups = group_rows(model, bundle, list);
-    let is_blank = !groups.iter().any(|(_, rows)| has_grants(rows));
-    let opens_all = is_blank || is_granted_only || !list.query.text.is_empty();
+    let has_no_grants = !groups.iter().any(|(_, rows)| has_grants(rows));
+    let opens_all = has_no_grants || is_granted_only || !list.query.text.is_empty();
     let mut outline = Outline { first_granted: opening_row(&groups), ..Outline::default() };
 
     for (name, mut rows) in groups {

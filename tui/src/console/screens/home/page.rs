@@ -127,11 +127,11 @@ impl Page {
         }
 
         let [left, right] = Layout::horizontal([7, 13].map(Constraint::Fill)).areas(rest);
-        let figures = vec![
-            content::groups(model, overview),
-            content::users(model, overview),
-            content::most_denied(model, reply),
-        ];
+        let mut figures = Vec::new();
+        if has_figures(model, overview) {
+            figures.extend([content::groups(model, overview), content::users(model, overview)]);
+        }
+        figures.push(content::most_denied(model, reply));
         self.add_column(left, figures);
 
         let lists = vec![
@@ -152,12 +152,14 @@ impl Page {
     ) {
         let mut rest = area;
         let has_all_lists = area.height >= ALL_LISTS_MIN_ROWS;
-        if area.height >= CHARTS_MIN_ROWS && !attention::has_alarm(model) {
+        let has_figures = has_figures(model, overview);
+        if has_figures && area.height >= CHARTS_MIN_ROWS && !attention::has_alarm(model) {
             let rows = if has_all_lists { TALL_FIGURES_ROWS } else { SHORT_FIGURES_ROWS };
             let [top, below] = split_top(area, rows);
             self.add_compact_figures(model, top, reply, overview);
             rest = below;
         }
+
         let mut lists = vec![attention::pane(model)];
         if overview.proposals.total > 0 {
             lists.push(content::proposals(model, overview));
@@ -165,7 +167,8 @@ impl Page {
         if overview.expiring.total > 0 {
             lists.push(content::expiring(model, overview));
         }
-        if has_all_lists && model.sees_all() && !reply.most_denied.is_empty() {
+        let lists_denials = !has_figures || (has_all_lists && model.sees_all());
+        if lists_denials && !reply.most_denied.is_empty() {
             lists.push(content::most_denied(model, reply));
         }
         lists.push(content::recent_changes(model));
@@ -247,4 +250,9 @@ fn distribute_lines(panes: &[Pane], height: u16, frame_rows: u16) -> Vec<u16> {
 fn split_top(area: Rect, rows: u16) -> [Rect; 2] {
     let rows = rows.min(area.height);
     [Rect { height: rows, ..area }, Rect { y: area.y + rows, height: area.height - rows, ..area }]
+}
+
+/// Whether bars of stores and users say anything. For the manager of one store, they do not.
+fn has_figures(model: &Model, overview: &Overview) -> bool {
+    model.sees_all() || overview.groups.items.iter().map(|group| group.stores).sum::<u64>() > 1
 }

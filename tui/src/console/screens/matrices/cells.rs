@@ -271,7 +271,7 @@ fn limit_mark(theme: &Theme, at: Located<'_>) -> Option<Span<'static>> {
     if value.until.is_some() {
         Some(Span::styled("→", theme.warn))
     } else if value.endpoints.is_some() || (value.limited && !shows_places(at.kind)) {
-        Some(Span::styled("◦", theme.accent))
+        Some(Span::styled("◑", theme.accent))
     } else {
         None
     }
@@ -315,13 +315,13 @@ fn add_value_legend(items: &mut Vec<LegendItem>, theme: &Theme, kind: MatrixKind
             legend_item("R", theme.read, "read"),
             legend_item("W", theme.write, "write"),
             none,
-            legend_item("◦", theme.accent, "some endpoints only"),
+            legend_item("◑", theme.accent, "some endpoints only"),
             legend_item("★", theme.title, "default group"),
             legend_item("✓", theme.good, "endpoint permitted"),
         ]),
         SetsModules => items.extend(actions.into_iter().chain([none, summary])),
         UsersModules => {
-            let limited = legend_item("◦", theme.accent, "some places only");
+            let limited = legend_item("◑", theme.accent, "some places only");
             items.extend(actions.into_iter().chain([limited, expires, none, summary]));
         }
         UsersSets | UserGroupsControls => {

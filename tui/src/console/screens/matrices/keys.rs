@@ -30,7 +30,6 @@ pub const KEYS: &[Binding] = &[
         options::filter_columns,
     )
     .rowless(),
-    super::MORE,
     Binding::new("unstage", "u backspace", "Unstage", "Unstage the selected cells", edit::unstage)
         .when(edit::can_unstage),
     Binding::change(
@@ -100,7 +99,7 @@ pub const KEYS: &[Binding] = &[
         options::compare_with_earlier,
     )
     .rowless(),
-    Binding::new("export", "X", "Save", "Save the matrix as shown to a CSV file", export::open)
+    Binding::new("export", "X", "Export", "Export the matrix as shown to a CSV file", export::open)
         .rowless(),
     built_ins::TOGGLE,
     NEXT_VARIANT,

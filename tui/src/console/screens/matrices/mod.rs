@@ -25,6 +25,7 @@ pub use self::draft::{awaited, draft_queries, restage};
 use self::pane::Pane;
 use super::prelude::*;
 use crate::console::effect::Effects;
+use crate::console::filter::MATRIX_NAMES;
 
 /// The state of the matrix screens.
 #[derive(Clone, Debug, Default)]
@@ -44,16 +45,6 @@ pub const OPEN: Binding =
     Binding::new("open-matrix", "+", "Matrix", "Compare them all in a matrix", open_related)
         .rowless();
 
-/// Moves through the matrices that have no tab.
-pub const MORE: Binding = Binding::new(
-    "open-matrix",
-    "+",
-    "More",
-    "Open the next of the matrices of access controls, roles and zones",
-    open_related,
-)
-.rowless();
-
 /// The numbers of a view's queries. Those of the draft follow them.
 const WINDOW: u8 = 0;
 const DETAILS: u8 = 1;
@@ -64,7 +55,7 @@ const fn matrix(title: &'static str, view: View) -> Screen {
     Screen {
         title,
         keys: keys::KEYS,
-        filter: Some("several names separated by commas; `=NAME` matches the whole name"),
+        filter: Some(MATRIX_NAMES),
         age_query: Some(QueryKey::Data(view, WINDOW)),
         awaits: pane::awaits,
         queries,
@@ -82,10 +73,10 @@ const fn matrix(title: &'static str, view: View) -> Screen {
 
 fn open_related(model: &mut Model, _: &mut Effects) {
     let matrix = match model.view {
-        View::Groups | View::ZoneMatrix => View::GroupMatrix,
+        View::Groups => View::GroupMatrix,
         View::Sets => View::SetMatrix,
-        View::Roles | View::ControlMatrix => View::RoleMatrix,
-        View::Tree | View::Allocate | View::RoleMatrix => View::ZoneMatrix,
+        View::Roles => View::RoleMatrix,
+        View::Tree | View::Allocate => View::ZoneMatrix,
         _ => View::ControlMatrix,
     };
     go(model, matrix);
@@ -145,6 +136,6 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
         }
         (QueryKey::Data(view, REVISION), _, result) => options::on_revision(model, view, result),
         (_, Read::Get(id, _), result) => draft::on_object(model, id, result),
-        (_, _, result) => (BLANK.respond)(model, key, read, result),
+        (_, _, result) => keep_reply(model, key, read, result),
     }
 }

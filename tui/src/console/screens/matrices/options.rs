@@ -15,7 +15,7 @@ use crate::console::screens::prelude::*;
 use crate::console::widgets::form::suggest;
 use crate::time::parse_past;
 
-const COLUMN_FILTER: FormField = FormField::text("Columns", "");
+const COLUMN_FILTER: FormField = FormField::text("Columns", "").list();
 const COMPARE_WITH: FormField = FormField::text("Compare with", "");
 
 pub fn has_variants(model: &Model) -> Result<(), &'static str> {

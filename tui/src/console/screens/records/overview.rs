@@ -19,7 +19,7 @@ use bailiwick_policy::state::Via;
 use super::card::Card;
 use super::styled::{self, Spans};
 use super::{attached, directory, group_sets, store, user_group};
-use crate::console::screens::access_groups::default_word;
+use crate::console::screens::access_groups::default_group_marker;
 use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::credentials;
 use crate::console::screens::prelude::*;
@@ -42,7 +42,7 @@ pub fn heading(model: &Model, item: &Item) -> Spans {
     if attached.service_account == Some(true) {
         spans.extend([(" · ".to_owned(), theme.dim), ("service account".to_owned(), theme.accent)]);
     }
-    for cell in [status_cell(model, item, &attached), default_word(model, item)] {
+    for cell in [status_cell(model, item, &attached), default_group_marker(model, item)] {
         if !cell.text.is_empty() {
             spans.extend([(" · ".to_owned(), theme.dim), (cell.text, cell.style)]);
         }
@@ -284,14 +284,14 @@ fn add_proposal(card: &mut Card<'_>, model: &Model, item: &Item, proposal: &Prop
     card.fact("Expires", styled::date_and_time(proposal.until));
 }
 
-/// Warns of offline shops that may still admit a suspended user. Only an open overview has the
+/// Warns of offline stores that may still admit a suspended user. Only an open overview has the
 /// data.
 fn add_offline_shops(card: &mut Card<'_>, model: &Model, user: &User) {
     if user.active || pane(model) == 0 {
         return;
     }
 
-    card.section("Offline shops");
+    card.section("Offline stores");
     for warning in followers::copy::user_warnings(model, user) {
         card.named("", warning, model.theme.warn);
     }

@@ -16,7 +16,7 @@ use crate::show;
 /// The most changes that History lists.
 const HISTORY_ENTRIES: usize = 50;
 /// The most users that Managers lists.
-const MANAGER_ROWS: usize = 100;
+const EDITOR_ROWS: usize = 100;
 
 pub struct ReportTab {
     pub name: &'static str,
@@ -53,11 +53,11 @@ pub const HISTORY: ReportTab = ReportTab {
 };
 
 /// The users who may edit a store.
-pub const MANAGERS: ReportTab = ReportTab {
-    name: "Managers",
-    read: read_managers,
+pub const EDITORS: ReportTab = ReportTab {
+    name: "Editors",
+    read: read_editors,
     columns: &[text("user", 16, 36, 0), text("may edit this store because", 30, 60, 0)],
-    empty: "No visible user may edit this store",
+    empty: "Nobody whom you can see may edit this store's record",
 };
 
 pub(super) fn row_count(response: &Response) -> usize {
@@ -75,7 +75,7 @@ pub(super) fn row(model: &Model, response: &Response, at: usize) -> Vec<Cell> {
         Response::History(reply) => {
             reply.lines().nth(at).map(|(entry, event)| history_row(model, entry, event))
         }
-        Response::WhoCan(reply) => reply.rows.get(at).map(|row| manager_row(model, row)),
+        Response::WhoCan(reply) => reply.rows.get(at).map(|row| editor_row(model, row)),
         _ => None,
     };
     cells.unwrap_or_default()
@@ -157,14 +157,14 @@ fn read_history(model: &Model, item: &Item) -> Result<Read, &'static str> {
     }))
 }
 
-fn read_managers(model: &Model, store: &Item) -> Result<Read, &'static str> {
+fn read_editors(model: &Model, store: &Item) -> Result<Read, &'static str> {
     Ok(Read::WhoCan(WhoCanRequest {
         org: model.org.clone(),
         action: "edit".to_owned(),
         resource: "module:Administration/Stores".to_owned(),
         context: CheckContext { place: subject(store), ..CheckContext::default() },
         kind: Some("user".to_owned()),
-        max: MANAGER_ROWS,
+        max: EDITOR_ROWS,
         at: model.at(),
         ..WhoCanRequest::default()
     }))
@@ -277,7 +277,7 @@ fn describe_change(change: &Change, is_record: bool) -> String {
     }
 }
 
-fn manager_row(model: &Model, row: &AbleRow) -> Vec<Cell> {
+fn editor_row(model: &Model, row: &AbleRow) -> Vec<Cell> {
     let reason = reasons::describe(&row.reason).unwrap_or(&row.reason);
     vec![row.subject.trim_start_matches("user:").into(), Cell::new(reason, model.theme.dim)]
 }

@@ -47,7 +47,7 @@ pub fn padded(area: Rect, columns: u16) -> Rect {
     Rect { x: area.x + columns, width: area.width.saturating_sub(2 * columns), ..area }
 }
 
-/// `RW`, `R·`, `·W` or `··`, followed by `◦` if the levels apply to some endpoints only.
+/// `RW`, `R·`, `·W` or `··`, followed by `◑` if the levels apply to some endpoints only.
 pub fn levels(theme: &Theme, levels: Levels, is_limited: bool) -> Spans {
     let letter = |level, letter: &str, style| {
         if levels.contains(level) {
@@ -60,7 +60,7 @@ pub fn levels(theme: &Theme, levels: Levels, is_limited: bool) -> Spans {
     vec![
         letter(Levels::R, "R", theme.read),
         letter(Levels::W, "W", theme.write),
-        (if is_limited { "◦" } else { " " }.to_owned(), theme.accent),
+        (if is_limited { "◑" } else { " " }.to_owned(), theme.accent),
     ]
 }
 

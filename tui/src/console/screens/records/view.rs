@@ -86,6 +86,9 @@ pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, tit
         ("No rows match the filter", "Press esc to clear the filter.")
     } else if at == 0 && built_ins::are_hidden(model) {
         model.none((empty.0, built_ins::HINT))
+    } else if model.view == View::Proposals && !model.sees_all() {
+        // Anyone can have proposals, so none are missing for lack of a permission.
+        (empty.0, "Press n to request access. Your requests wait here for approval.")
     } else {
         model.none(empty)
     };

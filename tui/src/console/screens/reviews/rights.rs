@@ -204,7 +204,7 @@ fn parse_status(text: &str) -> Result<ItemStatus, String> {
 /// Stores a reply. The cursor stays on its right, or else near its position.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let selected = current(model).map(ReviewItem::target);
-    (BLANK.respond)(model, key, read, result);
+    keep_reply(model, key, read, result);
 
     let rows = rows(model);
     let cursor = model.cursor(View::Review).at;

@@ -396,7 +396,7 @@ fn draw_selection(model: &Model, canvas: &mut Canvas<'_>, area: Rect, columns: &
     let section = lines.iter().take(at + 1).rfind(|line| line.depth == 0);
     let legend = match section.map(|section| section.cells) {
         Some(Cells::Actions(_)) if !columns.has_action_names => "View Create Edit Delete Approve",
-        Some(Cells::Levels(_)) => "R read  W write  ◦ some endpoints only",
+        Some(Cells::Levels(_)) => "R read  W write  ◑ some endpoints only",
         _ => "",
     };
 

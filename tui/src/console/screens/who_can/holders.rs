@@ -2,7 +2,7 @@
 
 use bailiwick_admin::results::holders::{GrantRow, PermittedSubject};
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::name::fold;
+use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::report::holders::NamedPlace;
 use bailiwick_rpc::api::{At, HoldersReply, HoldersRequest};
 
@@ -93,9 +93,8 @@ impl Holders {
             return;
         }
 
-        let folded = fold(text);
-        let matches =
-            |line: &Line| folded.split_whitespace().all(|word| line.search_text.contains(word));
+        let words = search_form(text);
+        let matches = |line: &Line| has_words(&line.search_text, &words);
         let lines = self.lines.iter().enumerate();
         self.shown = lines.filter(|(_, line)| matches(line)).map(|(index, _)| index).collect();
         self.filter = Some(text.to_owned());
@@ -174,7 +173,7 @@ impl From<GrantRow<'_>> for Line {
         let texts = texts.chain([&subject.subject, &subject.name, &through]);
 
         Self {
-            search_text: fold(&texts.map(String::as_str).collect::<Vec<_>>().join(" ")),
+            search_text: search_form(&texts.map(String::as_str).collect::<Vec<_>>().join(" ")),
             subject: subject.subject.clone(),
             name: subject.name.clone(),
             places,

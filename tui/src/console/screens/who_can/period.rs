@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use bailiwick_admin::results::tenures::{TenureChange, TenureReport, TenureRow};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::name::fold;
 use bailiwick_policy::report::holders::NamedPlace;
 use bailiwick_rpc::api::{At, HoldersRequest};
 use bailiwick_rpc::call::TenuresReply;
@@ -52,14 +51,14 @@ impl Period {
         Tick(self.range.end.0.next_multiple_of(SECOND_MS))
     }
 
-    /// Shows only the rows that contain every word of `text`.
+    /// Shows only the rows that match the search `text`.
     pub fn filter(&mut self, text: &str) {
         let Some(loaded) = &mut self.loaded else { return };
         if loaded.filter.as_deref() == Some(text) {
             return;
         }
 
-        let words = fold(text);
+        let words = search_form(text);
         let rows = loaded.report.rows.iter().enumerate();
         loaded.shown =
             rows.filter(|(_, row)| matches_filter(row, &words)).map(|(index, _)| index).collect();
@@ -73,8 +72,7 @@ fn matches_filter(row: &TenureRow, words: &str) -> bool {
     let text =
         [&row.subject, &row.name, &row.place, &row.place_name, &row.source(), author].join(" ");
 
-    let search_text = fold(&text);
-    words.split_whitespace().all(|word| search_text.contains(word))
+    has_words(&text, words)
 }
 
 /// The read that answers the current question, if that is about a period.
