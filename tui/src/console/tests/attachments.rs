@@ -80,7 +80,7 @@ fn the_user_form_starts_with_the_attachments_and_sends_only_what_changed() {
     insta::assert_snapshot!("user-form", driver.screen());
     driver.press("up").type_text("on").press("enter");
     assert_eq!(title(&driver), "Make user Mia Hart a service account");
-    driver.press("p enter y").seconds(1);
+    driver.press("p enter").seconds(1);
     let org = driver.world.org(ORG);
     assert!(org.attachments.is_service_account(&id(ORG), &id("mia")), "{}", driver.screen());
     assert_eq!(org.attachments.external_id(&mia()), Some(&id("00u4f2k9")));
@@ -99,6 +99,6 @@ fn a_gateways_search_right_is_granted_at_creation_and_can_be_revoked() {
     assert_shows(&driver, &["Searches      allowed"]);
     driver.press("e").type_text("off").press("enter");
     assert_eq!(title(&driver), "Forbid credential portal to search");
-    driver.press("p enter y").seconds(1);
+    driver.press("p enter").seconds(1);
     assert!(!may_search(&driver), "{}", driver.screen());
 }

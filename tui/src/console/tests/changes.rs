@@ -51,32 +51,43 @@ fn with_key() -> Driver {
     Driver::over(world)
 }
 
-fn risk_of(line: &str) -> Risk {
+/// The confirmation that a change needs after its preview, if any.
+fn risk_of(line: &str) -> Option<Risk> {
     let mut driver = with_key();
     stage(&mut driver, line);
     driver.press("p enter");
     match &driver.model.overlay {
-        Some(Overlay::Confirm(confirm)) => confirm.risk.clone(),
+        Some(Overlay::Confirm(confirm)) => Some(confirm.risk.clone()),
+        _ if driver.sent.len() == 1 => None,
         _ => panic!("{line}:\n{}", driver.screen()),
     }
 }
 
 #[test]
 fn the_confirmation_gets_stricter_as_more_access_is_lost() {
-    let typed = |name: &str| Risk::Typed(name.to_owned());
+    let typed = |name: &str| Some(Risk::Typed(name.to_owned()));
     for (line, risk) in [
-        ("default set Admin", Risk::Plain),
-        ("application rotate-key erp --overlap 2h", Risk::Plain),
-        ("user invite mia", Risk::Plain),
-        ("allocate --group Pop-up north-8", Risk::Loss),
-        ("break-glass north-8 --group Pop-up --for 2h --reason test", Risk::Loss),
-        ("user sets remove mia store-desk", Risk::Loss),
+        ("default set Admin", None),
+        ("application rotate-key erp --overlap 2h", Some(Risk::Plain)),
+        ("user invite mia", Some(Risk::Plain)),
+        ("user edit tess --type owner", Some(Risk::Plain)),
+        ("user create boss --type admin --place org", Some(Risk::Plain)),
+        ("allocate --group Pop-up north-8", Some(Risk::Loss)),
+        ("break-glass north-8 --group Pop-up --for 2h --reason test", Some(Risk::Loss)),
+        ("user sets remove mia store-desk", Some(Risk::Loss)),
         ("default set Pop-up", typed(ORG)),
         ("suspend zone north", typed("north")),
         ("application rotate-key erp", typed("erp")),
     ] {
         assert_eq!(risk_of(line), risk, "{line}");
     }
+}
+
+#[test]
+fn the_confirmation_of_an_appointment_names_it() {
+    let mut driver = Driver::over(staffed());
+    stage(&mut driver, "user edit tess --type owner");
+    assert_shows(driver.press("p enter"), &["│ ▲ Tess Lowe becomes an owner"]);
 }
 
 #[test]
@@ -95,7 +106,9 @@ fn confirmations_of_gains_and_losses_differ_only_in_their_default_button() {
         let applied = ["Admin", "Pop-up"].map(|group| {
             let mut driver = Driver::settled();
             stage(&mut driver, &format!("allocate --group {group} north-8"));
-            driver.press("p enter");
+            // A gain is confirmed only if its preview has not been on the screen.
+            driver.press("p").model.stage.edits[0].phase = Phase::Staged;
+            driver.type_ahead("enter");
             answer(&mut driver);
             assert!(driver.model.overlay.is_none(), "answer {at}:\n{}", driver.screen());
             !driver.sent.is_empty()
@@ -210,7 +223,7 @@ fn with_points_staged() -> Driver {
 
 #[test]
 fn a_colleagues_edit_is_a_conflict_before_the_preview_and_after_it() {
-    for (before, after) in [("", "p"), ("p", ""), ("p enter", "y")] {
+    for (before, after) in [("", "p"), ("p", "")] {
         let mut driver = with_points_staged();
         driver.press(before);
         driver.world.given(set_cell("Points", Levels::R));
@@ -219,7 +232,7 @@ fn a_colleagues_edit_is_a_conflict_before_the_preview_and_after_it() {
         let sides = ["base    none", "mine    Write", "theirs  Read"];
         assert_shows(&driver, &["Points (Data)  ▲ both", "by first operator in r"]);
         assert_shows(&driver, &sides);
-        driver.press("enter y R").seconds(1);
+        driver.press("enter R").seconds(1);
         assert_shows(&driver, &sides);
         let levels =
             |driver: &Driver| cell(driver, "self-checkout", "Points").map(|cell| cell.levels);

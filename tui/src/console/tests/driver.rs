@@ -113,6 +113,13 @@ impl Driver {
         self.send(Msg::Input(Event::Resize(columns, rows)));
     }
 
+    /// Presses keys before any of their requests is answered.
+    pub fn type_ahead(&mut self, keys: &str) -> &mut Self {
+        keys.split_whitespace().for_each(|key| self.send(Msg::Input(event_of(key))));
+        self.settle();
+        self
+    }
+
     /// Presses keys, separated by spaces, by their names in the keymap. `:matrix-roles` stands for
     /// typing "matrix roles" into the palette and pressing Enter.
     pub fn press(&mut self, keys: &str) -> &mut Self {

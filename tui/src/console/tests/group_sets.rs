@@ -26,7 +26,7 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
 
     let mut driver = at(world, View::UserGroups, "pickers");
     driver.press("I").type_text("store desk").seconds(1).press("enter");
-    driver.type_text("org").press("enter enter").press("p enter y").seconds(1);
+    driver.type_text("org").press("enter enter").press("p enter").seconds(1);
     assert_eq!(count(&driver), 1, "{}", driver.screen());
 
     for (view, filter, expected) in [
@@ -39,7 +39,7 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
     }
 
     let mut driver = at(driver.world.copy(), View::UserGroups, "pickers");
-    driver.press("ctrl-t").press("enter enter").press("p enter y").seconds(1);
+    driver.press("ctrl-t").press("enter enter").press("p enter").seconds(1);
     assert_eq!(count(&driver), 0, "{}", driver.screen());
 }
 
@@ -54,7 +54,8 @@ fn cards_show_rules_and_placed_memberships() {
         "user-group members add Cover mia --place zone:north",
         "user-group may-assign add Pickers Cover",
     ] {
-        driver.press("!").type_text(line).press("enter").seconds(1).press("p enter y").seconds(1);
+        super::reports::apply(driver.press("!").type_text(line).press("enter").seconds(1));
+        driver.seconds(1);
     }
 
     for (view, filter, expected) in [

@@ -69,7 +69,7 @@ fn an_error_is_shown_at_its_cell_and_the_corrected_file_can_be_reloaded() {
     assert_shows(&driver, &["zone ✗ Zone", "1 error in 2 rows"], &[]);
     driver.press("right");
     assert_shows(&driver, &["3 pier-2 Pier Two ✗ nowhere", "Line 3, zone:"], &["Pier One", "--"]);
-    driver.press("right enter y");
+    driver.press("right enter");
     assert!(!has_store(&driver, "pier-1"));
 
     write(&driver, ONE_STORE);

@@ -28,8 +28,8 @@ const MATRICES: [&str; 10] = [
     "5",
     "5 ~",
     "5 tab tab",
-    "5 backtab",
-    "5 backtab ~",
+    "5 tab tab tab",
+    "5 tab tab tab ~",
     ":matrix-controls",
     ":matrix-controls ~",
     ":matrix-roles",
@@ -135,7 +135,7 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
-        if keys == "5 backtab ~" {
+        if keys == "5 tab tab tab ~" {
             // Enter would unfold a module instead of explaining it.
             driver.press("Z");
         }
@@ -159,7 +159,7 @@ fn the_group_matrix_shows_each_groups_access_to_each_resource() {
     driver.press("$");
     insta::assert_snapshot!("matrix-groups", driver.screen());
     select(&mut driver, "Admin,Pop-up,Self", "=Coupon").press("$");
-    assert_shows(&driver, "Coupon 2 │ RW ·· [ RW◦]");
+    assert_shows(&driver, "Coupon 2 │ RW ·· [ RW◑]");
     assert_shows(&driver, "Read+Write, limited to 1 of 2 endpoints");
     driver.press("~");
     assert_shows(&driver, "Coupon 2 │ RW R· [ ·· ]");
@@ -250,9 +250,9 @@ fn a_click_selects_a_cell_and_a_second_one_explains_it() {
     let world = retailer();
     narrow_coupon(&world);
     let mut driver = opened(world, "5");
-    click(&mut driver, "RW◦");
+    click(&mut driver, "RW◑");
     assert_shows(&driver, "Self-checkout × Coupon");
-    click(&mut driver, "RW◦");
+    click(&mut driver, "RW◑");
     assert_shows(&driver, "Endpoints: 1 of 2 granted");
     click(&mut driver, "Endpoints: 1");
     assert_hides(&driver, "╭");
@@ -269,7 +269,7 @@ fn a_cell_explanation_shows_access_place_expiry_and_source() {
         sets: vec![Assign { bounds, ..Assign::new("store-desk").at(vec![id("store:north-4")]) }],
         permissions: Vec::new(),
     });
-    let mut driver = opened(world, "5 backtab % ~");
+    let mut driver = opened(world, "5 tab tab tab % ~");
     select(&mut driver, "tess", "Customer Profile").press("down enter");
     for fact in [
         "Access View, Edit",
@@ -294,7 +294,7 @@ fn the_explanation_of_a_group_cell_has_its_last_use() {
 
 #[test]
 fn a_matrix_is_limited_to_a_place() {
-    let mut driver = opened(staffed(), "5 backtab");
+    let mut driver = opened(staffed(), "5 tab tab tab");
     assert_shows(&driver, "Mia Hart");
     driver.press("f").type_text("south").press("enter");
     assert_shows(&driver, "at South and London");
@@ -314,7 +314,7 @@ fn a_matrix_is_limited_to_a_store_by_its_code() {
 
 #[test]
 fn a_set_that_a_user_lacks_is_described_as_not_assigned() {
-    let driver = opened(staffed(), "5 backtab down");
+    let driver = opened(staffed(), "5 tab tab tab down");
     assert_shows(&driver, "Not assigned");
     assert_hides(&driver, "No access");
 }
@@ -378,7 +378,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
     let mut driver = opened(world, "5 |");
     driver.type_text("Pop-up,Self").press("enter r right w down b");
     assert_shows(&driver, "± 3 cells staged");
-    assert_shows(&driver, "±R· ±·W◦");
+    assert_shows(&driver, "±R· ±·W◑");
     assert_eq!(titles(&driver), ["Change 3 grants of Pop-up and Self-checkout"]);
 
     apply(&mut driver);
@@ -418,7 +418,7 @@ fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
     assert_shows(&driver, "change: built-in groups are read-only");
     driver.press("$ down . down space");
     assert_shows(&driver, "change: endpoints follow from their resource");
-    driver.press("backtab ~ end space");
+    driver.press("tab tab tab ~ end space");
     assert_shows(&driver, "change: effective rights follow from the assigned sets");
     assert!(titles(&driver).is_empty());
 }
@@ -499,8 +499,8 @@ const EDITS: [[&str; 5]; 9] = [
         "down d",
         "Remove Customer Profile from Store desk",
     ],
-    ["5 backtab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
-    ["5 backtab", "Store desk", "tess", "space", "Give Tess Lowe Store desk at store:north-4"],
+    ["5 tab tab tab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
+    ["5 tab tab tab", "Store desk", "tess", "space", "Give Tess Lowe Store desk at store:north-4"],
     [":matrix-controls", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
     [":matrix-controls ~", "pickers", "=orders", "space", "Take Orders away from Pickers"],
     [":matrix-controls ~", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
@@ -560,7 +560,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
 
 #[test]
 fn a_matrix_limited_to_a_place_can_assign_a_set_but_not_remove_it() {
-    let mut driver = opened(staffed(), "5 backtab % f");
+    let mut driver = opened(staffed(), "5 tab tab tab % f");
     driver.type_text("north").press("enter");
     select(&mut driver, "mia,ravi", "Store desk").press("space");
     assert_shows(&driver, "remove the limit to a place first");
@@ -585,7 +585,7 @@ fn only_an_owner_stages_several_objects_as_one_change() {
             kind: CredentialKind::User { org: id(ORG), user: id(user) },
             secret: Secret::TokenHash([42; 32]),
         });
-        let mut driver = opened(world.acting_as(id("editor")), "5 backtab %");
+        let mut driver = opened(world.acting_as(id("editor")), "5 tab tab tab %");
         select(&mut driver, "mia,tess", "Store desk").press("space right space");
         assert_eq!(titles(&driver).len(), changes, "{}", driver.screen());
         for _ in 0..changes {
@@ -644,7 +644,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
         kind: CredentialKind::User { org: id(ORG), user: id("ravi") },
         secret: Secret::TokenHash([42; 32]),
     });
-    let mut driver = opened(world.acting_as(id("editor")), "5 backtab %");
+    let mut driver = opened(world.acting_as(id("editor")), "5 tab tab tab %");
     select(&mut driver, "ravi,tess", "Data Import").press("space");
     assert_shows(&driver, "only owners can change admins and owners");
     driver.press("right space");
@@ -665,7 +665,7 @@ fn keys_typed_ahead_wait_until_the_preview_has_all_staged_cells() {
 
 #[test]
 fn users_are_rows_until_the_matrix_is_transposed() {
-    let mut driver = opened(staffed(), "5 backtab B down");
+    let mut driver = opened(staffed(), "5 tab tab tab B down");
     assert_shows(&driver, "row 2 of 4 · column 1 of 18");
     driver.press("%");
     assert_shows(&driver, "row 1 of 18 · column 2 of 4");
@@ -673,12 +673,11 @@ fn users_are_rows_until_the_matrix_is_transposed() {
 }
 
 #[test]
-fn the_plus_key_opens_the_matrices_that_have_no_tab() {
+fn the_plus_key_of_a_list_opens_its_matrix() {
     for (keys, matrix) in [
         ("4 tab tab +", View::ControlMatrix),
         ("4 tab tab tab +", View::RoleMatrix),
-        ("5 +", View::ControlMatrix),
-        ("5 + + +", View::ZoneMatrix),
+        ("2 +", View::ZoneMatrix),
     ] {
         assert_eq!(opened(staffed(), keys).model.view, matrix, "{keys}");
     }

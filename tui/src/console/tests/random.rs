@@ -20,6 +20,7 @@ use crate::console::keys::Keymap;
 use crate::console::model::Model;
 use crate::console::screen::{Focus, View};
 use crate::console::screens::view;
+use crate::console::stage::pipeline;
 use crate::console::stage::{Phase, Previewed, StagedId};
 use crate::console::update::update;
 use crate::console::widgets::dialog::Overlay;
@@ -76,11 +77,19 @@ fn previewed(model: &Model, id: StagedId) -> Option<Previewed> {
     }
 }
 
+/// The edit whose preview is on the screen, if it takes no access away and has no warning.
+fn harmless_on_screen(model: &Model) -> Option<StagedId> {
+    let staged = pipeline::current(model).filter(|_| model.view == View::Pending)?;
+    let reply = previewed(model, staged.id)?.reply;
+
+    (!reply.impact.takes_access() && reply.warnings.is_empty()).then_some(staged.id)
+}
+
 /// Sends a message to the console and checks the effects.
 fn send(driver: &mut Driver, msg: Msg) {
     let confirming = match &driver.model.overlay {
         Some(Overlay::Confirm(confirm)) => confirm.staged(),
-        _ => None,
+        _ => harmless_on_screen(&driver.model),
     };
     let shown = confirming.and_then(|id| previewed(&driver.model, id));
     let (by_key, waiting) =
@@ -103,7 +112,7 @@ fn send(driver: &mut Driver, msg: Msg) {
                 assert!(request.expect.is_some() && under_way.is_empty(), "one at a time");
             } else {
                 assert!(by_key, "only a key sends");
-                let shown = shown.as_ref().expect("only a confirmation sends");
+                let shown = shown.as_ref().expect("only a confirmation sends a loss or a warning");
                 assert_eq!(
                     (request.request_id, &request.command, &request.reads),
                     (shown.id, &shown.command, &shown.reply.reads),

@@ -254,7 +254,7 @@ fn the_settings_of_another_org_are_edited_from_its_row() {
     driver
         .press("8 tab end ,")
         .type_text("Lena, 0191 555 0199")
-        .press("enter enter enter p enter y")
+        .press("enter enter enter p enter")
         .seconds(1);
     driver.size(160, 40);
     driver.press("8 tab end right tab").seconds(1);

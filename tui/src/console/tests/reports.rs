@@ -33,9 +33,13 @@ fn rename(group: &str, text: &str) -> Command {
     }
 }
 
-/// Opens Pending and confirms the edit under its cursor, in the way that the dialog asks for.
+/// Opens Pending and applies the edit under its cursor, with the confirmation that it needs.
 pub fn apply(driver: &mut Driver) {
-    driver.press("p enter");
+    let sent_before = driver.sent.len();
+    if driver.press("p enter").sent.len() > sent_before {
+        return;
+    }
+
     let Some(Overlay::Confirm(confirm)) = driver.model.overlay.clone() else {
         panic!("a confirmation:\n{}", driver.screen())
     };
@@ -61,7 +65,7 @@ pub fn cell(
 #[test]
 fn undo_reverts_the_last_commit_and_a_second_undo_restores_it() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter /").type_text("points").press("enter b p enter y");
+    driver.press("4 end enter /").type_text("points").press("enter b p enter");
     assert_eq!(
         cell(&driver, "self-checkout", "Points").map(|cell| cell.levels),
         Some(Levels::all())
@@ -362,7 +366,7 @@ fn ag_33_observe_mode_is_toggled_for_stores_and_marks_would_be_denials() {
 #[test]
 fn ag_33_the_default_group_can_be_set_to_observe_mode() {
     let mut driver = Driver::settled();
-    driver.press("4 /").type_text("pos").press("enter o p enter y");
+    driver.press("4 /").type_text("pos").press("enter o p enter");
     let org = driver.world.org(ORG);
     assert!(org.org.default_observe && org.org.default_group.is_some());
     driver.press("4");
@@ -466,12 +470,7 @@ fn ag_6_endpoint_exclusions_accumulate_until_the_cell_grants_nothing() {
 #[test]
 fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
     let mut driver = Driver::settled();
-    driver
-        .press("4 /")
-        .type_text("self")
-        .press("enter e tab")
-        .type_text(" Mine.")
-        .press("enter p enter");
+    driver.press("4 /").type_text("self").press("enter e tab").type_text(" Mine.").press("enter p");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter");
     let Some(Phase::Conflict { theirs, .. }) =
@@ -507,7 +506,7 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
 #[test]
 fn a_field_changed_only_by_others_is_not_marked_as_changed_by_both() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter");
     let screen = driver.screen();
@@ -517,7 +516,7 @@ fn a_field_changed_only_by_others_is_not_marked_as_changed_by_both() {
 #[test]
 fn a_timeout_after_a_conflict_is_not_reported_as_a_failed_rebase() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
     driver.press("enter");
@@ -532,7 +531,7 @@ fn a_timeout_after_a_conflict_is_not_reported_as_a_failed_rebase() {
 #[test]
 fn a_conflicting_change_can_be_discarded() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter d");
     assert!(driver.model.stage.edits.is_empty());
@@ -805,7 +804,7 @@ fn a_membership_change_shows_its_effect_and_requires_typing_the_node_id() {
 #[test]
 fn the_unknown_outcome_of_a_membership_change_is_reported() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter y 8 down down d").type_text("3");
+    driver.press("4 end enter down b p enter 8 down down d").type_text("3");
     driver
         .world
         .faults

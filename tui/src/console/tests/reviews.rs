@@ -50,7 +50,8 @@ fn zone_admin() -> Driver {
 }
 
 fn apply(driver: &mut Driver) {
-    driver.seconds(1).press("p").seconds(1).press("enter y").seconds(2);
+    super::reports::apply(driver.seconds(1));
+    driver.seconds(2);
 }
 
 #[test]

@@ -330,7 +330,7 @@ fn an_active_filter_is_visible_on_every_screen_at_every_size() {
     driver
         .press("4 end enter e")
         .type_text("Weekend stalls at the harbour and at the summer fair")
-        .press("enter enter p enter y");
+        .press("enter enter p enter");
     driver
         .press("4 /")
         .type_text("weekend")

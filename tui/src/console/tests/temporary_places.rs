@@ -26,7 +26,7 @@ fn assigning_a_set_elsewhere_adds_a_temporary_place_that_the_edit_form_omits() {
     driver.type_text("store:north-8").press("enter").type_text("90d").press("enter").seconds(1);
     driver.press("p").seconds(1);
     assert_shows(&driver, &["let them act there"]);
-    driver.press("enter y").seconds(1);
+    driver.press("enter").seconds(1);
     let count = driver.world.org(ORG).temporary_places(&id("tess")).len();
     assert_eq!(count, 1, "{}", driver.screen());
 

@@ -160,7 +160,7 @@ fn undo_after_a_proposal_does_not_revert_an_older_change() {
 #[test]
 fn a_late_outcome_of_an_earlier_change_does_not_replace_the_undo_target() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     driver.write_fate = None;
@@ -217,7 +217,7 @@ fn a_late_reply_does_not_cancel_an_open_confirmation() {
         std::mem::take(&mut driver.waiting).into_iter().partition(is_late);
     assert_eq!(late.len(), 1);
     driver.waiting.extend(rest);
-    driver.press("p enter");
+    driver.type_ahead("p enter");
     assert!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))), "{}", driver.screen());
     driver.world.given(edit_self_checkout(Some("Theirs."), Vec::new()));
     driver.waiting.extend(late);
@@ -228,7 +228,7 @@ fn a_late_reply_does_not_cancel_an_open_confirmation() {
 #[test]
 fn confirming_an_outdated_change_reports_that_it_was_not_sent() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b").type_ahead("p enter");
     driver.model.stage.edits[0].phase = Phase::Staged;
     driver.press("enter");
     assert!(
@@ -290,7 +290,7 @@ fn a_new_rule_never_overwrites_a_concurrently_created_rule_with_the_same_id() {
     let for_a_place: fn(&mut Driver, &str) = |driver, amount| stage_limit(driver, "north", amount);
 
     for stage in [new_rule, for_a_place] {
-        for (before, after) in [("", "p enter y"), ("p enter", "y")] {
+        for (before, after) in [("", "p enter"), ("p", "enter")] {
             let mut driver = with_rules(0);
             let mut other = with_rules(0);
             stage(&mut driver, "90");

@@ -105,7 +105,7 @@ async fn the_first_frame_is_drawn_before_any_node_responds() {
 async fn the_event_loop_applies_a_change_dumps_the_screen_and_copies_text() {
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, "4 end enter down b p enter y").await;
+        press(&keys, "4 end enter down b p enter").await;
         press(&keys, "D 4 y q").await;
     })
     .await;

@@ -38,7 +38,7 @@ fn a_cloned_group_keeps_narrowed_cells_and_a_grant_of_all_resources_is_not_clone
         .type_text("Night")
         .press("enter enter /")
         .type_text("coupon")
-        .press("enter left r p enter y");
+        .press("enter left r p enter");
     assert!(
         cell(&driver, "night", "Coupon").expect("a cell").narrow.is_some(),
         "it reaches what the sheet said"
@@ -174,9 +174,9 @@ fn adding_a_scope_keeps_concurrently_added_scopes() {
     assert_eq!(scopes(&driver).len(), 4, "{}", driver.screen());
     // Likewise on top of a conflict.
     open(&mut driver, View::Controls);
-    driver.press("enter esc /").type_text("loyalty_readOwn").press("enter space p enter");
+    driver.press("enter esc /").type_text("loyalty_readOwn").press("enter space p");
     driver.world.given(widen("orders", "loyalty.loyalty_manageOwn"));
-    driver.press("y");
+    driver.press("enter");
     assert!(driver.screen().contains("Rebase your change on theirs"), "{}", driver.screen());
     driver.press("m");
     apply(&mut driver);

@@ -206,8 +206,7 @@ fn a_new_token_is_printed_if_the_console_exits_before_it_is_dismissed() {
 #[test]
 fn creating_an_operator_credential_warns_of_its_full_access() {
     let mut driver = Driver::settled();
-    driver.press(":credentials N").type_text("night").press("enter enter enter p enter");
-    assert_eq!(risk(&driver), Some(Risk::Plain), "{}", driver.screen());
+    driver.press(":credentials N").type_text("night").press("enter enter enter p");
     assert!(driver.screen().contains("full access to every organisation"), "{}", driver.screen());
 }
 
@@ -222,7 +221,7 @@ fn a_staged_name_stays_when_the_description_is_edited() {
         .press("enter enter e tab")
         .type_text("In summer.")
         .press("enter");
-    driver.press("p enter y");
+    driver.press("p enter");
     let org = driver.world.org(ORG);
     let group = org.groups.get("pop-up").expect("the group");
     assert_eq!((group.name.as_str(), &*group.description), ("Stalls", "In summer."));
@@ -265,7 +264,7 @@ fn the_form_of_a_rejected_change_reopens_with_its_input() {
     );
     driver.press("d 3 n");
     assert_eq!(texts(&driver), ["ines", "Ines Vale"]);
-    driver.type_text("vale").press("enter enter enter enter enter p enter y 3 n");
+    driver.type_text("vale").press("enter enter enter enter enter p enter 3 n");
     assert_eq!(texts(&driver), ["", ""], "it is in force: {}", driver.screen());
     // A form about another user is another form.
     driver
@@ -357,7 +356,7 @@ fn the_apply_key_proposes_the_change_if_the_org_requires_approval() {
     driver.press("4 end enter down b p");
     let screen = driver.screen();
     assert!(screen.contains("Propose: Set "), "{screen}");
-    driver.press("enter y");
+    driver.press("enter");
     let sent = driver.sent.first().map(|sent| decode_command(&sent.command));
     assert!(
         matches!(&sent, Some(Ok(Command::Propose { command, .. })) if matches!(**command, Command::EditGroup { .. })),
@@ -449,7 +448,7 @@ fn alt_with_a_letter_neither_discards_nor_applies_a_change() {
 #[test]
 fn alt_enter_does_not_apply_a_change() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter tab");
+    driver.press("4 end enter down b p");
     driver.send(Msg::Input(Event::Key(KeyEvent::new(KeyCode::Enter, KeyModifiers::ALT))));
     driver.settle();
     assert!(driver.sent.is_empty(), "{}", driver.screen());

@@ -106,7 +106,7 @@ fn the_previous_file_cannot_be_imported_during_another_dry_run() {
         "{}",
         driver.screen()
     );
-    driver.press("enter y");
+    driver.press("enter");
     assert!(driver.model.overlay.is_none() && !has_store(&driver, "pier-1"), "{}", driver.screen());
     driver.waiting.extend(trial);
     driver.settle();
@@ -117,7 +117,7 @@ fn the_previous_file_cannot_be_imported_during_another_dry_run() {
 #[test]
 fn a_long_dry_run_continues_in_the_background() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter y");
+    driver.press("4 end enter down b p enter");
     let (_file, trial) = begin_trial(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("1 z");
     apply(&mut driver);
@@ -188,7 +188,7 @@ fn an_import_that_removes_access_is_confirmed_as_a_loss() {
 #[test]
 fn undo_after_an_import_does_not_revert_an_older_change() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter y");
+    driver.press("4 end enter down b p enter");
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("enter y z");
     assert!(

@@ -248,7 +248,7 @@ fn a_scheduled_loan_lasts_from_its_due_time() {
     driver.press("3 /").type_text("kim").press("enter +").type_text("cashiers").press("enter");
     driver.type_text("north-8").press("enter").type_text("7d").press("enter");
     driver.press("p @").type_text("10d").press("enter enter").seconds(1);
-    driver.press("enter y").seconds(1);
+    driver.press("enter").seconds(1);
 
     run_schedule(&driver.world);
     let by_day = [16, 18].map(|days| may_refund(&driver, days, "kim", "north-8", 50));

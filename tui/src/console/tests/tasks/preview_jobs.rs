@@ -212,7 +212,7 @@ fn discarding_all_changes_requires_confirmation() {
 #[test]
 fn home_warns_of_an_unreached_follower_until_the_followers_screen_is_opened() {
     let mut driver = three_allocations();
-    driver.press("p enter y enter").send(Msg::Input(event_of("y")));
+    driver.press("p enter").send(Msg::Input(event_of("enter")));
     assert!(driver.waiting.iter().any(|effect| matches!(effect, Effect::Write(_))));
     driver.write_fate = Some(SubmitOutcome::Committed {
         receipt: driver.model.receipt.clone().expect("the first change is applied"),
@@ -222,7 +222,7 @@ fn home_warns_of_an_unreached_follower_until_the_followers_screen_is_opened() {
     });
 
     driver.seconds(12).press("1");
-    assert_shows(&driver, &["did not reach every shop"], &[]);
+    assert_shows(&driver, &["did not reach every store"], &[]);
     driver.open(View::Followers);
-    assert_shows(driver.press("1"), &[], &["did not reach every shop"]);
+    assert_shows(driver.press("1"), &[], &["did not reach every store"]);
 }

@@ -81,9 +81,9 @@ fn the_help_desk_lends_a_cashier_and_corrects_the_dates_before_applying() {
         .press("tab")
         .type_text("1d")
         .press("enter");
-    desk.press("p E tab ctrl-u").type_text("4d").press("enter enter");
+    desk.press("p E tab ctrl-u").type_text("4d").press("enter");
     assert_eq!(desk.model.stage.edits.len(), 1, "{}", desk.screen());
-    desk.press("enter y");
+    desk.press("enter");
 
     let is_lent = |days| may_refund(&days_later(&desk, days), "ruth", "north-4", 5);
     assert_eq!([0, 3, 5].map(is_lent), [false, true, false]);

@@ -99,7 +99,7 @@ fn job_find_the_offline_shop_that_still_permits_a_leaver() {
     );
 
     let mut admin = Driver::over(as_nora(owner.world));
-    assert_shows(&admin, &["1 offline shop"], &["No issues"]);
+    assert_shows(&admin, &["1 offline store"], &["No issues"]);
     admin.press("2 backtab");
     let warning = "Ruth Reed (ruth) was suspended, but can still act here";
     assert_shows(&admin, &["Dover ▲ late", warning, "1 change not received"], &["Revoke"]);

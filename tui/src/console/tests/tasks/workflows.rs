@@ -47,10 +47,8 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
     assert!(driver.screen().contains("±Read+Write"), "{}", driver.screen());
     driver.press("p");
     assert!(driver.screen().contains("gain Read+Write on Points (Data)"), "{}", driver.screen());
-    // Nobody loses anything: Enter on Apply, with Cancel focused first.
-    driver.press("enter n");
-    assert!(driver.sent.is_empty(), "it was cancelled");
-    driver.press("enter y");
+    // Nobody loses anything, so there is no confirmation.
+    driver.press("enter");
     assert_eq!(driver.sent.len(), 1);
     assert_eq!(levels(&driver, "self-checkout", "Points", Class::Data), Levels::all());
     assert!(driver.model.stage.edits.is_empty());
@@ -91,7 +89,7 @@ fn the_submitted_command_reads_and_digest_match_the_preview() {
     driver.press("4 end enter down b p");
     let staged = driver.model.stage.edits.first().expect("staged").clone();
     let Phase::Previewed(previewed) = staged.phase else { panic!("{:?}", staged.phase) };
-    driver.press("enter y");
+    driver.press("enter");
     let sent = driver.sent.first().expect("sent");
     assert_eq!((&sent.command, &sent.reads), (&previewed.command, &previewed.reply.reads));
     assert_eq!(sent.expect.as_ref(), Some(&previewed.reply.digest));
@@ -103,7 +101,7 @@ fn an_edit_after_the_preview_is_previewed_again_before_it_can_be_sent() {
     driver.press("4 end enter down b p");
     driver.press("- down w");
     assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Staged)));
-    driver.press("p enter");
+    driver.type_ahead("p enter");
     assert!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))));
 }
 
@@ -164,7 +162,7 @@ fn ag_11_editing_a_built_in_group_is_refused_with_a_reason() {
 #[test]
 fn nothing_is_sent_from_a_read_only_console() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b").type_ahead("p enter");
     // Even a confirmation that was open already stops at the boundary.
     driver.model.read_only = true;
     driver.press("enter");
@@ -176,7 +174,7 @@ fn nothing_is_sent_from_a_read_only_console() {
 #[test]
 fn a_conflicting_change_stays_staged_and_can_be_previewed_again() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     let other = Command::EditGroup {
         widen: Vec::new(),
         org: ORG.parse().expect("a code"),
@@ -200,7 +198,7 @@ fn a_conflicting_change_stays_staged_and_can_be_previewed_again() {
 #[test]
 fn an_unknown_outcome_is_polled_until_it_is_resolved() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
@@ -231,7 +229,7 @@ fn an_unknown_outcome_is_polled_until_it_is_resolved() {
 #[test]
 fn a_change_with_an_unknown_outcome_is_retried_with_the_same_request_id() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter");
+    driver.press("4 end enter down b p");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let id = driver
@@ -835,7 +833,7 @@ fn a_group_suggested_from_a_log_reports_the_calls_that_it_cannot_permit() {
 fn a_rejected_receipt_is_dropped_by_error_code_not_by_message() {
     let keeps_receipt = |code: &str, message: &str| {
         let mut driver = Driver::settled();
-        driver.press("4 end enter down b p enter y");
+        driver.press("4 end enter down b p enter");
         assert!(driver.model.receipt.is_some());
         driver.world.down.set(Some(crate::api::CallError::new(code, message)));
         driver.press("3");
@@ -848,7 +846,7 @@ fn a_rejected_receipt_is_dropped_by_error_code_not_by_message() {
 #[test]
 fn reads_after_a_commit_carry_its_receipt() {
     let mut driver = Driver::settled();
-    driver.press("4 end enter down b p enter y");
+    driver.press("4 end enter down b p enter");
     let receipt = driver.model.receipt.clone().expect("a receipt");
     let effects = update(&mut driver.model, Msg::Input(event_of("2")));
     let mut lists = effects.iter().filter_map(|effect| match effect {
