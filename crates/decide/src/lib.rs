@@ -37,7 +37,7 @@ pub mod names;
 pub mod reason;
 pub mod recent_uses;
 #[doc(hidden)]
-pub mod target;
+pub mod selection;
 mod view;
 
 pub use bailiwick_model::request;

@@ -2,7 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::normalize_action;
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::report::holders::Sought;
 use bailiwick_policy::report::holders::period::PeriodSearch;

@@ -12,7 +12,7 @@ use bailiwick_policy::decide::evaluate::{MatchedEndpoint, decide, endpoints};
 use bailiwick_policy::decide::request::{
     Ask, Context, EntityAction, Obligations, Reason, Request, Subject, Verdict,
 };
-use bailiwick_policy::decide::target;
+use bailiwick_policy::decide::selection;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, PeopleRow};
@@ -63,7 +63,7 @@ pub fn permitted_samples(state: &State, action: &str, request: &Request<'_>) -> 
             resource.insert(name, Value::parse(&value)).expect("a property");
         }
 
-        let asked = target::Asked::Action(Box::new(resource));
+        let asked = selection::Asked::Action(Box::new(resource));
         let target = asked.target(state, request.org, request.context, || None);
         let selected = target.select(request.org, request.subject, |it| decide(state, it));
         let decision = decide(state, &selected.request);

@@ -9,7 +9,7 @@ use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Verdict;
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::index::Index;
 use bailiwick_testkit::corpus::{ORG, Question};

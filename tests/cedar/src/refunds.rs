@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::platform::Platform;

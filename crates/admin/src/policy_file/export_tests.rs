@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Assign;
 use bailiwick_policy::decide::request::{Context, Subject};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::place::{Bounds, Place};

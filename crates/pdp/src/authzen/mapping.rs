@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::evaluate::endpoints;
 use bailiwick_policy::decide::request::{Ask, Context};
-use bailiwick_policy::decide::target::Target;
+use bailiwick_policy::decide::selection::Target;
 use bailiwick_policy::ids::{EndpointId, Tick};
 use bailiwick_policy::limits::PATH_SEGMENTS_MAX;
 use bailiwick_policy::path::{Part, template, unheard_of};

@@ -2,7 +2,7 @@
 //! decisions have equal bodies.
 
 use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Verdict};
-use bailiwick_policy::decide::target::Selected;
+use bailiwick_policy::decide::selection::Selected;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;

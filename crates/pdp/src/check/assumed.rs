@@ -7,7 +7,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Reason, Subject};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::{Tick, UserId};
 use bailiwick_policy::report::assumed::{
     any_owner, is_resource_unknown, period_limits, property_faults, state_after, state_at,

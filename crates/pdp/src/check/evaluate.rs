@@ -7,7 +7,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Decision, Reason, Verdict};
-use bailiwick_policy::decide::target::{Selected, Target};
+use bailiwick_policy::decide::selection::{Selected, Target};
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::OrgCode;
 

@@ -14,7 +14,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Context, Decision, Reason, Subject};
-use bailiwick_policy::decide::target::{Asked, Selected, Target};
+use bailiwick_policy::decide::selection::{Asked, Selected, Target};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::{

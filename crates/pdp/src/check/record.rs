@@ -9,7 +9,7 @@ use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
-use bailiwick_policy::decide::target::Selected;
+use bailiwick_policy::decide::selection::Selected;
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::path::query_once;
 use bailiwick_policy::state::State;

@@ -4,7 +4,7 @@
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_table::Table;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::document::{BadDocument, Document};
 use bailiwick_policy::follower::Follower;

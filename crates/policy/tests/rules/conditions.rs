@@ -16,7 +16,7 @@ use bailiwick_policy::action_resource::{ActionResource, parse_time};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::condition::{Value, parse_all};
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::document::Document;
 use bailiwick_policy::follower::Follower;

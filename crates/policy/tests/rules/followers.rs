@@ -9,7 +9,7 @@ use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::follower;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{ObjectId, Tick};

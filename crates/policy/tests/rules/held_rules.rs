@@ -11,7 +11,7 @@ use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::request::{
     Ask, Context, EntityAction, Obligations, Reason, Request, Subject,
 };
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::{Explanation, explain, explain_selected};
 use bailiwick_policy::index::Index;

@@ -17,7 +17,7 @@ use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Ask, Context, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::model::admin_module::AdminModule;

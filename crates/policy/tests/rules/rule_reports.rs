@@ -10,7 +10,7 @@ use bailiwick_fixtures::world::{World, operator};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Context;
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::preview::{Preview, preview};
 use bailiwick_policy::report::holders::{Holder, Sought};

@@ -2,7 +2,7 @@
 
 use bailiwick_decide::evaluate;
 use bailiwick_decide::reason::DecisionReason;
-use bailiwick_decide::target::{Asked, Selected};
+use bailiwick_decide::selection::{Asked, Selected};
 use bailiwick_model::alternatives::Origin;
 use bailiwick_model::report::explain::Explanation;
 use bailiwick_model::request::{Ask, Request, Verdict};

@@ -6,7 +6,7 @@ use std::ops::Bound;
 use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_decide::evaluate::people::{CUSTOMER_PII, named_place, store_or_till};
 use bailiwick_decide::index::{Touched, gate};
-use bailiwick_decide::target::Asked;
+use bailiwick_decide::selection::Asked;
 use bailiwick_model::ids::{ApplicationId, GroupId, StoreCode, TillCode, UserId};
 use bailiwick_model::object::{Store, Till, UserType};
 use bailiwick_model::place::{Bounds, Place};

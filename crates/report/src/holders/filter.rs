@@ -8,7 +8,7 @@ mod describe;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use bailiwick_decide::target::{StoreFacts, Target};
+use bailiwick_decide::selection::{StoreFacts, Target};
 use bailiwick_decide::{PolicyView, decide};
 use bailiwick_model::ids::{StoreCode, Tick};
 use bailiwick_model::place::Place;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_decide::PolicyView;
 use bailiwick_decide::index::Index;
-use bailiwick_decide::target::Asked;
+use bailiwick_decide::selection::Asked;
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::holders::Holder;
 pub use bailiwick_model::report::holders::{Cause, Tenure};

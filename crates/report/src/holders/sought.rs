@@ -9,7 +9,7 @@ use bailiwick_decide::evaluate::codes;
 use bailiwick_decide::evaluate::people::{named_place, store_or_till};
 use bailiwick_decide::index::Index;
 use bailiwick_decide::reason::DecisionReason;
-use bailiwick_decide::target::{Asked, Target};
+use bailiwick_decide::selection::{Asked, Target};
 use bailiwick_decide::{PolicyView, decide};
 use bailiwick_model::action_resource::ActionResource;
 use bailiwick_model::condition::{Clause, Properties, Source};

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use bailiwick_decide::evaluate::people::named_place;
 use bailiwick_decide::index::Index;
-use bailiwick_decide::target::Target;
+use bailiwick_decide::selection::Target;
 use bailiwick_decide::{decide, evaluate};
 use bailiwick_model::object::User;
 use bailiwick_model::place::Place;

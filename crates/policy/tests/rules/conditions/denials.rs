@@ -3,7 +3,7 @@
 use bailiwick_fixtures::world::operator;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Context, Reason, Subject};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::preview::preview;
 use serde_json::{Value as Json, json};

@@ -5,7 +5,7 @@ use bailiwick_fixtures::people::places;
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb};
 use bailiwick_policy::decide::request::{Context, Decision, Request, Subject};
-use bailiwick_policy::decide::target::{Asked, Target};
+use bailiwick_policy::decide::selection::{Asked, Target};
 use bailiwick_policy::decide::{PolicyView, decide, evaluate};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::access_rule::RuleTerms;

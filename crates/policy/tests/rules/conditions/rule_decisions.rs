@@ -7,7 +7,7 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_resource::{ActionResource, failed_rule, failed_test};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::request::{Context, Subject};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::access_rule::RuleTerms;

@@ -16,7 +16,7 @@ use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow, UserRo
 use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::{Ask, Context};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::{ObjectId, Revision, Tick};
 use bailiwick_policy::object::Audience;

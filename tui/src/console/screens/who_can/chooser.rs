@@ -351,7 +351,7 @@ fn parse_access(text: &str) -> Option<Entry> {
     let resource = resource.trim();
     let action = if resource.starts_with('/') { action.to_uppercase() } else { action.to_owned() };
 
-    bailiwick_policy::decide::target::Asked::parse(&action, resource).ok()?;
+    bailiwick_policy::decide::selection::Asked::parse(&action, resource).ok()?;
     Some(access_entry(action, resource.to_owned(), "as typed"))
 }
 

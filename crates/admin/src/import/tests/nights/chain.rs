@@ -6,7 +6,7 @@ use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::evaluate::decide;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::mutation::Mutation;

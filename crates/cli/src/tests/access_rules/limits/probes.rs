@@ -6,7 +6,7 @@ use bailiwick_admin::policy_file::Standalone;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::request::{Context, Request, Subject, Verdict};
-use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::decide::{PolicyView, decide, evaluate};
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::model::ceiling::Ceiling;
