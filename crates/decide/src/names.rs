@@ -2,9 +2,11 @@
 //! address. A subject can be found several times.
 
 use std::borrow::Cow;
+use std::sync::{Arc, OnceLock};
 
-use bailiwick_model::ids::ObjectId;
+use bailiwick_model::ids::{ExternalId, ObjectId};
 use bailiwick_model::name::{confusable, search_form};
+use bailiwick_model::object::User;
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, external_id_of};
 use bailiwick_model::stored::AttachmentKind;
@@ -43,113 +45,176 @@ pub fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
     users(org, name).into_iter().chain(typed).flatten().collect()
 }
 
-/// Someone whom a request names, such as the creator or the assignee of an instance.
-pub(super) struct Owner<'a> {
-    /// The name for a request's context. It is empty unless exactly one subject is meant.
-    pub name: Cow<'a, str>,
-    /// `None` if the name cannot be looked up.
-    lookup: Option<Lookup<'a>>,
+/// The names of a user apart from their ID.
+pub(crate) fn aliases<'a>(org: &'a OrgState, user: &User) -> impl Iterator<Item = Arc<str>> + 'a {
+    let target = ObjectId::User(user.org.clone(), user.id.clone());
+    let external = external_ids(org, &target).map(|id| id.clone().into());
+
+    user.more().email.clone().into_iter().chain(external)
 }
 
-struct Lookup<'a> {
+fn external_ids<'a>(
     org: &'a OrgState,
+    target: &ObjectId,
+) -> impl Iterator<Item = &'a ExternalId> + use<'a> {
+    let attached = [AttachmentKind::ExternalId, AttachmentKind::Link]
+        .map(|kind| org.attachments.get(target, kind).and_then(external_id_of));
+    attached.into_iter().flatten()
+}
+
+/// Someone whom a request names, such as the creator or the assignee of an instance. The name is
+/// looked up only if that is necessary.
+pub(super) struct Owner<'a> {
+    /// `None` if there is nothing to look up.
+    org: Option<&'a OrgState>,
     given: Cow<'a, str>,
-    /// The subjects that have exactly this name.
-    subjects: Vec<Subject<'a>>,
+    lookup: OnceLock<Option<Lookup>>,
+}
+
+struct Lookup {
+    /// The users and the applications that have exactly this name.
+    users: Vec<String>,
+    applications: Vec<String>,
+    /// Empty unless exactly one subject is meant.
+    name: String,
 }
 
 impl<'a> Owner<'a> {
     pub fn new(org: Option<&'a OrgState>, given: Cow<'a, str>) -> Self {
-        let unknown = Self { name: "".into(), lookup: None };
-        let Some(org) = org.filter(|_| !given.trim().is_empty()) else { return unknown };
-        let subjects = owners(org, &given);
-        if org.may_lack_name(&given, !subjects.is_empty()) {
-            return unknown;
-        }
+        Self { org: org.filter(|_| !given.trim().is_empty()), given, lookup: OnceLock::new() }
+    }
 
-        let name = match unique(subjects.iter().copied()) {
-            Some(Subject::User(id)) if !id.contains(':') => id.into(),
-            Some(subject) => subject.to_string().into(),
-            None => "".into(),
-        };
-        Self { name, lookup: Some(Lookup { org, given, subjects }) }
+    /// The name for a request's context. It is empty unless exactly one subject is meant.
+    pub fn name(&self) -> &str {
+        self.lookup().map_or("", |lookup| &lookup.name)
     }
 
     /// Whether the owner is this subject. A name that nobody has, such as a leaver's, is not the
     /// subject's. There is no answer for one that the subject shares with someone else, or that
     /// only resembles one of the subject's names.
     pub fn is(&self, subject: Subject<'_>) -> Option<bool> {
-        let lookup = self.lookup.as_ref()?;
-        if lookup.subjects.contains(&subject) {
-            return (!self.name.is_empty()).then_some(true);
+        let lookup = self.lookup()?;
+        if lookup.includes(subject) {
+            return (!lookup.name.is_empty()).then_some(true);
         }
-        (!lookup.resembles(subject)).then_some(false)
+        (!lookup.resembles(self.org?, &self.given, subject)).then_some(false)
+    }
+
+    /// Whether a comparison with a user's ID and [`aliases`] shows that the owner is someone else.
+    /// Only ASCII names are compared, because others have more ways to look alike.
+    pub fn is_unlike(&self, id: &str, aliases: &[Arc<str>]) -> bool {
+        let given = self.given.trim();
+        let differs = |own: &str| {
+            let is_given = |own: Cow<'_, str>| forms(given).any(|it| it.eq_ignore_ascii_case(&own));
+            own.is_ascii() && !forms(own.trim()).any(is_given)
+        };
+
+        self.org.is_some_and(|org| self.given.is_ascii() && !org.may_lack_name(&self.given, false))
+            && differs(id)
+            && aliases.iter().all(|alias| differs(alias))
+    }
+
+    /// `None` if the name cannot be looked up.
+    fn lookup(&self) -> Option<&Lookup> {
+        self.lookup.get_or_init(|| Lookup::new(self.org?, &self.given)).as_ref()
     }
 }
 
-impl Lookup<'_> {
-    fn resembles(&self, subject: Subject<'_>) -> bool {
-        let given = spellings(&self.given);
-        let names = self.names_of(subject);
+impl Lookup {
+    fn new(org: &OrgState, given: &str) -> Option<Self> {
+        let subjects = owners(org, given);
+        if org.may_lack_name(given, !subjects.is_empty()) {
+            return None;
+        }
+
+        let name = match unique(subjects.iter().copied()) {
+            Some(Subject::User(id)) if !id.contains(':') => id.to_owned(),
+            Some(subject) => subject.to_string(),
+            None => String::new(),
+        };
+
+        let mut lookup = Self { users: Vec::new(), applications: Vec::new(), name };
+        for subject in subjects {
+            match subject {
+                Subject::User(id) => lookup.users.push(id.to_owned()),
+                Subject::Application(id) => lookup.applications.push(id.to_owned()),
+                Subject::Store(_) | Subject::Till(_) => {}
+            }
+        }
+        Some(lookup)
+    }
+
+    fn includes(&self, subject: Subject<'_>) -> bool {
+        match subject {
+            Subject::User(id) => self.users.iter().any(|it| it == id),
+            Subject::Application(id) => self.applications.iter().any(|it| it == id),
+            Subject::Store(_) | Subject::Till(_) => false,
+        }
+    }
+
+    fn resembles(&self, org: &OrgState, given: &str, subject: Subject<'_>) -> bool {
+        let given = spellings(given);
+        let names = self.names_of(org, subject);
         let mut own = names.into_iter().flat_map(spellings);
 
         own.any(|own| given.iter().any(|given| look_alike(given, &own)))
     }
 
-    fn names_of<'a>(&'a self, subject: Subject<'a>) -> Vec<&'a str> {
-        let code = self.org.org.org.clone();
+    fn names_of<'a>(&self, org: &'a OrgState, subject: Subject<'a>) -> Vec<&'a str> {
+        let code = org.org.org.clone();
         let (mut names, target) = match subject {
             Subject::User(id) => {
                 let Ok(user) = id.parse() else { return Vec::new() };
-                let names = Vec::from_iter([id].into_iter().chain(self.address_of(id)));
+                let names = Vec::from_iter([id].into_iter().chain(self.address_of(org, id)));
                 (names, ObjectId::User(code, user))
             }
             Subject::Application(id) => {
-                let Some(application) = self.org.applications.get(id) else { return Vec::new() };
+                let Some(application) = org.applications.get(id) else { return Vec::new() };
                 (vec![application.id.as_str()], ObjectId::Application(code, application.id.clone()))
             }
             _other => return Vec::new(),
         };
 
-        let attached = [AttachmentKind::ExternalId, AttachmentKind::Link]
-            .map(|kind| self.org.attachments.get(&target, kind).and_then(external_id_of));
-        names.extend(attached.into_iter().flatten().map(|id| id.as_str()));
+        names.extend(external_ids(org, &target).map(|id| id.as_str()));
         names
     }
 
     /// A user's address counts only if nobody has the given name. A follower may have no
     /// addresses, and must not permit more than the cluster.
-    fn address_of(&self, user: &str) -> Option<&str> {
-        if !self.subjects.is_empty() {
+    fn address_of<'a>(&self, org: &'a OrgState, user: &str) -> Option<&'a str> {
+        if !self.users.is_empty() || !self.applications.is_empty() {
             return None;
         }
-        self.org.users.get(user)?.more().email.as_deref()
+        org.users.get(user)?.more().email.as_deref()
     }
+}
+
+fn spellings(name: &str) -> Vec<String> {
+    forms(&search_form(name)).map(Cow::into_owned).collect()
 }
 
 /// A name's normal form, and that of its part after a type or a domain, as in `user:kit` and
 /// `SHOP\kit`.
-fn spellings(name: &str) -> Vec<String> {
-    let whole = search_form(name);
-    let bare = whole.rsplit_once([':', '\\']).map(|(_, bare)| normal_form(bare.trim()));
-    [normal_form(&whole)].into_iter().chain(bare).collect()
+fn forms(name: &str) -> impl Iterator<Item = Cow<'_, str>> {
+    let bare = name.rsplit_once([':', '\\']).map(|(_, bare)| bare.trim());
+    [name].into_iter().chain(bare).map(normal_form)
 }
 
 /// Removes what a conversion to a number or to a UUID would add or drop.
-fn normal_form(name: &str) -> String {
+fn normal_form(name: &str) -> Cow<'_, str> {
     let (integer, fraction) = name.split_once('.').unwrap_or((name, ""));
     let is_number = integer.bytes().all(|byte| byte.is_ascii_digit())
         && fraction.bytes().all(|byte| byte == b'0');
     if is_number {
-        return integer.trim_start_matches('0').to_owned();
+        return integer.trim_start_matches('0').into();
     }
 
     if name.len() < UUID_DIGITS {
-        return name.to_owned();
+        return name.into();
     }
     let digits = name.replace(['-', '{', '}'], "");
     let is_uuid = digits.len() == UUID_DIGITS && digits.bytes().all(|it| it.is_ascii_hexdigit());
-    if is_uuid { digits } else { name.to_owned() }
+    if is_uuid { digits.into() } else { name.into() }
 }
 
 /// ASCII names, which are the usual ones, need no tables of confusable letters.

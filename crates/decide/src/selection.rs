@@ -1,12 +1,13 @@
 //! Translates an action on an entity into ordinary requests, and selects the one that decides.
 //! Every check API and report goes through [`Target`], so they agree.
 
+mod candidate;
 mod facts;
 mod failure;
 
 use std::borrow::Cow;
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
 
 use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::action_resource::{self, ActionResource};
@@ -14,14 +15,17 @@ use bailiwick_model::action_table::Table;
 use bailiwick_model::alternatives::{Definition, Origin};
 use bailiwick_model::condition::{Clause, Facts, Properties};
 use bailiwick_model::ids::Tick;
-use bailiwick_model::place::Place;
+use bailiwick_model::object::Store;
+use bailiwick_model::place::{Place, cover};
 use bailiwick_model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_model::state::{OrgState, State};
 
+use self::candidate::{Candidate, best};
 pub use self::facts::StoreFacts;
-use self::facts::{RequestFacts, SubjectFacts, covering_places, named_store};
+use self::facts::SubjectFacts;
 use self::failure::Failure;
-use super::evaluate::{self, nearness, people};
+use super::evaluate::{self, people};
+use super::index::{ActionCheck, Index};
 use super::names::Owner;
 use super::reason::DecisionReason;
 use super::request::Obligations;
@@ -57,19 +61,12 @@ struct Action<'a> {
     entity: &'a str,
     name: &'a str,
     definition: Definition<'a>,
-    /// The rules for the request's place. Nobody holds any other there.
-    local_rules: Vec<&'a AccessRule>,
-    facts: RequestFacts<'a>,
-}
-
-/// A request for an alternative, and the decision on it, which ignores the alternative's tests.
-#[derive(Clone, Copy)]
-struct Candidate<'a> {
-    origin: Origin<'a>,
-    request: Request<'a>,
-    decision: Decision,
-    /// Whether the alternative's tests hold.
-    is_met: bool,
+    org: &'a OrgState,
+    properties: &'a Properties,
+    /// With `None`, tests of the time have no answer.
+    now: Option<Tick>,
+    /// The request's store in the state, once it has been needed.
+    store: OnceLock<Option<Arc<Store>>>,
 }
 
 /// The request that decides for one subject.
@@ -80,22 +77,10 @@ pub struct Selected<'a> {
     pub origin: Option<Origin<'a>>,
     /// That alternative's request, which differs from `request` if its tests fail.
     pub nearest: Request<'a>,
+    /// The decision on `request`, if the selection has made it.
+    pub decision: Option<Decision>,
     target: &'a Target<'a>,
-}
-
-/// How far a request is from meeting an alternative. The fields are compared in order, so the
-/// alternative for the request's currency and store is nearer than any other, however far its limit
-/// is exceeded.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Default)]
-struct Gap {
-    failed_selectors: usize,
-    is_excepted: bool,
-    met_selectors: Reverse<usize>,
-    /// Decides between the alternatives for several currencies if the request names none of them.
-    excludes_store_currency: bool,
-    failed_tests: usize,
-    /// The largest distance of a number from its bound.
-    distance: u128,
+    index: Option<&'a Index>,
 }
 
 impl<'a> Asked<'a> {
@@ -148,14 +133,16 @@ impl<'a> Target<'a> {
             target.context.instance |= is_instance;
         }
         if let Some(org) = org.filter(|_| definition.has_rows() || definition.rules.is_some()) {
-            let place = target.context.place;
-            let store = place.and_then(|place| named_store(org, place));
-
-            let local = definition.rules.map(|rules| rules.at(&covering_places(org, store, place)));
-            let local_rules = local.unwrap_or_default();
-            let facts = RequestFacts::new(org, properties, store, now);
-            target.asks =
-                Asks::Action(Action { entity, name: action, definition, local_rules, facts });
+            let names_store = target.context.place.and_then(people::store_or_till).is_some();
+            target.asks = Asks::Action(Action {
+                entity,
+                name: action,
+                definition,
+                org,
+                properties,
+                now: names_store.then(now).flatten(),
+                store: OnceLock::new(),
+            });
         }
         target
     }
@@ -180,17 +167,8 @@ impl<'a> Target<'a> {
         self
     }
 
-    /// Makes [`Self::select`] try every rule of the action, which is the plain way to decide.
-    #[doc(hidden)]
-    pub fn with_all_rules(mut self) -> Self {
-        if let Asks::Action(action) = &mut self.asks {
-            action.local_rules = action.all_rules();
-        }
-        self
-    }
-
     pub fn context(&'a self) -> Context<'a> {
-        let name = |owner: &'a Option<Owner<'a>>| owner.as_ref().map(|owner| &*owner.name);
+        let name = |owner: &'a Option<Owner<'a>>| owner.as_ref().map(Owner::name);
         Context {
             created_by: name(&self.creator).or(self.context.created_by),
             assigned_to: name(&self.assignee).or(self.context.assigned_to),
@@ -199,7 +177,7 @@ impl<'a> Target<'a> {
     }
 
     pub fn facts(&'a self, subject: Subject<'a>) -> impl Facts {
-        SubjectFacts::new(self, subject)
+        SubjectFacts::new(self, subject, None)
     }
 
     pub fn has_rules(&self) -> bool {
@@ -223,36 +201,50 @@ impl<'a> Target<'a> {
 
     /// Selects the permit with the fewest obligations. Without one, it selects the nearest
     /// alternative that the subject holds, or else the denial that came nearest to a permit.
+    ///
+    /// This is the plain way, which reads the state. Checks use [`Self::check`].
     pub fn select(
         &'a self,
         org: &'a str,
         subject: Subject<'a>,
         decide: impl Fn(&Request<'_>) -> Decision,
     ) -> Selected<'a> {
-        let ask = if let Asks::One(ask) = self.asks { ask } else { NO_SCOPE };
-        let request = Request { org, subject, ask, context: self.context() };
-        let plain = Selected { request, origin: None, nearest: request, target: self };
+        let plain = self.unselected(org, subject, self.context(), None);
         let Some(action) = self.action() else { return plain };
 
-        let facts = self.facts(subject);
-        let choose = |rules: &[&'a AccessRule]| action.choose(request, rules, &facts, &decide);
-        let mut chosen = choose(&action.local_rules);
-        let is_final = chosen.is_some_and(|it| it.is_held() || action.is_nearest_denial(&it));
-        if !is_final && action.has_other_reasons(subject) {
-            chosen = choose(&action.all_rules());
-        }
+        let facts = SubjectFacts::new(self, subject, None);
+        let place = facts.place();
+        let applies = |rule: &&AccessRule| {
+            rule.terms.at.is_empty() || cover(&rule.terms.at, action.org, &place)
+        };
+        action.select(plain, action.definition.all_rules().filter(applies), &facts, decide)
+    }
 
-        match chosen {
-            None => plain,
-            // The request of a held alternative whose tests fail would be permitted, so it must not
-            // decide. The request for `NO_SCOPE` does, which is denied.
-            Some(it) if it.is_held() && !it.is_met => {
-                Selected { origin: Some(it.origin), nearest: it.request, ..plain }
-            }
-            Some(Candidate { origin, request, .. }) => {
-                Selected { request, origin: Some(origin), nearest: request, target: self }
-            }
-        }
+    /// Like [`Self::select`], with the index of the target's state.
+    pub fn check(&'a self, index: &'a Index, org: &'a str, subject: Subject<'a>) -> Selected<'a> {
+        // Only scopes read the creator from the context, and finding the creator's ID is slow.
+        let has_only_rules = self.action().is_some_and(Action::has_only_rules);
+        let context = if has_only_rules { self.context } else { self.context() };
+        let plain = self.unselected(org, subject, context, Some(index));
+        let Some(action) = self.action() else { return plain };
+
+        let facts = plain.facts();
+        let Some(check) = &facts.check else { return plain };
+        action.select(plain, check.local_rules(), &facts, |request| check.decide(request))
+    }
+
+    /// The selection of a request without alternatives, or for which none applies.
+    fn unselected(
+        &'a self,
+        org: &'a str,
+        subject: Subject<'a>,
+        context: Context<'a>,
+        index: Option<&'a Index>,
+    ) -> Selected<'a> {
+        let ask = if let Asks::One(ask) = self.asks { ask } else { NO_SCOPE };
+        let request = Request { org, subject, ask, context };
+
+        Selected { request, origin: None, nearest: request, decision: None, target: self, index }
     }
 
     fn action(&self) -> Option<&Action<'a>> {
@@ -261,88 +253,66 @@ impl<'a> Target<'a> {
 }
 
 impl<'a> Action<'a> {
-    fn all_rules(&self) -> Vec<&'a AccessRule> {
-        self.definition.all_rules().collect()
-    }
-
-    /// Chooses a held alternative if there is one, and prefers one whose tests hold.
-    #[inline]
-    fn choose(
+    /// `local_rules` are those for the request's place. Nobody holds any other there.
+    fn select(
         &self,
-        request: Request<'a>,
-        rules: &[&'a AccessRule],
-        facts: &impl Facts,
+        plain: Selected<'a>,
+        local_rules: impl Iterator<Item = &'a AccessRule>,
+        facts: &SubjectFacts<'_>,
+        decide: impl Fn(&Request<'_>) -> Decision,
+    ) -> Selected<'a> {
+        let request = &plain.request;
+        let local = best(self.candidates(request, local_rules, &decide), request.subject, facts);
+        let chosen =
+            local.filter(|it| it.is_held() || self.is_nearest_denial(it, facts)).or_else(|| {
+                let all = self.candidates(request, self.definition.all_rules(), &decide);
+                best(all, request.subject, facts)
+            });
+        let Some(chosen @ Candidate { origin, ask, decision }) = chosen else { return plain };
+
+        let nearest = Request { ask, ..plain.request };
+        let selected = Selected { origin: Some(origin), nearest, ..plain };
+        if chosen.is_held() && !facts.meets(origin) {
+            // This alternative's request would be permitted, so the one for `NO_SCOPE` decides.
+            return Selected { decision: Some(Reason::ScopeMissing.into()), ..selected };
+        }
+        Selected { request: nearest, decision: Some(decision), ..selected }
+    }
+
+    /// Whether no rule of another place gives a denial a better reason. None does if the subject
+    /// lacks only the request's store, or if they hold no rule, so that all give the same.
+    fn is_nearest_denial(&self, candidate: &Candidate<'_>, facts: &SubjectFacts<'_>) -> bool {
+        if candidate.decision.reason == Reason::OutOfScope {
+            return facts.has_store() && facts.meets(candidate.origin);
+        }
+        self.definition.rules.is_none() || (self.has_only_rules() && !facts.holds_any_rule())
+    }
+
+    /// Decides `request` for each alternative, with only the given rules.
+    fn candidates(
+        &self,
+        request: &Request<'a>,
+        rules: impl Iterator<Item = &'a AccessRule>,
         decide: &impl Fn(&Request<'_>) -> Decision,
-    ) -> Option<Candidate<'a>> {
-        // Alternatives whose tests fail only explain a denial, so a permit makes them irrelevant.
-        let met = self.best_candidate(request, rules, facts, true, decide);
-        if met.as_ref().is_some_and(Candidate::is_held) {
-            return met;
-        }
-
-        let unmet = self.best_candidate(request, rules, facts, false, decide);
-        unmet.filter(Candidate::is_held).or(met).or(unmet)
-    }
-
-    /// Whether a candidate is denied only because the subject does not work at the request's store.
-    /// No rule of another place comes nearer to a permit than that.
-    fn is_nearest_denial(&self, candidate: &Candidate<'_>) -> bool {
-        self.facts.store.is_some()
-            && candidate.is_met
-            && candidate.decision.reason == Reason::OutOfScope
-    }
-
-    /// Whether the rules of other places can affect why a subject who holds nothing here is denied.
-    /// They cannot if only rules define the action and the subject has none of them anywhere,
-    /// because every rule then gives the same reason.
-    fn has_other_reasons(&self, subject: Subject<'_>) -> bool {
-        let Self { entity, name, definition, facts: RequestFacts { org, .. }, .. } = self;
-        if definition.rules.is_none() {
-            return false;
-        }
-        if self.local_rules.is_empty() || definition.has_rows() || definition.standard.is_some() {
-            return true;
-        }
-
-        let Subject::User(id) = subject else { return false };
-        let mut held = org.users.get(id).into_iter().flat_map(|user| org.rules_of(user));
-        held.any(|it| {
-            *it.rule.terms.allow.entity == **entity && *it.rule.terms.allow.action == **name
+    ) -> impl Iterator<Item = Candidate<'a>> {
+        self.asks(rules).map(|(origin, ask)| Candidate {
+            origin,
+            ask,
+            decision: decide(&Request { ask, ..*request }),
         })
     }
 
-    /// Decides `request` for each alternative that `asks` returns, and returns the best one.
-    #[inline]
-    fn best_candidate(
-        &self,
-        request: Request<'a>,
-        rules: &[&'a AccessRule],
-        facts: &impl Facts,
-        is_met: bool,
-        decide: &impl Fn(&Request<'_>) -> Decision,
-    ) -> Option<Candidate<'a>> {
-        let candidates = self.asks(rules, facts, is_met).map(|(origin, ask)| {
-            let request = Request { ask, ..request };
-            Candidate { origin, request, decision: decide(&request), is_met }
-        });
-        candidates.min_by_key(|candidate| {
-            let gap = (!is_met).then(|| Gap::new(candidate.origin, facts, self.facts.currency));
-            candidate.rank(gap)
-        })
-    }
-
-    /// Returns what the alternatives ask for: with `is_met` those whose tests hold, and otherwise
-    /// those whose tests fail.
     fn asks(
         &self,
-        rules: &[&'a AccessRule],
-        facts: &impl Facts,
-        is_met: bool,
+        rules: impl Iterator<Item = &'a AccessRule>,
     ) -> impl Iterator<Item = (Origin<'a>, Ask<'a>)> {
         let entity = self.entity;
-        let all = self.definition.candidates(self.name, self.facts.properties, rules);
-        all.filter(move |origin| origin.admits(facts) == is_met)
-            .flat_map(move |origin| asks(origin, entity).map(move |ask| (origin, ask)))
+        let all = self.definition.candidates(self.name, self.properties, rules);
+        all.flat_map(move |origin| asks(origin, entity).map(move |ask| (origin, ask)))
+    }
+
+    fn has_only_rules(&self) -> bool {
+        !self.definition.has_rows() && self.definition.standard.is_none()
     }
 
     /// Whether several alternatives can apply to one request.
@@ -351,22 +321,12 @@ impl<'a> Action<'a> {
     }
 }
 
-impl Candidate<'_> {
-    /// Whether the subject holds the alternative, regardless of its tests.
-    fn is_held(&self) -> bool {
-        self.decision.verdict() == Verdict::Permit
-    }
-
-    /// The best candidate has the lowest rank. A rule wins a tie, if the subject can hold rules.
-    fn rank(&self, gap: Option<Gap>) -> impl Ord + use<> {
-        let Decision { reason, obligations, .. } = self.decision;
-        let wins_tie =
-            matches!((self.origin, self.request.subject), (Origin::Rule(_), Subject::User(_)));
-        (reason.verdict(), gap, obligations, Reverse(nearness(reason)), reason, !wins_tie)
-    }
-}
-
 impl<'a> Selected<'a> {
+    /// The decision on `request`. The index is asked only if the selection has not made it.
+    pub fn decide(&self, index: &Index) -> Decision {
+        self.decision.unwrap_or_else(|| super::decide(index, &self.request))
+    }
+
     /// Whether the resource lacks the action, or no row matches the request.
     pub fn is_unknown(&self) -> bool {
         self.origin.is_none() && !matches!(self.target.asks, Asks::One(_))
@@ -434,21 +394,28 @@ impl<'a> Selected<'a> {
     #[doc(hidden)]
     pub fn sufficient(&self) -> Vec<Request<'a>> {
         let Some(action) = self.target.action() else { return Vec::new() };
-        let facts = self.target.facts(self.request.subject);
-        let rules = action.all_rules();
+        let facts = self.facts();
 
-        action.asks(&rules, &facts, true).map(|(_, ask)| Request { ask, ..self.request }).collect()
+        let met = action.asks(action.definition.all_rules()).filter(|(it, _)| facts.meets(*it));
+        met.map(|(_, ask)| Request { ask, ..self.request }).collect()
     }
 
     /// The denied request that came nearest, of those whose permit would be sufficient.
     pub fn lacking(&self, state: &State) -> Option<Request<'a>> {
         let action = self.target.action()?;
-        let facts = self.target.facts(self.request.subject);
+        let facts = self.facts();
         let decide = |request: &Request<'_>| evaluate::decide(state, request);
 
-        let met =
-            action.best_candidate(self.request, &action.all_rules(), &facts, true, &decide)?;
-        (!met.is_held()).then_some(met.request)
+        let all = action.candidates(&self.request, action.definition.all_rules(), &decide);
+        let met = best(all.filter(|it| facts.meets(it.origin)), self.request.subject, &facts)?;
+        (!met.is_held()).then_some(Request { ask: met.ask, ..self.request })
+    }
+
+    fn facts(&self) -> SubjectFacts<'a> {
+        let check = self.index.zip(self.target.action()).and_then(|(index, action)| {
+            ActionCheck::start(index, &self.request, action.entity, action.name)
+        });
+        SubjectFacts::new(self.target, self.request.subject, check)
     }
 
     /// Whether the subject holds an alternative whose tests fail.
@@ -459,27 +426,7 @@ impl<'a> Selected<'a> {
     fn failure(&self, decision: Decision) -> Option<Failure<'a>> {
         let origin =
             self.origin.filter(|_| self.reason(decision) == DecisionReason::ConditionFailed)?;
-        let org = self.target.action()?.facts.org;
-        Failure::find(org, origin, SubjectFacts::new(self.target, self.request.subject))
-    }
-}
-
-impl Gap {
-    fn new(origin: Origin<'_>, facts: &impl Facts, currency: Option<&str>) -> Self {
-        let mut gap = Self { is_excepted: origin.excepts(facts), ..Self::default() };
-        for test in origin.tests() {
-            let selectors = usize::from(test.is_selector());
-            if test.holds(facts) {
-                gap.met_selectors.0 += selectors;
-            } else {
-                gap.failed_selectors += selectors;
-                gap.excludes_store_currency |=
-                    currency.is_some_and(|it| test.excludes_currency(it));
-                gap.failed_tests += 1;
-                gap.distance = gap.distance.max(test.distance(facts));
-            }
-        }
-        gap
+        Failure::find(self.target.action()?.org, origin, self.facts())
     }
 }
 

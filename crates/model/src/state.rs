@@ -49,7 +49,7 @@ mod requests;
 mod rules;
 
 #[doc(hidden)]
-pub use rules::{ActionRules, Rules};
+pub use rules::{Rules, RulesById};
 
 /// The whole policy at one revision, and the data that replication needs.
 #[derive(Clone, Debug, Default)]

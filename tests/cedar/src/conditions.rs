@@ -68,7 +68,7 @@ pub fn compare(
 
         let (plain, asked) = (question.request(ORG)?, Asked::parse("", &resource)?);
         let target = asked.target(&made.cluster.state, ORG, plain.context, || None);
-        let selected = target.select(ORG, plain.subject, |request| decide(index, request));
+        let selected = target.check(index, ORG, plain.subject);
         let ours = decide(index, &selected.request);
         let is_permit = ours.verdict() == Verdict::Permit;
         let (permits, failures) = counts.classes.entry(("user".to_owned(), "action")).or_default();

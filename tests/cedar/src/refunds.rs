@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
 use bailiwick_policy::decide::selection::Asked;
-use bailiwick_policy::decide::{PolicyView, decide};
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::platform::Platform;
 use bailiwick_testkit::corpus::ORG;
@@ -184,8 +184,8 @@ fn bailiwick<'a>(view: &'a PolicyView, texts: &'a [Texts]) -> Fallible<Contender
         let target = asked.target(&view.state, ORG, context, || Some(texts.now));
 
         let user = Subject::User(&texts.user);
-        let selected = target.select(ORG, user, |request| decide(&view.index, request));
-        let decision = decide(&view.index, &selected.request);
+        let selected = target.check(&view.index, ORG, user);
+        let decision = selected.decide(&view.index);
 
         black_box(selected.reason(decision));
         decision.verdict() == Verdict::Permit

@@ -162,7 +162,7 @@ fn assert_same_decisions(states: [State; 2], now: Tick, seen: &mut BTreeSet<Stri
                 let subject = Subject::parse(subject).unwrap();
                 let [original, copy] = views.each_ref().map(|view| {
                     let target = asked.target(&view.state, ORG, context, || Some(now));
-                    let selected = target.select(ORG, subject, |it| decide(&view.index, it));
+                    let selected = target.check(&view.index, ORG, subject);
                     decide(&view.index, &selected.request)
                 });
                 assert_eq!(original, copy, "{run}: {subject} {action} {resource} at {place:?}");

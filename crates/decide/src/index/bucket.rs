@@ -5,7 +5,7 @@
 //! leaf    count:u16  tag:u8 × count  bound:u16 × (count + 1)  entry × count
 //! entry   flags:u8  org:varint  code length:u8  code  slot of the group plus one, 0 inherits:varint  tills
 //! tills   (length and active bit:u8  code) × n; or the number of their table:u32
-//! site    length:u8  0xff  zone, concept and name, each plus one:varint, at the entry's end; absent where all are none
+//! site    length:u8  0xff  zone, concept, name and locale, each plus one:varint, at the entry's end; absent where all are none
 //! ```
 //!
 //! A site is encoded like a till whose code isn't text, so that the search for a till needn't treat
@@ -66,11 +66,13 @@ impl<'a> Entry<'a> {
             let (_, site) = self.split_site();
             let (zone, rest) = read_number(site.get(HEAD_OF_SITE..)?)?;
             let (concept, rest) = read_number(rest)?;
-            let (name, _) = read_number(rest)?;
+            let (name, rest) = read_number(rest)?;
+            let (locale, _) = read_number(rest)?;
             Some(Site {
                 zone: zone.checked_sub(1),
                 concept: concept.checked_sub(1),
                 name: name.checked_sub(1),
+                locale: locale.checked_sub(1),
             })
         };
         read().unwrap_or_default()
@@ -154,8 +156,10 @@ pub struct Record {
 pub struct Site {
     pub zone: Option<u32>,
     pub concept: Option<u32>,
-    /// Its own number, if assignments name it.
+    /// Its own number, if assignments, rules or hours name it.
     pub name: Option<u32>,
+    /// The number of its time zone and currency. Only the store's own entry has it.
+    pub locale: Option<u32>,
 }
 
 /// Tills of a store.
@@ -288,7 +292,7 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
     let site = record.map(|record| record.site).unwrap_or_default();
     if site != Site::default() {
         let mut code = vec![NO_TEXT];
-        for number in [site.zone, site.concept, site.name] {
+        for number in [site.zone, site.concept, site.name, site.locale] {
             write_number(&mut code, number.map_or(0, |number| number.saturating_add(1)));
         }
         write_till(out, &code, false);
@@ -474,6 +478,7 @@ mod tests {
                 zone: (i > 2).then_some(*org / 3),
                 concept: (i % 2 == 1).then_some(7),
                 name: (i % 4 == 2).then_some(*org / 3),
+                locale: (i % 3 == 1).then_some(200),
             };
             let record = Some(Record {
                 open: i % 2 == 0,

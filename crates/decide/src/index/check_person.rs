@@ -11,7 +11,7 @@ use bailiwick_model::permission::ADMINISTRATION;
 use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Request, Subject};
 
 use super::ancestors::{Ancestors, NO_ANCESTORS};
-use super::bucket::{Entry, Key};
+use super::bucket::{Entry, Key, Site};
 use super::check_till::{Trace, matched_target};
 use super::evaluator::{At, Evaluator, Marking, Uses};
 use super::matcher::{Match, Target};
@@ -50,8 +50,8 @@ enum RequestedPlace<'a> {
 /// A request whose subject, place and endpoint have been looked up, before any rule is applied.
 #[derive(Clone, Copy)]
 pub(crate) struct PendingCheck<'a> {
-    org: Option<&'a Slot>,
-    person: Option<&'a PrincipalRecord>,
+    pub(super) org: Option<&'a Slot>,
+    pub(super) person: Option<&'a PrincipalRecord>,
     place: RequestedPlace<'a>,
     endpoint: Match,
 }
@@ -63,6 +63,12 @@ impl PendingCheck<'_> {
         self.org.map_or_else(Trace::default, |org| {
             Trace::from_match(&org.record.matcher, self.endpoint)
         })
+    }
+
+    /// Where the request's store lies, if it names one that exists.
+    pub(super) fn site(&self) -> Option<Site> {
+        let RequestedPlace::Store(lookup) = self.place else { return None };
+        lookup.find().map(Entry::site)
     }
 }
 
@@ -283,6 +289,18 @@ impl Index {
             None | Some(TillState::Active) => Ok(entry),
             Some(TillState::Unknown) => Err(Reason::TillUnknown),
             Some(TillState::Suspended) => Err(Reason::TillSuspended),
+        }
+    }
+
+    /// The places that cover the request's place, open or not. Only the org covers an unknown one.
+    pub(super) fn covering_places(
+        &self,
+        org: &OrgRecord,
+        pending: &PendingCheck<'_>,
+    ) -> CoveringPlaces {
+        match self.check_place(org, pending.place, true) {
+            Ok(At::Here(covering)) => covering,
+            Ok(At::Unspecified) | Err(_) => CoveringPlaces::new(&NO_ANCESTORS, &NO_ANCESTORS, None),
         }
     }
 

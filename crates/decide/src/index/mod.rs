@@ -7,7 +7,8 @@
 //! affect an answer: `evaluate` gives the same one.
 //!
 //! `build` creates the index, `advance` applies changes, `check_till` is the hot path, and
-//! `check_person` and `evaluator` answer all other requests.
+//! `check_person` and `evaluator` answer all other requests. `check_action` finds the rules of an
+//! action, and the facts that they test.
 
 use std::sync::Arc;
 
@@ -18,6 +19,7 @@ pub use crate::{decide, decide_batch};
 #[doc(hidden)]
 pub use advance::gate;
 use bucket::Key;
+pub(crate) use check_action::ActionCheck;
 pub(crate) use check_till::Trace;
 use matcher::Match;
 use org::OrgRecord;
@@ -32,10 +34,12 @@ mod advance;
 mod ancestors;
 mod bucket;
 mod build;
+mod check_action;
 mod check_person;
 mod check_till;
 mod evaluator;
 mod holdings;
+mod locales;
 #[doc(hidden)]
 pub mod matcher;
 mod org;

@@ -26,6 +26,7 @@ use imbl::OrdMap;
 
 use super::ancestors::Tree;
 use super::bucket::Site;
+use super::locales::Locales;
 use super::matcher::{Matcher, Source, Target};
 use super::people::{self, People, Touched};
 use super::persistent_vec::PersistentVec;
@@ -69,6 +70,7 @@ pub struct OrgRecord {
     pub names: Arc<SymbolTable>,
     pub zones: Tree<ZoneCode>,
     pub concepts: Tree<ConceptCode>,
+    pub locales: Locales,
     pub people: Arc<People>,
     /// The number of endpoints written so far.
     endpoints_written: u64,
@@ -133,6 +135,7 @@ impl OrgRecord {
             names,
             zones: Tree::empty(),
             concepts: Tree::empty(),
+            locales: Locales::empty(),
             people: Arc::new(People::nobody(seed)),
             endpoints_written: 0,
         }
@@ -281,12 +284,16 @@ impl OrgRecord {
         };
         let named = &self.people.stores;
         let name = named.number(store.code.as_str());
-        let site = Site { zone, concept, name };
+        let site = Site { zone, concept, name, locale: None };
 
         // A store that assignments name has a second copy of its site, which must be current too.
         let is_current =
             name.is_none_or(|name| named.site(name) == site && named.is_open(name) == open);
-        is_current.then_some(site)
+        let locale = match Locales::key(store) {
+            Some(key) => Some(self.locales.number(&key)?),
+            None => None,
+        };
+        is_current.then_some(Site { locale, ..site })
     }
 
     /// Returns where a store lies, and notes that in the index, with whether the store is open.
@@ -296,7 +303,7 @@ impl OrgRecord {
         if let Some(name) = name {
             Arc::make_mut(&mut self.people).stores.put_site(name, site, open);
         }
-        site
+        Site { locale: Locales::key(store).map(|key| self.locales.intern(key)), ..site }
     }
 
     /// Removes the location of a store.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::hash::Hash;
 use std::sync::Arc;
 
+use bailiwick_model::condition::Date;
 use bailiwick_model::ids::*;
 use bailiwick_model::object::{Audience, CredentialKind, Store};
 use bailiwick_model::place::Place;
@@ -70,7 +71,7 @@ pub fn site(
 ) -> Site {
     let zone = store.zone.as_ref().map(|code| zones.intern(code));
     let concept = store.concept.as_ref().map(|code| concepts.intern(code));
-    Site { zone, concept, name }
+    Site { zone, concept, name, locale: None }
 }
 
 /// Assigns numbers to places and user groups.
@@ -155,7 +156,7 @@ impl People {
         }
     }
 
-    /// Removes all users, applications and rules. Stores keep their numbers, since the stores'
+    /// Removes all users, applications, rules and hours. Stores keep their numbers, since their
     /// entries contain them.
     pub fn forget(&mut self) {
         self.users = table(self.seed);
@@ -199,6 +200,8 @@ pub enum Touched {
     Application(ApplicationId),
     /// A rule. Its holders get other decisions, although their records stay the same.
     Rule(RuleId),
+    /// The hours of a place on a date, or its weekly ones. Only the tests of rules read them.
+    Hours(Place, Option<Date>),
 }
 
 impl Touched {
@@ -223,13 +226,16 @@ impl Touched {
                 Grants::Modules(_) => Self::Names,
                 // The places that are in force are stored in the user too.
                 Grants::TemporaryPlaces(..) => return None,
+                Grants::Identity(_) => match &o.target {
+                    ObjectId::User(_, user) => Self::User(user.clone()),
+                    _application => return None,
+                },
                 // These are read from the state, before the index is asked.
-                Grants::Actions(_) | Grants::Identity(_) | Grants::Tokens(_) => return None,
+                Grants::Actions(_) | Grants::Tokens(_) => return None,
                 Grants::Nothing => return None,
             },
             Stored::Rule(o) => Self::Rule(o.id.clone()),
-            // Only tests read opening hours.
-            Stored::Hours(_) => return None,
+            Stored::Hours(o) => Self::Hours(o.place.clone(), o.opening.date()),
             Stored::Set(o) => Self::Set(o.id.clone()),
             Stored::Role(o) => Self::Role(o.id.clone()),
             Stored::Application(o) => Self::Application(o.id.clone()),
@@ -326,7 +332,7 @@ impl Touched {
                 .for_each(|group| of_group(group, all)),
             Self::Set(set) => all.extend(org.set_holders(set)),
             Self::Role(role) => all.extend(org.role_users.get(role).into_iter().flatten().cloned()),
-            Self::Trees | Self::Application(_) | Self::Rule(_) => {}
+            Self::Trees | Self::Application(_) | Self::Rule(_) | Self::Hours(..) => {}
         }
     }
 
@@ -345,7 +351,8 @@ impl Touched {
             | Self::Group(_)
             | Self::Control(_)
             | Self::Set(_)
-            | Self::Rule(_) => {}
+            | Self::Rule(_)
+            | Self::Hours(..) => {}
         }
     }
 
@@ -357,14 +364,23 @@ impl Touched {
             all.extend(org.rules.iter().map(|rule| rule.id.clone()));
         }
     }
+
+    /// Adds the affected entries of opening hours.
+    fn hours(&self, org: &OrgState, all: &mut BTreeSet<(Place, Option<Date>)>) {
+        if let Self::Hours(place, date) = self {
+            all.insert((place.clone(), *date));
+        } else if *self == Self::Names {
+            all.extend(org.hours.keys().cloned());
+        }
+    }
 }
 
 /// Keys that take as much memory as an ordinary record.
 const KEYS_OF_RECORD: u64 = 80;
 
 impl People {
-    /// Reads the affected users, applications and rules again. Returns the stores that these name
-    /// for the first time.
+    /// Reads the affected users, applications, rules and hours again. Returns the stores that these
+    /// name for the first time.
     pub fn refresh(
         &mut self,
         state: &State,
@@ -377,12 +393,14 @@ impl People {
         let mut users = BTreeSet::new();
         let mut applications = BTreeSet::new();
         let mut rules = BTreeSet::new();
+        let mut hours = BTreeSet::new();
         for what in touched {
             what.users(org, &mut users);
             what.applications(org, &mut applications);
             what.rules(org, &mut rules);
+            what.hours(org, &mut hours);
         }
-        self.written += (applications.len() + rules.len()) as u64;
+        self.written += (applications.len() + rules.len() + hours.len()) as u64;
 
         let mut interner = Interner {
             org,
@@ -392,9 +410,8 @@ impl People {
             membership_keys: &mut self.membership_keys,
             new: Vec::new(),
         };
-        for id in &rules {
-            self.rules.refresh(org, id, state.clock, &mut interner);
-        }
+        self.rules.refresh(org, &rules, state.clock, &mut interner);
+        hours.iter().for_each(|key| self.rules.refresh_hours(org, key, &mut interner));
 
         let mut groups = GroupKeys::new();
         for id in users {

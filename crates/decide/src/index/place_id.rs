@@ -10,7 +10,7 @@ use super::ancestors::Ancestors;
 const KIND: u32 = 29;
 const NUMBER: u32 = (1 << KIND) - 1;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct PlaceId(u32);
 
 /// A `PlaceId` taken apart.
@@ -99,6 +99,14 @@ impl CoveringPlaces {
             .zip(place_ids.chain(store.map(PlaceId::store)))
             .for_each(|(to, place_id)| *to = place_id);
         Self(all)
+    }
+
+    /// Each of the places once.
+    pub fn iter(&self) -> impl Iterator<Item = PlaceId> {
+        let below_org = self.0.iter().copied().filter(|place| {
+            matches!(place.kind(), Kind::Zone(_) | Kind::Concept(_) | Kind::Store(_))
+        });
+        below_org.chain([PlaceId::ORG])
     }
 
     /// Returns whether a place is among them.

@@ -7,6 +7,7 @@
 //! are left out; the records are created again when time limits begin or end.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bailiwick_model::bundles::grants_of_set;
@@ -21,6 +22,7 @@ use bailiwick_model::state::{OrgState, State};
 use super::holdings::{Held, Holdings, HoldingsBuilder};
 use super::people::Interner;
 use super::symbols::{CONTROLLED, SymbolTable, domain_key, scope_key};
+use crate::names::aliases;
 
 #[derive(Debug)]
 struct Right {
@@ -47,6 +49,8 @@ pub struct PrincipalRecord {
     pub own: Holdings,
     /// What it holds through placed memberships, by place.
     placed: Box<[Holdings]>,
+    /// A user's email address and external IDs.
+    pub aliases: Box<[Arc<str>]>,
     /// Privileges, sorted.
     privileges: Box<[Right]>,
     /// Whether the owner, or anything that the user or application holds, was used lately.
@@ -147,6 +151,7 @@ pub fn of_user<'a>(
         active: user.active,
         owner: user.user_type == UserType::Owner,
         employee: user.audience() == Audience::Employee,
+        aliases: aliases(org, user).collect(),
         privileges: privileges(state, org, &more.roles, names),
         ..PrincipalRecord::default()
     };

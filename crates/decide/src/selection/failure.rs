@@ -10,7 +10,7 @@ use bailiwick_model::name::abbreviate;
 use bailiwick_model::state::OrgState;
 use itertools::Itertools;
 
-use super::facts::{StoreFacts, SubjectFacts};
+use super::facts::SubjectFacts;
 
 const NO_TIME_ZONE: &str = "the request names no store that has a time zone";
 
@@ -26,13 +26,13 @@ impl<'a> Failure<'a> {
     /// An exception or a selector comes first, because the other tests are then not meant for the
     /// request. Only the exception that applies is named, since the caller may not see the others.
     pub fn find(org: &'a OrgState, origin: Origin<'a>, facts: SubjectFacts<'a>) -> Option<Self> {
-        let test = if origin.excepts(&facts) {
+        let test = if facts.is_excepted(origin) {
             let mut places = origin.exceptions().chunks(1);
             let applying = places.find(|place| facts.is_outside(place) == Some(false));
             Test::Outside(applying.unwrap_or_default().to_vec())
         } else {
-            let failed = origin.tests().filter(|test| !test.holds(&facts));
-            failed.min_by_key(|test| !test.is_selector())?.clone()
+            let selectors = origin.tests().filter(|test| test.is_selector());
+            selectors.chain(origin.tests()).find(|test| !test.holds(&facts))?.clone()
         };
         Some(Self { org, origin, test, facts })
     }
@@ -87,13 +87,11 @@ impl<'a> Failure<'a> {
                 Some(time) => format!("it is {time} at the store"),
                 None => NO_TIME_ZONE.to_owned(),
             },
-            Test::StoreOpen => {
-                match (facts.local_time(), facts.store().and_then(StoreFacts::opening)) {
-                    (Some(time), Some(_)) => format!("the store is closed: it is {time} there"),
-                    (Some(_), None) => "the store has no opening hours".to_owned(),
-                    (None, _) => NO_TIME_ZONE.to_owned(),
-                }
-            }
+            Test::StoreOpen => match (facts.local_time(), facts.opening()) {
+                (Some(time), Some(_)) => format!("the store is closed: it is {time} there"),
+                (Some(_), None) => "the store has no opening hours".to_owned(),
+                (None, _) => NO_TIME_ZONE.to_owned(),
+            },
             Test::Outside(places) => match places.first() {
                 Some(place) => format!("{place} is one of them"),
                 None => "the request names no store".to_owned(),

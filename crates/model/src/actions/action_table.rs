@@ -146,7 +146,11 @@ impl OrgState {
     /// The table that applies to the resources of a type.
     #[doc(hidden)]
     pub fn table_for(&self, kind: &str) -> Option<&Table> {
-        let stand_in = || self.entities.get_key_value(format!("{STAND_IN_PREFIX}{kind}").as_str());
+        let stand_in = || {
+            // Most organisations have none, and their checks need not build its ID.
+            self.entities.get_next(STAND_IN_PREFIX)?.0.as_str().strip_prefix(STAND_IN_PREFIX)?;
+            self.entities.get_key_value(format!("{STAND_IN_PREFIX}{kind}").as_str())
+        };
         let (entity, _) = self.entities.get_key_value(kind).or_else(stand_in)?;
         self.attachments.action_table(&self.org.org, entity)
     }

@@ -6,11 +6,11 @@ use std::fmt;
 
 use crate::access_rule::{AccessRule, RuleAction};
 use crate::action_table::{Row, Table};
-use crate::condition::{Clause, Facts, Properties, Property, PropertyType, Test};
+use crate::condition::{Clause, Properties, Property, PropertyType, Test};
 use crate::entity_action::{EntityAction, STANDARD_ACTIONS, scopes_of_entity};
 use crate::ids::ScopeId;
 use crate::place::Place;
-use crate::state::{ActionRules, OrgState, State};
+use crate::state::{OrgState, RulesById, State};
 
 /// What defines an alternative.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub struct Definition<'a> {
     /// The standard action, and whether it is about a single instance. Rows replace it.
     pub standard: Option<(EntityAction, bool)>,
     /// Includes the rules that have expired or start later, which nobody holds.
-    pub rules: Option<&'a ActionRules>,
+    pub rules: Option<&'a RulesById>,
 }
 
 #[doc(hidden)]
@@ -105,7 +105,7 @@ impl<'a> Definition<'a> {
     }
 
     pub fn all_rules(&self) -> impl Iterator<Item = &'a AccessRule> + use<'a> {
-        self.rules.into_iter().flat_map(ActionRules::iter).map(|rule| &**rule)
+        self.rules.into_iter().flat_map(RulesById::values).map(|rule| &**rule)
     }
 
     pub fn alternatives(&self, action: &str) -> Vec<(Origin<'a>, Clause)> {
@@ -127,12 +127,12 @@ impl<'a> Definition<'a> {
         &self,
         action: &'a str,
         properties: &'a Properties,
-        rules: &[&'a AccessRule],
+        rules: impl Iterator<Item = &'a AccessRule>,
     ) -> impl Iterator<Item = Origin<'a>> {
         let rows = self.table.into_iter().flat_map(move |table| table.rows_for(action, properties));
         rows.map(|(number, row)| Origin::Row(number, row))
             .chain(self.standard.map(|(action, _)| Origin::Standard(action)))
-            .chain(rules.iter().copied().map(Origin::Rule))
+            .chain(rules.map(Origin::Rule))
     }
 }
 
@@ -164,18 +164,6 @@ impl<'a> Origin<'a> {
     pub fn tests(self) -> impl Iterator<Item = &'a Test> {
         let of_row = if let Self::Row(_, row) = self { row.require.as_slice() } else { &[] };
         of_row.iter().chain(self.rule().into_iter().flat_map(|rule| rule.terms.lowered()))
-    }
-
-    /// Whether a request meets the tests, and is not excepted.
-    #[doc(hidden)]
-    pub fn admits(self, facts: &impl Facts) -> bool {
-        self.tests().all(|test| test.holds(facts)) && !self.excepts(facts)
-    }
-
-    /// Whether a rule has exceptions, and the request names no store outside them.
-    #[doc(hidden)]
-    pub fn excepts(self, facts: &impl Facts) -> bool {
-        !self.exceptions().is_empty() && facts.is_outside(self.exceptions()) != Some(true)
     }
 
     #[doc(hidden)]

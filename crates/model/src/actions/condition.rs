@@ -25,7 +25,7 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 pub use self::clause::Clause;
-pub use self::date::Date;
+pub use self::date::{Date, LocalTime, TimeZone};
 pub use self::decimal::{Decimal, Number};
 pub use self::nested::{is_object, nested_properties, read_scalar};
 pub use self::parse::split_tests;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::condition::{Date, DayWindow, Window};
+use crate::condition::{Date, DayWindow, LocalTime, Window};
 use crate::ids::{OrgCode, Tick};
 use crate::object::Meta;
 use crate::place::Place;
@@ -97,13 +97,10 @@ impl OrgState {
     /// Whether a store is within its opening hours. `None`, which counts as closed, if it has no
     /// time zone or no hours for the day.
     pub fn is_store_open(&self, store: &str, now: Tick) -> Option<bool> {
-        let (today, minute) = Date::with_minute(now, self.time_zone(store)?)?;
+        let time = Date::with_minute(now, self.time_zone(store)?)?;
         let place = Place::Store(self.stores.get(store)?.code.clone());
-        let weekly = self.nearest_hours(&place, None);
-        let hours_on = |date| self.nearest_hours(&place, Some(date)).or(weekly);
 
-        let is_open = open_minutes(today, hours_on).any(|open| open.contains(&minute));
-        (is_open || hours_on(today).is_some()).then_some(is_open)
+        is_open_at(time, |date| self.nearest_hours(&place, date))
     }
 
     /// The entry for a date, or without one the weekly entry, that is nearest to a place.
@@ -135,6 +132,20 @@ impl OrgState {
         let zones = self.zones_above(zone).cloned().map(Place::Zone);
         store.into_iter().chain(zones).chain([Place::Org])
     }
+}
+
+/// Whether a place is open, or `None` if it has no hours for the day. `nearest` finds the place's
+/// entry for a date, or without one its weekly entry.
+#[doc(hidden)]
+pub fn is_open_at<'a>(
+    (today, minute): LocalTime,
+    nearest: impl Fn(Option<Date>) -> Option<&'a Arc<Hours>>,
+) -> Option<bool> {
+    let weekly = nearest(None);
+    let hours_on = |date| nearest(Some(date)).or(weekly);
+
+    let is_open = open_minutes(today, hours_on).any(|open| open.contains(&minute));
+    (is_open || hours_on(today).is_some()).then_some(is_open)
 }
 
 /// Compares two results of [`OrgState::effective_hours`]: whether `own` is open at a local time at
@@ -183,13 +194,14 @@ fn entry<'a>(effective: &[&'a Arc<Hours>], date: Option<Date>) -> Option<&'a Arc
 /// whatever the hours of the second are.
 fn open_minutes<'a>(
     date: Date,
-    hours_on: impl Fn(Date) -> Option<&'a Arc<Hours>>,
+    hours_on: impl Fn(Date) -> Option<&'a Arc<Hours>> + Copy,
 ) -> impl Iterator<Item = Range<u16>> {
-    let [yesterday, today] = [date.previous(), Some(date)].map(|day| {
-        let found = day.and_then(&hours_on).zip(day);
-        found.into_iter().flat_map(|(hours, day)| hours.opening.windows_on(day))
-    });
-    yesterday.map(DayWindow::after_midnight).chain(today.map(DayWindow::before_midnight))
+    let windows_on = move |day| {
+        hours_on(day).into_iter().flat_map(move |hours| hours.opening.windows_on(day))
+    };
+
+    let overnight = date.previous().into_iter().flat_map(windows_on).map(DayWindow::after_midnight);
+    windows_on(date).map(DayWindow::before_midnight).chain(overnight)
 }
 
 /// Whether the first ranges include a minute that the second do not.

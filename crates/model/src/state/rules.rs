@@ -6,28 +6,19 @@ use imbl::OrdMap;
 
 use crate::access_rule::{AccessRule, RuleAction};
 use crate::ids::{RuleId, UserGroupId};
-use crate::place::Place;
 
-type ById = OrdMap<RuleId, Arc<AccessRule>>;
+#[doc(hidden)]
+pub type RulesById = OrdMap<RuleId, Arc<AccessRule>>;
 
 /// The rules of an organisation, including those that have expired or start later. Every lookup
 /// yields them in the order of their IDs.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    by_id: ById,
+    by_id: RulesById,
     /// Derived.
-    by_group: OrdMap<UserGroupId, ById>,
+    by_group: OrdMap<UserGroupId, RulesById>,
     /// Derived: by type of resource, and then by action.
-    by_action: OrdMap<Arc<str>, OrdMap<Arc<str>, ActionRules>>,
-}
-
-/// The rules of one action.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default)]
-pub struct ActionRules {
-    by_id: ById,
-    /// A rule for the whole organisation is listed at `org`.
-    by_place: OrdMap<Place, ById>,
+    by_action: OrdMap<Arc<str>, OrdMap<Arc<str>, RulesById>>,
 }
 
 impl Rules {
@@ -51,7 +42,7 @@ impl Rules {
         &self,
         group: &UserGroupId,
     ) -> impl Iterator<Item = &Arc<AccessRule>> + use<'_> {
-        self.by_group.get(group).into_iter().flat_map(ById::values)
+        self.by_group.get(group).into_iter().flat_map(RulesById::values)
     }
 
     pub fn of_action(
@@ -59,12 +50,12 @@ impl Rules {
         entity: &str,
         action: &str,
     ) -> impl Iterator<Item = &Arc<AccessRule>> + use<'_> {
-        self.action(entity, action).into_iter().flat_map(ActionRules::iter)
+        self.action(entity, action).into_iter().flat_map(RulesById::values)
     }
 
     /// `None` if the action has no rule.
     #[doc(hidden)]
-    pub fn action(&self, entity: &str, action: &str) -> Option<&ActionRules> {
+    pub fn action(&self, entity: &str, action: &str) -> Option<&RulesById> {
         self.by_action.get(entity)?.get(action)
     }
 
@@ -90,13 +81,8 @@ impl Rules {
         let RuleAction { entity, action } = rule.terms.allow.clone();
         let of_action = self.by_action.entry(entity).or_default().entry(action).or_default();
         let of_group = self.by_group.entry(rule.terms.group.clone()).or_default();
-        for rules in [&mut self.by_id, &mut of_action.by_id, of_group] {
+        for rules in [&mut self.by_id, of_action, of_group] {
             rules.insert(rule.id.clone(), rule.clone());
-        }
-
-        for place in places_of(rule) {
-            let at_place = of_action.by_place.entry(place.clone()).or_default();
-            at_place.insert(rule.id.clone(), rule.clone());
         }
     }
 
@@ -106,40 +92,14 @@ impl Rules {
 
         let RuleAction { entity, action } = &old.terms.allow;
         let Some(actions) = self.by_action.get_mut(entity) else { return };
-        let Some(of_action) = actions.get_mut(action) else { return };
-        of_action.by_id.remove(id);
-        places_of(&old).iter().for_each(|place| unlist(&mut of_action.by_place, place, id));
-
-        if of_action.by_id.is_empty() {
-            actions.remove(action);
-        }
+        unlist(actions, action, id);
         if actions.is_empty() {
             self.by_action.remove(entity);
         }
     }
 }
 
-impl ActionRules {
-    pub fn iter(&self) -> impl Iterator<Item = &Arc<AccessRule>> {
-        self.by_id.values()
-    }
-
-    /// The rules that name one of these places, in the order of their IDs.
-    pub fn at(&self, places: &[Place]) -> Vec<&AccessRule> {
-        let lists = places.iter().filter_map(|place| self.by_place.get(place));
-        let mut rules = Vec::from_iter(lists.flat_map(ById::values).map(|rule| &**rule));
-
-        rules.sort_unstable_by_key(|&rule| &rule.id);
-        rules.dedup_by_key(|&mut rule| &rule.id);
-        rules
-    }
-}
-
-fn places_of(rule: &AccessRule) -> &[Place] {
-    if rule.terms.at.is_empty() { &[Place::Org] } else { &rule.terms.at }
-}
-
-fn unlist<K: Ord + Clone>(lists: &mut OrdMap<K, ById>, key: &K, id: &RuleId) {
+fn unlist<K: Ord + Clone>(lists: &mut OrdMap<K, RulesById>, key: &K, id: &RuleId) {
     let Some(rules) = lists.get_mut(key) else { return };
     rules.remove(id);
     if rules.is_empty() {

@@ -66,12 +66,17 @@ struct ItemError {
 
 impl Answer {
     /// The answer for a decision whose obligations, if any, the caller enforces.
-    pub fn new(decision: Decision, selected: &Selected<'_>, state: &State) -> Self {
+    pub fn new(
+        decision: Decision,
+        selected: &Selected<'_>,
+        detail: Option<String>,
+        state: &State,
+    ) -> Self {
         Self {
             decision: decision.verdict() == Verdict::Permit,
             context: Context {
                 reason: Some(selected.reason(decision).as_str()),
-                detail: selected.detail(decision),
+                detail,
                 would_deny: decision.would_deny.map(Reason::as_str),
                 obligations: Obligation::list(
                     decision.obligations,

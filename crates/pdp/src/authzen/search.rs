@@ -6,7 +6,6 @@ use std::ops::Bound;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
-use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Request, Subject, Verdict};
 use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, Tick, TillCode};
 use bailiwick_policy::report::cancel;
@@ -376,8 +375,8 @@ impl Scan<'_> {
     fn permit(&self, subject: Subject<'_>, mapped: &Mapped<'_>) -> Option<Vec<Obligation>> {
         let view = &self.read.view;
         let target = mapped.target(&self.search.properties, || self.now);
-        let selected = target.select(self.org, subject, |request| decide(&view.index, request));
-        let decision = decide(&view.index, &selected.request);
+        let selected = target.check(&view.index, self.org, subject);
+        let decision = selected.decide(&view.index);
         let is_permitted = decision.verdict() == Verdict::Permit
             && (self.search.accepts_obligations || decision.obligations.is_empty())
             && self.viewer.may_check(

@@ -5,10 +5,10 @@ use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Decision, Reason, Verdict};
 use bailiwick_policy::decide::selection::{Selected, Target};
-use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::OrgCode;
 
 use super::record::{Purpose, Resource, hidden_reason};
@@ -89,11 +89,14 @@ impl Pdp {
             Purpose::Enforce(authenticated)
         };
 
+        let has_reasons = request.batch.is_none_or(|batch| batch.include_reasons);
         let mut answers = Vec::with_capacity(request.items.len());
         let mut places_listed = 0;
         for (index, item) in request.items.iter().enumerate() {
             let answer = match item {
-                Ok(evaluation) => self.answer(&viewer, org, evaluation, purpose, &read),
+                Ok(evaluation) => {
+                    self.answer(&viewer, org, evaluation, purpose, &read, has_reasons)
+                }
                 Err(missing) => Answer::incomplete(*missing),
             };
             let Some(batch) = request.batch else {
@@ -102,7 +105,7 @@ impl Pdp {
 
             let decision = answer.decision;
             let places = answer.place_count();
-            answers.push(if batch.include_reasons { answer } else { answer.without_reasons() });
+            answers.push(if has_reasons { answer } else { answer.without_reasons() });
 
             places_listed += places;
             if places_listed > PLACES_MAX {
@@ -132,6 +135,7 @@ impl Pdp {
         evaluation: &Evaluation,
         purpose: Purpose<'_>,
         read: &ReadView,
+        has_detail: bool,
     ) -> Answer {
         let Evaluation { subject, action, resource, properties, accepts_obligations: _ } =
             evaluation;
@@ -157,7 +161,7 @@ impl Pdp {
         };
 
         let target = mapped.target(properties, || self.reader().now());
-        let selected = target.select(org, subject, |request| decide(&view.index, request));
+        let selected = target.check(&view.index, org, subject);
         if selected.is_unknown() {
             let reason = if stored.is_some() {
                 DecisionReason::ActionUnknown
@@ -175,7 +179,8 @@ impl Pdp {
         }
 
         let decision = self.decide(viewer, &selected, resource, purpose, read);
-        Answer::new(decision, &selected, state)
+        let detail = has_detail.then(|| selected.detail(decision)).flatten();
+        Answer::new(decision, &selected, detail, state)
     }
 
     /// Finds a reason to deny an evaluation that the index may permit. Records nothing.
@@ -186,7 +191,7 @@ impl Pdp {
         selected: &Selected<'_>,
         view: &PolicyView,
     ) -> Option<Refusal> {
-        let decision = decide(&view.index, &selected.request);
+        let decision = selected.decide(&view.index);
 
         if mapped.is_unknown_route {
             return Some(Refusal { decision: Reason::EndpointUnknown.into(), vetoed: None });
@@ -265,13 +270,13 @@ impl Pdp {
 /// different obligations or places.
 fn permits_more(selected: &Selected<'_>, other: &Target<'_>, view: &PolicyView) -> bool {
     let limits = |selected: &Selected<'_>| {
-        let decision = decide(&view.index, &selected.request);
+        let decision = selected.decide(&view.index);
         let places = selected.places(&view.state, decision);
         (decision.verdict() == Verdict::Permit).then_some((decision.obligations, places))
     };
 
     let request = selected.request;
-    let other = other.select(request.org, request.subject, |it| decide(&view.index, it));
+    let other = other.check(&view.index, request.org, request.subject);
     limits(selected).is_some_and(|own| Some(own) != limits(&other))
 }
 

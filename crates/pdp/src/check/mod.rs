@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
-use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Context, Decision, Reason, Subject};
 use bailiwick_policy::decide::selection::{Asked, Selected, Target};
 use bailiwick_policy::ids::Tick;
@@ -141,7 +140,7 @@ impl Pdp {
         let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
 
         let target = parsed.target(&read.view.state, || self.reader().now());
-        let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
+        let selected = target.check(&read.view.index, parsed.org, parsed.subject);
         let resource = parsed.resource(&request.resource);
         let decision = self.decide(&viewer, &selected, resource, purpose, &read);
         let reply = build_reply(decision, &read, &read.view.state, &selected);
@@ -268,7 +267,7 @@ impl Pdp {
             cooperate(index).await;
 
             let target = parsed.target(&read.view.state, || self.reader().now());
-            let selected = target.select(org, parsed.subject, |it| decide(&read.view.index, it));
+            let selected = target.check(&read.view.index, org, parsed.subject);
             let resource = parsed.resource(resource);
             let decision = self.decide(&viewer, &selected, resource, purpose, &read);
             let CheckReply { decision, reason, obligations, places, would_deny, .. } =

@@ -5,7 +5,6 @@ use std::borrow::Cow;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
-use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
@@ -55,8 +54,8 @@ impl Pdp {
         let hidden = hidden_reason(viewer, &view.state, request);
         let decision = match (hidden, purpose) {
             (Some(reason), _) => reason.into(),
-            (None, Purpose::Enforce(_)) => self.usage().decide(view, request),
-            (None, Purpose::Inspect) => decide(&view.index, request),
+            (None, Purpose::Enforce(_)) => self.enforce(selected, read),
+            (None, Purpose::Inspect) => selected.decide(&view.index),
         };
 
         self.count(selected.reason(decision), read);
@@ -72,6 +71,16 @@ impl Pdp {
             (Purpose::Inspect, _) => {}
         }
         decision
+    }
+
+    /// Decides a real call. A permit is evaluated for its usage marks, even if it is known.
+    fn enforce(&self, selected: &Selected<'_>, read: &ReadView) -> Decision {
+        let Some(denial) = selected.decision.filter(|it| it.verdict() == Verdict::Deny) else {
+            return self.usage().decide(&read.view, &selected.request);
+        };
+
+        self.usage().traffic().count(&read.view.state, selected.request.org, true);
+        denial
     }
 
     /// Counts a decision in the metrics.

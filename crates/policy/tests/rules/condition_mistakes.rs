@@ -80,7 +80,7 @@ fn may_void(view: &PolicyView, user: &str, creator: &str) -> bool {
     let asked = Asked::parse("", "action:sale/void").expect("an action");
     let context = Context { created_by: Some(creator), ..Context::default() };
     let target = asked.target(&view.state, "acme", context, || None);
-    let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
+    let selected = target.check(&view.index, "acme", Subject::User(user));
     decide(&view.index, &selected.request).verdict() == Verdict::Permit
 }
 

@@ -171,7 +171,7 @@ impl Case {
     fn is_permitted(self, view: &PolicyView, user: &str) -> bool {
         let asked = self.asked();
         let target = asked.target(&view.state, "acme", Context::default(), || None);
-        let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
+        let selected = target.check(&view.index, "acme", Subject::User(user));
         decide(&view.index, &selected.request).verdict() == Verdict::Permit
     }
 

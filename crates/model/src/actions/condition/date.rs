@@ -14,20 +14,38 @@ use crate::name::abbreviate;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Date(civil::Date);
 
+/// A time zone of the bundled database, which makes every node of a build read it in the same way.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct TimeZone(jiff::tz::TimeZone);
+
+/// A date, and the minutes that a wall clock shows since its 00:00.
+#[doc(hidden)]
+pub type LocalTime = (Date, u16);
+
+impl TimeZone {
+    pub fn find(name: &str) -> Option<Self> {
+        TimeZoneDatabase::bundled().get(name).ok().map(Self)
+    }
+
+    pub fn local_time(&self, time: Tick) -> Option<LocalTime> {
+        let time = Timestamp::from_millisecond(i64::try_from(time.0).ok()?).ok()?;
+        let local = self.0.to_datetime(time);
+
+        let minute = i16::from(local.hour()) * 60 + i16::from(local.minute());
+        Some((Date(local.date()), minute.unsigned_abs()))
+    }
+}
+
 impl Date {
     /// `None` if the time zone is unknown.
     pub fn in_zone(time: Tick, zone: &str) -> Option<Self> {
         Self::with_minute(time, zone).map(|(date, _)| date)
     }
 
-    /// The date in a time zone, and the minutes that a wall clock there shows since 00:00.
     #[doc(hidden)]
-    pub fn with_minute(time: Tick, zone: &str) -> Option<(Self, u16)> {
-        let time = Timestamp::from_millisecond(i64::try_from(time.0).ok()?).ok()?;
-        let local = TimeZoneDatabase::bundled().get(zone).ok()?.to_datetime(time);
-
-        let minute = i16::from(local.hour()) * 60 + i16::from(local.minute());
-        Some((Self(local.date()), minute.unsigned_abs()))
+    pub fn with_minute(time: Tick, zone: &str) -> Option<LocalTime> {
+        TimeZone::find(zone)?.local_time(time)
     }
 
     #[doc(hidden)]

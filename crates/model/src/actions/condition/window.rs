@@ -39,8 +39,12 @@ pub struct DayWindow {
 impl MinuteOfWeek {
     /// `None` if the time zone is unknown.
     pub fn in_zone(time: Tick, zone: &str) -> Option<Self> {
-        let (date, minute) = Date::with_minute(time, zone)?;
-        Some(Self(date.weekday() * DAY_MINUTES + minute))
+        Date::with_minute(time, zone).map(Self::of)
+    }
+
+    #[doc(hidden)]
+    pub fn of((date, minute): (Date, u16)) -> Self {
+        Self(date.weekday() * DAY_MINUTES + minute)
     }
 }
 

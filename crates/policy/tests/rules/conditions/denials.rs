@@ -36,7 +36,7 @@ fn shop(rows: &[&[&str]]) -> Json {
 fn check(view: &PolicyView, user: &str, resource: &str) -> (DecisionReason, Option<String>) {
     let asked = Asked::parse("", resource).expect("an action");
     let target = asked.target(&view.state, "acme", Context::default(), || None);
-    let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
+    let selected = target.check(&view.index, "acme", Subject::User(user));
     let decision = decide(&view.index, &selected.request);
     (selected.reason(decision), selected.detail(decision))
 }

@@ -1,16 +1,25 @@
-//! Reading only the rules of a request's place gives the answers of reading all rules.
+//! A check, which reads the rules and their facts from the index, gives the answers of the reference
+//! evaluator. Neither overlooks a rule of another place.
 
+use bailiwick_fixtures::attachments::{compound, external};
 use bailiwick_fixtures::chain::*;
-use bailiwick_fixtures::people::places;
+use bailiwick_fixtures::people::{places, put_users};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb};
-use bailiwick_policy::decide::request::{Context, Decision, Request, Subject};
-use bailiwick_policy::decide::selection::{Asked, Target};
-use bailiwick_policy::decide::{PolicyView, decide, evaluate};
+use bailiwick_policy::action_resource::parse_time;
+use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow, UserRow, Verb};
+use bailiwick_policy::decide::index::Index;
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::{Context, Decision, Request, Subject, Verdict};
+use bailiwick_policy::decide::selection::{Asked, Selected};
+use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::model::access_rule::RuleTerms;
+use bailiwick_policy::model::access_rule::{RuleCommand, RuleTerms};
+use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
+use bailiwick_policy::place::Bounds;
+use bailiwick_policy::state::State;
 use itertools::iproduct;
 use proptest::collection::vec;
+use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
@@ -27,6 +36,36 @@ const PLACES: &[&str] = &[
 const OTHER_PLACES: [&str; 5] = ["org", " Store:york", "till:york/t1", "store:gone", "nonsense"];
 const USERS: [&str; 6] = ["kim", "lee", "joe", "nor", "bob", "gone"];
 const ACTIONS: [&str; 2] = ["refund/issue", "refund/read"];
+const TESTS: &[&str] = &[
+    "creator != subject",
+    "resource.approver = subject",
+    "store is open",
+    "time in Sun 01:00-03:00",
+    "resource.currency = GBP",
+];
+const WINDOWS: &[&str] = &["Sun 00:00-02:00", "Sun 02:00-09:00", "Sat 22:00-01:30"];
+const DATES: &[&str] = &["2026-03-28", "2026-03-29", "2026-10-25"];
+/// Both sides of the changes to and from summer time in Europe.
+const TIMES: &[&str] = &[
+    "2026-03-29T00:30:00Z",
+    "2026-03-29T01:30:00Z",
+    "2026-10-25T00:30:00Z",
+    "2026-10-25T01:30:00Z",
+];
+/// The names that users can have, and other spellings of them.
+const NAMES: &[&str] = &["E1042", "0042", "kim@acme.example"];
+const GIVEN_NAMES: &[&str] = &[
+    "kim",
+    "KIM",
+    "user:lee",
+    "bob",
+    "e1042",
+    "E1042",
+    "42",
+    "Kim@acme.example",
+    "k%D1%96m",
+    "gone",
+];
 
 /// The chain, in which `deal` lies in a zone within `north`, and in a concept.
 fn nested_chain() -> World {
@@ -41,15 +80,69 @@ fn nested_chain() -> World {
 }
 
 fn rule() -> impl Strategy<Value = Command> {
-    let names = (0..30, select(GROUPS), select(&ACTIONS[..]));
+    let names = (0..12, select(GROUPS), select(&ACTIONS[..]));
     let extent = (subsequence(PLACES, 0..3), subsequence(PLACES, 0..2), 0..4_u64);
 
-    (names, extent, 0..100).prop_map(|((number, group, action), (at, except, start), most)| {
-        let plain = terms(group, action, &[&format!("resource.amount in 0..{most}")]);
-        let bounds = if start == 3 { days(start, 9) } else { plain.bounds };
+    (names, extent, 0..100, subsequence(TESTS, 0..3)).prop_map(
+        |((number, group, action), (at, except, start), most, tests)| {
+            let amount = format!("resource.amount in 0..{most}");
+            let plain = terms(group, action, &[&[amount.as_str()], tests.as_slice()].concat());
+            let bounds = if start == 3 { days(start, 9) } else { plain.bounds };
 
-        let terms = RuleTerms { at: places(&at), except: places(&except), bounds, ..plain };
-        set_rule(&format!("r{number}"), terms)
+            let terms = RuleTerms { at: places(&at), except: places(&except), bounds, ..plain };
+            set_rule(&format!("r{number}"), terms)
+        },
+    )
+}
+
+fn limit() -> impl Strategy<Value = Command> {
+    (0..12, select(PLACES), 0..100, any::<bool>()).prop_map(
+        |(number, place, most, is_temporary)| {
+            let bounds = if is_temporary { days(2, 5) } else { Bounds::ALWAYS };
+            let limit = LocalLimit { place: id(place), bounds, amount: id(&format!("{most}")) };
+            rule_command(&format!("r{number}"), RuleCommand::Limit(LimitCommand::Set(limit)))
+        },
+    )
+}
+
+fn hours() -> impl Strategy<Value = Command> {
+    let place = || prop_oneof![1 => Just("org"), 3 => select(PLACES)];
+    let dated = (place(), select(DATES), subsequence(&["00:00-02:00", "22:00-01:00"][..], 0..2));
+
+    prop_oneof![
+        3 => (place(), subsequence(WINDOWS, 0..3)).prop_map(|(place, all)| weekly_hours(place, &all)),
+        2 => dated.prop_map(|(place, date, all)| dated_hours(place, date, &all)),
+        2 => (place(), option::of(select(DATES))).prop_map(|(place, date)| remove_hours(place, date)),
+    ]
+}
+
+fn store_change() -> impl Strategy<Value = Command> {
+    let store = || select(&["deal", "york"][..]);
+    let locale = select(&[("Europe/Paris", "EUR"), ("Europe/London", "GBP"), ("UTC", "GBP")][..]);
+
+    prop_oneof![
+        2 => (store(), select(&["south", "kent"][..])).prop_map(|(store, zone)| move_store(store, zone)),
+        1 => store().prop_map(|store| suspend(store_id(store))),
+        2 => (store(), locale).prop_map(|(store, (time_zone, currency))| {
+            let row = StoreRow {
+                time_zone: Field::To(time_zone.into()),
+                currency: Field::To(currency.into()),
+                ..StoreRow::new(id(store))
+            };
+            put_stores(PutMode::Edit, vec![row])
+        }),
+    ]
+}
+
+fn new_name() -> impl Strategy<Value = Command> {
+    (select(&USERS[..2]), select(NAMES)).prop_map(|(user, name)| {
+        if !name.contains('@') {
+            return compound(Vec::new(), vec![external(user_id(user), name)]);
+        }
+        put_users(
+            PutMode::Edit,
+            vec![UserRow { email: Field::To(name.into()), ..UserRow::new(id(user)) }],
+        )
     })
 }
 
@@ -58,48 +151,97 @@ fn change() -> impl Strategy<Value = Command> {
 
     prop_oneof![
         12 => rule(),
-        2 => (0..30).prop_map(|number| remove_rule(&format!("r{number}"))),
+        4 => limit(),
+        6 => hours(),
+        3 => store_change(),
+        3 => new_name(),
+        2 => (0..12).prop_map(|number| remove_rule(&format!("r{number}"))),
         1 => member.prop_map(|(user, group, place)| loan(user, group, place, days(0, 9))),
         1 => Just(staff("cashiers", Verb::Remove, &["kim"])),
-        1 => select(&["south", "kent"][..]).prop_map(|zone| move_store("york", zone)),
-        1 => select(&["deal", "york"][..]).prop_map(|store| suspend(store_id(store))),
     ]
 }
 
-/// The reason, the detail and the label of a decision.
-fn answer(
-    target: &Target<'_>,
-    user: &str,
-    decide: impl Fn(&Request<'_>) -> Decision,
-) -> (&'static str, Option<String>, Option<String>) {
-    let selected = target.select("acme", Subject::User(user), &decide);
-    let decision = decide(&selected.request);
+/// The properties and the time of a request.
+fn query() -> impl Strategy<Value = (String, &'static str)> {
+    let currency = select(&["", "&resource.currency=GBP", "&resource.currency=EUR"][..]);
+    let values = (0..110, select(GIVEN_NAMES), select(GIVEN_NAMES), currency);
 
-    (selected.reason(decision).as_str(), selected.detail(decision), selected.label(decision))
+    let text = values.prop_map(|(amount, creator, approver, currency)| {
+        format!(
+            "resource.amount={amount}&resource.created_by={creator}\
+             &resource.approver={approver}{currency}"
+        )
+    });
+    (text, select(TIMES))
+}
+
+/// A decision with its reason, detail and label.
+type Answer = (Decision, DecisionReason, Option<String>, Option<String>);
+
+fn answer(selected: &Selected<'_>, decision: Decision) -> Answer {
+    (decision, selected.reason(decision), selected.detail(decision), selected.label(decision))
+}
+
+/// Compares a selection with the alternatives of every place whose tests hold.
+fn assert_overlooks_nothing(state: &State, selected: &Selected<'_>, decision: Decision) {
+    let is_permitted = |it: &Request<'_>| evaluate::decide(state, it).verdict() == Verdict::Permit;
+    assert_eq!(
+        decision.verdict() == Verdict::Permit,
+        selected.sufficient().iter().any(is_permitted)
+    );
+
+    if selected.reason(decision) != DecisionReason::ConditionFailed
+        && let Some(nearest) = selected.lacking(state)
+    {
+        assert_eq!(decision, evaluate::decide(state, &nearest));
+    }
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
-
     #[test]
-    fn the_rules_of_other_places_change_no_answer(changes in vec(change(), 0..40), amount in 0..110) {
+    fn a_check_equals_the_reference(
+        changes in vec(change(), 0..60),
+        days_later in 1..7_u64,
+        queries in vec(query(), 4),
+    ) {
         let mut world = nested_chain();
-        for change in changes {
-            world.try_as(operator(), change);
+        let mut advanced = Index::build(&world.state);
+        for (number, change) in changes.into_iter().enumerate() {
+            if number == 30 {
+                world.now = day(days_later).0;
+                let tick = world.try_as(Actor::System, Command::Tick { to: Tick(world.now) });
+                advanced.apply(&world.state, &tick.changes);
+            }
+
+            let executed = world.try_as(operator(), change);
+            advanced.apply(&world.state, &executed.changes);
         }
-        let PolicyView { state, index, .. } = &PolicyView::new(world.state);
+        let state = &world.state;
+        let built = Index::build(state);
 
         let places = PLACES.iter().copied().chain(OTHER_PLACES).map(Some).chain([None]);
-        for (action, place) in iproduct!(ACTIONS, places) {
-            let resource = format!("action:{action}?resource.amount={amount}");
+        for (action, place, (query, time)) in iproduct!(ACTIONS, places, &queries) {
+            let resource = format!("action:{action}?{query}");
             let asked = Asked::parse("", &resource).unwrap();
             let context = Context { place, ..Context::default() };
-            let target = || asked.target(state, "acme", context, || Some(Tick(START)));
+            let target = asked.target(state, "acme", context, || parse_time(time).ok());
 
-            for user in USERS {
-                let local = answer(&target(), user, |it| decide(index, it));
-                let all = answer(&target().with_all_rules(), user, |it| evaluate::decide(state, it));
-                prop_assert_eq!(local, all, "{} {} at {:?}", user, resource, place);
+            for user in USERS.map(Subject::User) {
+                let reference = target.select("acme", user, |it| evaluate::decide(state, it));
+                let expected = evaluate::decide(state, &reference.request);
+                if target.has_rules() {
+                    assert_overlooks_nothing(state, &reference, expected);
+                }
+
+                for index in [&advanced, &built] {
+                    let checked = target.check(index, "acme", user);
+                    prop_assert_eq!(checked.decide(index), decide(index, &checked.request));
+                    prop_assert_eq!(
+                        answer(&checked, checked.decide(index)),
+                        answer(&reference, expected),
+                        "{} {} at {:?} at {}", user, resource, place, time
+                    );
+                }
             }
         }
     }

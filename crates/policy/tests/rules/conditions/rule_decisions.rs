@@ -24,7 +24,7 @@ fn answer(world: &World, user: &str, place: &str, action: &str) -> (String, Stri
     let context = Context { place: Some(place), ..Context::default() };
     let target = asked.target(&view.state, "acme", context, || Some(Tick(world.now)));
 
-    let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
+    let selected = target.check(&view.index, "acme", Subject::User(user));
     let decision = decide(&view.index, &selected.request);
     let reason = selected.reason(decision).as_str().to_owned();
     (selected.detail(decision).unwrap_or(reason), selected.label(decision).unwrap_or_default())

@@ -162,7 +162,7 @@ proptest! {
             let context = Context { place: Some(&place), ..Context::default() };
             let single = asked(action, instance);
             let target = single.target(&view.state, "acme", context, || Some(now));
-            let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
+            let selected = target.check(&view.index, "acme", Subject::User(user));
 
             let is_permitted = decide(&view.index, &selected.request).verdict() == Verdict::Permit;
             let is_listed = clauses.iter().any(|clause| lists(clause, store, instance, user));
