@@ -11,9 +11,9 @@ use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::action_resource::parse_time;
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::{Context, Subject, Verdict};
 use bailiwick_policy::decide::selection::Asked;
-use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::platform::Platform;
 use bailiwick_testkit::corpus::ORG;

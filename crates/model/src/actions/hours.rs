@@ -196,9 +196,8 @@ fn open_minutes<'a>(
     date: Date,
     hours_on: impl Fn(Date) -> Option<&'a Arc<Hours>> + Copy,
 ) -> impl Iterator<Item = Range<u16>> {
-    let windows_on = move |day| {
-        hours_on(day).into_iter().flat_map(move |hours| hours.opening.windows_on(day))
-    };
+    let windows_on =
+        move |day| hours_on(day).into_iter().flat_map(move |hours| hours.opening.windows_on(day));
 
     let overnight = date.previous().into_iter().flat_map(windows_on).map(DayWindow::after_midnight);
     windows_on(date).map(DayWindow::before_midnight).chain(overnight)
