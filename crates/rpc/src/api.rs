@@ -125,20 +125,21 @@ fn bounded<'de, const MAX: usize, T: Deserialize<'de>, D: Deserializer<'de>>(
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum At {
-    /// A consistent prefix, not staler than the node's bound.
+    /// The node's own state, provided that it is within the node's staleness bound.
     #[default]
     Local,
-    /// Everything acknowledged more than so many milliseconds ago.
+    /// Includes every change that was acknowledged more than this many milliseconds ago.
     MaxStaleness(u64),
-    /// The change that returned this receipt.
+    /// Includes the change that returned this receipt.
     AtLeast(Receipt),
-    /// A read index taken after the request arrived.
+    /// Includes every change that was acknowledged before the request arrived.
     Linearizable,
-    /// Exactly this revision.
+    /// The policy as it was at this revision.
     AtExactly(Revision),
 }
 
-/// What a write returns: opaque to callers, `CLUSTER.INCARNATION.REVISION` to nodes.
+/// Identifies a committed change, so that a later read can require it. Clients should treat it as
+/// opaque. Nodes read it as `CLUSTER.INCARNATION.REVISION`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Receipt(pub String);
@@ -163,58 +164,58 @@ impl fmt::Display for Receipt {
     }
 }
 
-/// Why a call could not be answered. Not a rejection: those are outcomes.
+/// Why a node could not serve a call. A rejected change is not an error, but a [`SubmitReply`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
 #[error("{code}: {message}")]
 pub struct ApiError {
-    /// One of the identifiers below, or one that a newer node knows.
+    /// One of the constants of this type. A newer node can return other codes.
     pub code: String,
-    /// A sentence: what, where, and the remedy.
+    /// What is wrong, where, and how to correct it. The text can change between releases.
     pub message: String,
 }
 
 impl ApiError {
-    /// The request can't be read: a bad id, an unknown field of a command, a text too long.
+    /// The request is invalid, for example because of a malformed ID or an unknown field.
     pub const BAD_REQUEST: &'static str = "bad_request";
-    /// The credential may not ask this.
+    /// The caller's credential does not permit this request.
     pub const FORBIDDEN: &'static str = "forbidden";
-    /// What is asked for isn't there, or not to be seen.
+    /// The object does not exist, or is hidden from the caller.
     pub const NOT_FOUND: &'static str = "not_found";
-    /// No leader could be asked, or the node's state is too stale. Nothing was proposed.
+    /// No leader is reachable, or the node's state is too stale. Nothing was proposed.
     pub const UNAVAILABLE: &'static str = "unavailable";
-    /// The node has not reached the revision asked for.
+    /// The node has not yet applied the requested revision.
     pub const BEHIND: &'static str = "behind";
-    /// The revision asked for is no longer held.
+    /// The requested revision is no longer retained.
     pub const COMPACTED: &'static str = "compacted";
     /// No reachable node offers the service, because their version is too old.
     pub const UNSUPPORTED: &'static str = "unsupported";
-    /// The node admits no more work now. Nothing was proposed.
+    /// The node is at capacity, or the caller exceeded a quota. Nothing was proposed.
     pub const OVERLOADED: &'static str = "overloaded";
-    /// The disk is nearly full: what grows is refused, what takes away is not.
+    /// A voter's disk is nearly full. Revocations are accepted for longer than other changes.
     pub const DISK_FULL: &'static str = "disk_full";
     /// A membership change or an upgrade was started, and its outcome is unknown. A retry is safe.
     pub const OUTCOME_UNKNOWN: &'static str = "outcome_unknown";
-    /// The node is a member already, and not as asked.
+    /// The node is already a member, with other addresses or another role than requested.
     pub const NODE_KNOWN: &'static str = "node_known";
-    /// The id was a node's that was removed; ids are never used again.
+    /// The ID belonged to a node that was removed. Node IDs are never reused.
     pub const NODE_RETIRED: &'static str = "node_retired";
-    /// No member has this id.
+    /// No member has this ID.
     pub const NODE_UNKNOWN: &'static str = "node_unknown";
-    /// The node to be added has a log of its own already.
+    /// The node to add already has a Raft log.
     pub const NODE_NOT_EMPTY: &'static str = "node_not_empty";
     /// Another member has this address.
     pub const ADDRESS_TAKEN: &'static str = "address_taken";
-    /// Leadership is for voters, and the node is a learner.
+    /// The node is a learner, and only a voter can become the leader.
     pub const NOT_VOTER: &'static str = "not_voter";
-    /// The learner lacks too much of the log, or was not heard lately.
+    /// The learner lags too far behind the leader, or has not responded recently.
     pub const LEARNER_BEHIND: &'static str = "learner_behind";
-    /// The voter that leadership was to move to lacks too much of the log, or was not heard lately.
+    /// The target of a leadership transfer lags too far behind, or has not responded recently.
     pub const VOTER_BEHIND: &'static str = "voter_behind";
-    /// Too few of the voters were heard lately for the change to be safe.
+    /// Too few voters have responded recently for the change to be safe.
     pub const QUORUM_AT_RISK: &'static str = "quorum_at_risk";
-    /// The node has no such backup (any more): begin another.
+    /// The node no longer has this backup. Start a new one.
     pub const BACKUP_GONE: &'static str = "backup_gone";
-    /// Without this voter there would be none.
+    /// The node is the only voter, and cannot be removed.
     pub const LAST_VOTER: &'static str = "last_voter";
     /// A node's build does not support the cluster version that the request needs.
     pub const VERSION_UNSUPPORTED: &'static str = "version_unsupported";
@@ -229,121 +230,120 @@ impl ApiError {
     }
 }
 
-/// Who the caller is.
+/// The caller's identity, and the node that authenticated it.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct WhoAmI {
-    /// The credential's id.
+    /// The credential's ID.
     pub credential: String,
-    /// What it is for.
+    /// The credential's label, which describes its purpose.
     pub label: String,
     /// `operator`, `user`, `enforcement_point`, `application` or `invitation`.
     pub kind: String,
-    /// The org it is bound to.
+    /// The organisation that the credential belongs to. A platform operator has none.
     #[serde(default)]
     pub org: Option<OrgCode>,
-    /// The user it is of.
+    /// The ID of the user, if this is a user's credential.
     #[serde(default)]
     pub user: Option<String>,
-    /// The application it is a key of.
+    /// The ID of the application, if this is an application's key.
     #[serde(default)]
     pub application: Option<String>,
-    /// From when it no longer lets in, in replicated time.
+    /// When the credential expires, by the cluster's clock.
     #[serde(default)]
     pub until: Option<Tick>,
-    /// Whether there is anything that it may change; none where the node doesn't say.
+    /// Whether the caller may change anything. `None` if the node does not report it.
     #[serde(default)]
     pub administers: Option<bool>,
-    /// Whether it reads all of its org, or of every org; none where the node doesn't say. An
-    /// auditor does too, so this implies no right to change anything.
+    /// Whether the caller may read its whole organisation, or every organisation. An auditor may,
+    /// so this implies no right to make changes. `None` if the node does not report it.
     #[serde(default)]
     pub sees_all: Option<bool>,
-    /// The cluster.
+    /// The cluster's name.
     pub cluster: String,
-    /// The node that answered.
+    /// The ID of the node that answered.
     pub node: u64,
-    /// What its clock says, so that a length of time runs from there whatever the caller's clock
-    /// says.
+    /// The node's current time. Compute durations from it, because the caller's clock may be wrong.
     #[serde(default)]
     pub now: Option<Tick>,
 }
 
-/// Rows of a list.
+/// A window of a list.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ListReply {
-    /// The rows.
+    /// The requested rows.
     pub window: Window,
-    /// The revision they are of.
+    /// The revision at which the rows were read.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
 }
 
 /// One object.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct GetReply {
-    /// The object, as a list would show it.
+    /// The object, in the same form as a row of its list.
     pub item: Item,
-    /// The revision it is of.
+    /// The revision at which the object was read.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
 }
 
-/// A long poll for what changes.
+/// A long poll for changes.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct WatchRequest {
-    /// Only what is about this org; none is all that the caller sees.
+    /// Selects the changes of one organisation. Defaults to all that the caller may see.
     #[serde(default)]
     pub org: Option<OrgCode>,
-    /// Events after this revision; none starts at the present one.
+    /// Selects the changes after this revision. Defaults to the current revision.
     #[serde(default)]
     pub from: Option<Revision>,
-    /// The receipt of the last answer, or of a change. If a backup was restored since then, the
-    /// answer is `compacted`.
+    /// The receipt of the previous reply, or of a change. If a backup has been restored since, the
+    /// reply sets `compacted`.
     #[serde(default)]
     pub receipt: Option<Receipt>,
-    /// At most so many.
+    /// The maximum number of events in the reply.
     pub max: usize,
-    /// How long to wait for the first, in milliseconds; at most 30,000.
+    /// How long to wait for the first event, in milliseconds, up to [`WATCH_WAIT_MS_MAX`].
     pub wait_ms: u64,
 }
 
-/// One change, as a watcher sees it.
+/// A summary of one committed change.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Event {
-    /// The revision it made.
+    /// The revision that the change created.
     pub revision: Revision,
-    /// When, in replicated time.
+    /// The time of the change, by the cluster's clock.
     pub at: Tick,
-    /// Whose.
+    /// The organisation that was changed, if the change concerns one.
     #[serde(default)]
     pub org: Option<OrgCode>,
-    /// Who.
+    /// The author of the change.
     pub actor: String,
-    /// Which command.
+    /// The name of the command.
     pub command: String,
-    /// Why.
+    /// The reason that the author gave.
     #[serde(default)]
     pub reason: Option<String>,
-    /// At most 20 of the objects it changed, as `kind:id`.
+    /// Up to 20 of the changed objects, each as `kind:id`.
     #[serde(default)]
     pub objects: Vec<String>,
-    /// How many it changed.
+    /// The total number of changed objects.
     pub objects_total: u64,
 }
 
-/// Events.
+/// The reply to a [`WatchRequest`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct WatchReply {
-    /// In order.
+    /// The events, oldest first.
     pub events: Vec<Event>,
-    /// Go on from here.
+    /// The value of `from` for the next request.
     pub next: Revision,
-    /// The receipt of `next`: send both with the next request.
+    /// The receipt of `next`. Send both with the next request.
     #[serde(default)]
     pub receipt: Option<Receipt>,
-    /// Events before this revision are gone, or a backup was restored: read the lists again, then
-    /// go on from `next`.
+    /// Set if the events before this revision are no longer retained, or a backup was restored.
+    /// Reload any cached lists, and then continue from `next`.
     #[serde(default)]
     pub compacted: Option<Revision>,
 }

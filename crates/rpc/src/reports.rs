@@ -1,5 +1,4 @@
-//! Messages of understanding: the audit, differences, denials, lint, a group from a log. Lenient
-//! like all of the wire.
+//! The messages that read the audit log, differences, denials, lint findings and access reports.
 
 use std::collections::BTreeMap;
 
@@ -40,72 +39,73 @@ pub const REACH_PAGE_MAX: usize = 1_000;
 // limits.md: requests
 pub const LINT_MAX: usize = 5_000;
 
-/// Which entries of the audit.
+/// Selects entries of the audit log. Every given filter must match.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AuditQuery {
-    /// Of this org alone.
+    /// Selects the entries of one organisation.
     pub org: Option<OrgCode>,
-    /// By this credential alone; or `user:PERSON`, by the id, name or address of a person, for all
-    /// credentials of theirs.
+    /// Selects the entries by one credential. `user:PERSON`, with a user's ID, name or email
+    /// address, selects those by all of that user's credentials.
     pub actor: Option<String>,
-    /// About this object alone.
+    /// Selects the entries that changed this object.
     pub object: Option<ObjectId>,
-    /// With this text in their command, actor, reason or objects; blank for all.
+    /// Text in the command, the actor, the reason or the objects. An empty text matches all.
     pub text: String,
-    /// Not before this moment.
+    /// Selects the entries at or after this time.
     pub since: Option<Tick>,
-    /// Before this moment.
+    /// Selects the entries before this time.
     pub until: Option<Tick>,
-    /// Where to go on: the next older than this, or with `oldest_first` the next newer.
+    /// The `next` of the previous page. The page starts with the entry before this revision or,
+    /// with `oldest_first`, the one after it.
     pub cursor: Option<Revision>,
-    /// From the oldest on.
+    /// Whether to list the oldest entries first, instead of the newest.
     pub oldest_first: bool,
-    /// Entries wanted; 0 is as many as a page has.
+    /// The maximum number of entries. 0 requests a full page.
     pub max: usize,
-    /// Which state it may come from: with a receipt, the entry of that change is among them.
+    /// The consistency level. Pass a change's receipt to make sure that its entry is included.
     pub at: At,
 }
 
-/// An entry of the audit.
+/// An entry of the audit log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AuditEntry {
-    /// The revision it made.
+    /// The revision that the change created.
     pub revision: Revision,
-    /// Replicated time.
+    /// The time of the change, by the cluster's clock.
     pub at: Tick,
-    /// The org it is about.
+    /// The organisation that was changed, if the change concerns one.
     #[serde(default)]
     pub org: Option<OrgCode>,
-    /// The credential; the cluster itself has none.
+    /// The ID of the author's credential. `None` if the cluster itself made the change.
     #[serde(default)]
     pub actor: Option<String>,
-    /// Who that is, in words: of a user the name.
+    /// The author's display name. For a user's credential, this is the user's name.
     pub actor_label: String,
-    /// The user whose credential it is.
+    /// The ID of the user who holds the credential.
     #[serde(default)]
     pub user: Option<String>,
-    /// The request.
+    /// The request ID of the change.
     pub request_id: RequestId,
-    /// The import it was part of.
+    /// The ID of the import of which this change is a batch.
     #[serde(default)]
     pub job: Option<RequestId>,
-    /// Why, in the actor's words.
+    /// The reason that the author gave.
     #[serde(default)]
     pub reason: Option<String>,
-    /// What was asked for.
+    /// The name of the command.
     pub command: String,
-    /// What changed. In a page at most the first few of each entry, or what is about the object
-    /// asked for; alone, all that fits one message.
+    /// The changed objects. In a page, an entry has only its first few changes, or those to the
+    /// query's object. An entry that is read alone has as many as fit into one message.
     #[serde(default)]
     pub changes: Vec<Change>,
-    /// How many changes there are.
+    /// The total number of changed objects.
     #[serde(default)]
     pub changes_total: u64,
-    /// What it settles: an approval says who proposed, and its actor is who approved.
+    /// The proposal that this entry decides. For an approval, `actor` is the approver.
     #[serde(default)]
     pub proposed: Option<Proposed>,
-    /// The entry that undid this one, unless that was undone in turn.
+    /// The revision that undid this entry, unless that undo was itself undone.
     #[serde(default)]
     pub undone_by: Option<Revision>,
 }
@@ -153,21 +153,21 @@ impl AuditEntry {
     }
 }
 
-/// A proposal that an entry of the audit settles.
+/// A proposal that an audit log entry decides.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Proposed {
-    /// Its id.
+    /// The proposal's ID.
     pub id: RequestId,
-    /// Who proposed it, in words.
+    /// The proposer's display name.
     pub by: String,
-    /// By which credential.
+    /// The ID of the proposer's credential.
     pub credential: String,
-    /// What was proposed.
+    /// The name of the proposed command.
     pub command: String,
-    /// When, in replicated time.
+    /// When the change was proposed, by the cluster's clock.
     pub at: Tick,
-    /// Why, in its maker's words.
+    /// The reason that the proposer gave.
     pub reason: Option<String>,
 }
 
@@ -203,240 +203,240 @@ impl Proposed {
     }
 }
 
-/// A page of the audit. It may be short, or even empty, and still go on: a node looks through so
-/// many entries at once.
+/// A page of the audit log. A node scans a limited number of entries for each request, so a page
+/// can be short or empty although another follows.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AuditReply {
-    /// The entries.
+    /// The matching entries, in the requested order.
     pub entries: Vec<AuditEntry>,
-    /// The cursor of the next page; none at the end.
+    /// The cursor of the next page, if there is one.
     pub next: Option<Revision>,
-    /// The first revision that is kept.
+    /// The oldest revision that the node retains.
     pub floor: Revision,
-    /// The present revision.
+    /// The current revision.
     pub revision: Revision,
-    /// The revision that was in force at the end of the time asked for; none if no end was given,
-    /// or if that one is no longer kept. Its entry may be one that the viewer doesn't see, such as
-    /// the end of a time limit.
+    /// The revision that was current at the query's `until`. `None` without `until`, or if that
+    /// revision is no longer retained. The caller may be unable to see its entry, as for the expiry
+    /// of a time limit.
     pub in_force: Option<Revision>,
 }
 
-/// What differs between two revisions of an org.
+/// The differences between two revisions of an organisation.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DiffReply {
-    /// Objects that differ, each once, before as in the first and after as in the second; at most a
-    /// page.
+    /// Up to a page of the objects that differ, each with its value at `from` and at `to`.
     pub changes: Vec<Change>,
-    /// How many differ.
+    /// The total number of objects that differ.
     pub changes_total: u64,
-    /// Whose access differs.
+    /// The access that subjects gain or lose between the revisions.
     pub impact: Impact,
-    /// The first revision.
+    /// The revision that is compared from.
     pub from: Revision,
-    /// The second.
+    /// The revision that is compared to.
     pub to: Revision,
 }
 
-/// Which denials.
+/// Selects recent denials.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DeniesRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// Part of method, subject, path or reason, in any case; blank is all.
+    /// Text in the method, subject, path or reason, in any case. An empty text matches all.
     pub text: String,
-    /// Rows wanted; 0 is as many as an answer has.
+    /// The maximum number of rows. 0 requests as many as a reply can have.
     pub max: usize,
-    /// Only what a group that observes would have denied, or only what was denied; none is both.
+    /// Selects only requests that observe mode permitted, or only enforced denials. Defaults to
+    /// both.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed: Option<bool>,
 }
 
-/// Calls that were refused, or would have been, alike.
+/// Identical requests that were denied, or that only observe mode permitted.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DenyRow {
-    /// `type:id`.
+    /// The subject, as `type:id`.
     pub subject: String,
-    /// The method.
+    /// The HTTP method or another action.
     pub method: String,
-    /// The path, as sent.
+    /// The requested path or resource.
     pub path: String,
-    /// Why it was refused, or would have been.
+    /// The reason code of the denial.
     pub reason: String,
-    /// It was permitted, since the group only observes (AG-33).
+    /// Whether the requests were permitted because the access group is in observe mode.
     pub observed: bool,
-    /// How often.
+    /// The number of requests.
     pub count: u64,
-    /// When first, by the clock of the node that saw it.
+    /// The time of the first request, by the clock of its node.
     pub first: Tick,
-    /// When last.
+    /// The time of the last request.
     pub last: Tick,
 }
 
-/// The deny feed: the latest first.
+/// Recent denials, merged from all nodes.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DeniesReply {
-    /// The rows.
+    /// The denials, the most recent first.
     pub rows: Vec<DenyRow>,
-    /// Nodes that answered.
+    /// The nodes whose denials are included.
     pub answered_by: Vec<u64>,
-    /// Nodes that didn't.
+    /// The nodes that did not respond.
     pub silent: Vec<u64>,
-    /// All of these nodes have watched from here on, each by its own clock.
+    /// The time since which all responding nodes have recorded denials.
     pub since: Tick,
-    /// Refusals that are in no row, for want of room.
+    /// The number of denials that the nodes dropped, because their buffers were full.
     pub dropped: u64,
 }
 
-/// A group to be derived from what was called.
+/// A request to derive an access group from recorded calls.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SuggestRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// Method, path, and how often.
+    /// The method, path and count of each call.
     pub calls: Vec<(String, String, u64)>,
-    /// Narrow each cell to the endpoints that were called.
+    /// Whether to grant only the endpoints that were called, instead of whole resources.
     pub narrow: bool,
 }
 
-/// The smallest group under which every call would have passed.
+/// The smallest access group that permits the calls.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SuggestReply {
-    /// Its cells.
+    /// The grants of the suggested group.
     pub grants: Vec<Grant>,
-    /// Calls that it permits, each as often as it came.
+    /// The sum of the counts of the calls that the group permits.
     pub covered: u64,
-    /// Calls that no group can permit: method, path, why, how often; the most frequent first, at
-    /// most a page.
+    /// The method, path, reason and count of each call that no group can permit. The most frequent
+    /// come first, up to [`SUGGEST_LEFT_MAX`].
     pub left: Vec<(String, String, String, u64)>,
-    /// How many different ones there are in all.
+    /// The total number of distinct calls that no group can permit.
     pub left_total: u64,
-    /// The revision of the catalogue.
+    /// The revision at which the API catalogue was read.
     pub revision: Revision,
 }
 
-/// What the lint finds in an org.
+/// The likely mistakes in an organisation's policy.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LintReply {
-    /// The findings; at most a page.
+    /// The findings, up to [`LINT_MAX`].
     pub findings: Vec<Finding>,
-    /// How many there are of each code, those of no page included.
+    /// The number of findings with each code, including those that are not listed.
     pub counts: BTreeMap<String, u64>,
-    /// The revision they were found at.
+    /// The revision at which the policy was read.
     pub revision: Revision,
 }
 
-/// Who may do something: every subject, page by page, all pages at one revision.
+/// A request for a page of the subjects that may perform an action.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WhoCanRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// As in a check.
+    /// The action, as in a check.
     pub action: String,
-    /// As in a check.
+    /// The resource, as in a check.
     pub resource: String,
-    /// As in a check.
+    /// The context, as in a check.
     pub context: CheckContext,
-    /// Only `user`s, `application`s, `store`s or `till`s.
+    /// Lists only subjects of this kind: `user`, `application`, `store` or `till`.
     pub kind: Option<String>,
-    /// Where to go on, as the page before said. It names the revision: `at` is then of no account.
+    /// The `next` of the previous page. It pins the revision, so `at` is then ignored.
     pub cursor: Option<String>,
-    /// Rows wanted; 0 is as many as a page has.
+    /// The maximum number of rows. 0 requests a full page.
     pub max: usize,
-    /// Which state the first page comes from.
+    /// The consistency level of the first page.
     pub at: At,
 }
 
-/// A subject that may.
+/// A subject that is permitted.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AbleRow {
-    /// `type:id`.
+    /// The subject, as `type:id`.
     pub subject: String,
-    /// Why it is permitted.
+    /// The reason code of the permit.
     pub reason: String,
-    /// What has to be seen to.
+    /// The obligations that the enforcement point must apply.
     pub obligations: Vec<String>,
-    /// With the obligation `places`: where it holds.
+    /// The places at which the permit applies, if it has the obligation `places`.
     pub places: Vec<String>,
-    /// Set where only an observing group permits it: why it would have been denied (AG-33).
+    /// If only observe mode permits the subject, the reason for which it would be denied.
     pub would_deny: Option<String>,
 }
 
-/// A page of those that may.
+/// A page of the subjects that may perform an action.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WhoCanReply {
-    /// They, by kind and then by id.
+    /// The subjects, by kind and then by ID.
     pub rows: Vec<AbleRow>,
-    /// The cursor of the next page; none at the end.
+    /// The cursor of the next page, if there is one.
     pub next: Option<String>,
-    /// How many there are of each kind on all pages; on the first page only.
+    /// The total number of subjects of each kind. Only the first page has it.
     pub totals: Vec<(String, u64)>,
     /// The revision of all pages.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
 }
 
-/// What a subject may do, page by page, all pages at one revision.
+/// A request for a page of the actions that a subject may perform.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WhatCanRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// `type:id`; blank is the caller.
+    /// The subject, as `type:id`. An empty subject is the caller.
     pub subject: String,
-    /// Only nodes of the navigation tree (AC-14).
+    /// Whether to list only the nodes of the back office's navigation tree.
     pub nodes: bool,
-    /// Where it would be done.
+    /// The context in which the actions would be checked, such as their place.
     pub context: CheckContext,
-    /// Where to go on, as in [`WhoCanRequest`].
+    /// The `next` of the previous page. It pins the revision, so `at` is then ignored.
     pub cursor: Option<String>,
-    /// Rows wanted; 0 is as many as a page has.
+    /// The maximum number of rows. 0 requests a full page.
     pub max: usize,
-    /// Which state the first page comes from.
+    /// The consistency level of the first page.
     pub at: At,
 }
 
-/// A page of what a subject may do. Rows are counted over all lists, in the order in which they
-/// stand.
+/// A page of what a subject may do. Pages run through the lists of [`WhatCan`] in the order of its
+/// fields.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WhatCanReply {
     /// The rows of this page.
     pub can: WhatCan,
-    /// How many rows there are on all pages.
+    /// The total number of rows on all pages.
     pub total: u64,
-    /// The cursor of the next page; none at the end.
+    /// The cursor of the next page, if there is one.
     pub next: Option<String>,
     /// The revision of all pages.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
 }
 
-/// The scopes that a subject holds, and how (AC-23).
+/// A request for the scopes that a subject holds, with their sources.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ScopesRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// `user:ID` or `application:ID`; blank is the caller.
+    /// `user:ID` or `application:ID`. An empty subject is the caller.
     pub subject: String,
-    /// Where to go on, as in [`WhoCanRequest`].
+    /// The `next` of the previous page. It pins the revision, so `at` is then ignored.
     pub cursor: Option<String>,
-    /// Rows wanted; 0 is as many as a page has.
+    /// The maximum number of rows. 0 requests a full page.
     pub max: usize,
-    /// Which state the first page comes from.
+    /// The consistency level of the first page.
     pub at: At,
 }
 
@@ -444,36 +444,36 @@ pub struct ScopesRequest {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ScopesReply {
-    /// Each way in which each scope is held, sorted.
+    /// One row for each scope and source, sorted.
     pub scopes: Vec<HeldScope>,
-    /// How many ways there are in all.
+    /// The total number of rows on all pages.
     pub total: u64,
-    /// The cursor of the next page; none at the end.
+    /// The cursor of the next page, if there is one.
     pub next: Option<String>,
     /// The revision of all pages.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
 }
 
-/// What a user or an application holds.
+/// A request for the rights that are assigned to a user or an application.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HoldingsRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// `user:ID` or `application:ID`; blank is the caller (APP-17).
+    /// `user:ID` or `application:ID`. An empty subject is the caller.
     pub subject: String,
-    /// Which state.
+    /// The consistency level.
     pub at: At,
 }
 
-/// All of it. It says its revision itself.
+/// The rights of a user or an application.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct HoldingsReply {
-    /// What is held.
+    /// The rights, with the revision at which they were read.
     pub held: Holdings,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     #[serde(default)]
     pub staleness_ms: u64,
 }

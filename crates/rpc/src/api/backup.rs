@@ -1,40 +1,40 @@
-//! A backup of the whole cluster: taken by one node, and sent in pieces.
+//! The messages that download a backup of the cluster from one node, in chunks.
 
 use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-/// Asks for a backup, or for more of one. What a caller asks for first is the default.
+/// A request to start a backup, or for its next chunk. The default value starts one.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BackupRequest {
-    /// The node that takes it: it alone has it. None is any.
+    /// The node that has the backup, from the previous reply. `None` lets any node start one.
     pub node: Option<u64>,
-    /// The log's index that it must reach, as the reply said that had no backup yet. None is
-    /// everything acknowledged so far.
+    /// The Raft log index that the backup must include, from an earlier reply without an `id`.
+    /// Defaults to that of the last acknowledged change.
     pub index: Option<u64>,
-    /// Which backup, as the reply named it; empty before there is one.
+    /// The backup's ID, from the previous reply. Empty until a reply has one.
     pub id: String,
-    /// The first byte that is wanted. A request for the offset of the end confirms that the caller
-    /// has stored the whole backup.
+    /// The offset of the first requested byte. A request for the offset of the end confirms that
+    /// the caller has stored the whole backup.
     pub offset: u64,
 }
 
-/// A piece of a backup.
+/// A chunk of a backup.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BackupReply {
-    /// The node that has it.
+    /// The node that has the backup.
     pub node: u64,
-    /// The log's index that it reaches.
+    /// The last Raft log index that the backup includes.
     pub index: u64,
-    /// SHA-256 of the whole, in hex, which is its name. Empty while it is still being written: ask
-    /// again, for the same index.
+    /// The backup's ID, which is its SHA-256 hash in hex. It is empty while the backup is being
+    /// written: repeat the request with the same `index`.
     pub id: String,
-    /// Bytes of the whole.
+    /// The size of the whole backup, in bytes.
     pub bytes: u64,
-    /// The revision it is of.
+    /// The revision of the policy in the backup.
     pub revision: Revision,
-    /// The bytes from the offset on that was asked for, as many as one reply holds.
+    /// The bytes from the requested offset, as many as fit into one reply.
     pub data: ByteBuf,
 }

@@ -1,4 +1,4 @@
-//! Changes: asked for, previewed, and what became of them.
+//! The messages that submit and preview changes, and that report their outcomes.
 
 use std::fmt;
 
@@ -12,64 +12,65 @@ use serde_bytes::ByteBuf;
 
 use super::{ApiError, PREVIEW_COMMANDS_MAX, READS_MAX, Receipt, bounded};
 
-/// A change to be made.
+/// A request to make a change.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SubmitRequest {
-    /// Chosen by the client; a retry with the same id applies once.
+    /// An ID that the client chooses. Requests with the same ID are applied at most once.
     pub request_id: RequestId,
-    /// The command, by `encode_command`.
+    /// The command, encoded with [`encode_command`].
     pub command: ByteBuf,
-    /// What was read, with the revisions that changed it last.
+    /// The objects on which the change is based, each with the revision that last changed it. The
+    /// change is rejected as a conflict if one has changed since.
     #[serde(default, deserialize_with = "bounded::<READS_MAX, _, _>")]
     pub reads: Vec<(ObjectId, Revision)>,
-    /// Digest of the preview: if the command or its impact isn't the one that was previewed, that
-    /// is a conflict.
+    /// The digest of a preview. The change is rejected as a conflict if the command or its impact
+    /// differs from that preview.
     #[serde(default)]
     pub expect: Option<String>,
-    /// Why.
+    /// The reason for the audit log.
     #[serde(default)]
     pub reason: Option<String>,
-    /// The import that this is a batch of.
+    /// The ID of the import of which this change is a batch.
     #[serde(default)]
     pub job: Option<RequestId>,
 }
 
-/// What became of it. Never flattened into yes or no.
+/// The outcome of a change. Do not treat `Unknown` as either success or failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SubmitReply {
-    /// In force from this revision on.
+    /// The change is in effect.
     Committed {
-        /// For `at_least`.
+        /// Pass this in [`At::AtLeast`](super::At::AtLeast), so that a read sees the change.
         receipt: Receipt,
-        /// The revision.
+        /// The revision from which the change is in effect.
         revision: Revision,
-        /// Whether anything changed.
+        /// Whether the command changed any object.
         changed: bool,
-        /// What the caller should know all the same.
+        /// Side effects and likely mistakes. The change was made regardless.
         #[serde(default)]
         warnings: Vec<String>,
     },
-    /// Rejected by the rules of the policy.
+    /// The change was rejected, and had no effect.
     Rejected(RejectionBody),
-    /// It was proposed, and what became of it isn't known yet: ask for its outcome by its id.
+    /// The change was proposed, and may still be applied. Query its outcome by its request ID.
     Unknown {
-        /// Why not.
+        /// Why the outcome is unknown.
         message: String,
     },
 }
 
-/// A rejection on the wire: its code is an open string.
+/// Why a change was rejected.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct RejectionBody {
-    /// The identifier.
+    /// The stable code. A newer node can return new codes.
     pub code: String,
-    /// A sentence.
+    /// What is wrong, and how to correct it. The text can change between releases.
     pub message: String,
-    /// At most 20 of the objects it is about.
+    /// Up to 20 of the objects that caused the rejection.
     #[serde(default)]
     pub examples: Vec<String>,
-    /// How many there are.
+    /// The total number of objects that caused the rejection.
     #[serde(default)]
     pub count: u64,
 }
@@ -89,76 +90,75 @@ impl fmt::Display for RejectionBody {
     }
 }
 
-/// Changes to be previewed, one after the other, as one.
+/// A request to preview the combined effect of some commands.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PreviewRequest {
-    /// The commands, each by `encode_command`.
+    /// The commands in their order, each encoded with [`encode_command`].
     #[serde(deserialize_with = "bounded::<PREVIEW_COMMANDS_MAX, _, _>")]
     pub commands: Vec<ByteBuf>,
-    /// Leave the impact out: validation only.
+    /// Whether to validate the commands without computing their impact.
     #[serde(default)]
     pub without_impact: bool,
-    /// The session's last receipt: the preview is not older.
+    /// The receipt of a change that the preview must see, such as the caller's last one.
     #[serde(default)]
     pub at_least: Option<Receipt>,
 }
 
-/// What they would do. Nothing has changed.
+/// What the commands would do. A preview changes nothing.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct PreviewReply {
-    /// The revision it was computed at.
+    /// The revision on which the preview is based.
     pub revision: Revision,
-    /// The first command that would be rejected, by its place, and why.
+    /// The index of the first command that would be rejected, and the reason.
     #[serde(default)]
     pub rejected: Option<(usize, RejectionBody)>,
-    /// What would change: at most 200 of the changes.
+    /// Up to 200 of the objects that would change.
     #[serde(default)]
     pub changes: Vec<Change>,
-    /// How many changes in all.
+    /// The total number of objects that would change.
     #[serde(default)]
     pub changes_total: u64,
-    /// Whose access changes, exactly.
+    /// The access that subjects would gain or lose.
     #[serde(default)]
     pub impact: Impact,
-    /// Of the commands and their impact. To be given to `submit` as `expect`.
+    /// A hash of the commands and their impact, for [`SubmitRequest::expect`].
     #[serde(default)]
     pub digest: String,
-    /// To be given to `submit` as `reads`.
+    /// The objects on which the preview is based, for [`SubmitRequest::reads`].
     #[serde(default)]
     pub reads: Vec<(ObjectId, Revision)>,
-    /// What the caller should know all the same.
+    /// Side effects and likely mistakes, which do not prevent the change.
     #[serde(default)]
     pub warnings: Vec<String>,
 }
 
-/// A row of a put that can't be taken.
+/// An invalid row in a command that imports rows.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct RowFault {
-    /// Its place among the rows of the command, from 0.
+    /// The zero-based index of the row in the command.
     pub row: u64,
-    /// The column, in our words.
+    /// The standard name of the column, which can differ from the file's header.
     pub column: String,
-    /// The identifier of the rejection it would be.
+    /// The code with which the command would be rejected.
     #[serde(default)]
     pub code: String,
-    /// What is wrong and what would be right.
+    /// What is wrong, and how to correct it.
     pub cause: String,
 }
 
-/// What is known of a request.
+/// What the cluster knows about an earlier request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OutcomeReply {
-    /// It was applied.
+    /// The request has been processed, with this outcome.
     Known(SubmitReply),
-    /// As of a read index taken after this question it has not been applied; it may still be on its
-    /// way.
+    /// The request had not been applied when this query arrived. It may still be in flight.
     NotApplied,
-    /// Too old: outcomes are kept for 24 hours.
+    /// The request is too old. Outcomes are retained for at most 24 hours.
     Expired,
 }
 
-/// A command as it travels.
+/// Encodes a command for [`SubmitRequest`] and [`PreviewRequest`].
 pub fn encode_command(command: &Command) -> Result<ByteBuf, ApiError> {
     rmp_serde::to_vec_named(command).map(ByteBuf::from).map_err(|error| {
         ApiError::new(ApiError::BAD_REQUEST, format!("cannot encode the command: {error}"))
@@ -171,7 +171,7 @@ pub fn encode_command(command: &Command) -> Result<ByteBuf, ApiError> {
 // limits.md: requests
 const COMMAND_LEVELS_MAX: usize = 64;
 
-/// Reads a command strictly: an unknown field is an error that names it.
+/// Decodes a command. Unlike in other messages, an unknown field is an error.
 pub fn decode_command(bytes: &[u8]) -> Result<Command, ApiError> {
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     reader.set_max_depth(COMMAND_LEVELS_MAX);

@@ -1,4 +1,4 @@
-//! Questions and answers of the check service.
+//! The requests and replies of the check service.
 
 use bailiwick_model::ids::Revision;
 use bailiwick_model::report::explain::Explanation;
@@ -8,74 +8,74 @@ use serde_bytes::ByteBuf;
 
 use super::{At, CHECKS_MAX, PREVIEW_COMMANDS_MAX, bounded};
 
-/// The decision of a permit.
+/// The value of [`CheckReply::decision`] for a permit.
 const PERMIT: &str = "permit";
 
-/// A question.
+/// Asks whether a subject may perform an action on a resource.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct CheckRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     #[serde(default)]
     pub org: Option<String>,
     /// `till:STORE/TILL`, `store:STORE`, `user:ID` or `application:ID`.
     pub subject: String,
-    /// The HTTP method; of a module or an entity what is done to it; of a scope anything.
+    /// The HTTP method for an endpoint, or the action on a module or an entity. A scope ignores it.
     pub action: String,
     /// `/path` or `endpoint:/path`, `module:MODULE/SUB-MODULE`, `scope:SCOPE`, `entity:ID`, or
     /// `action:ENTITY/ACTION?PROPERTY=VALUE&…` with percent-encoded parts and JSON values.
     pub resource: String,
-    /// Which state.
+    /// The consistency level.
     #[serde(default)]
     pub at: At,
-    /// What the caller knows beside.
+    /// The place, the instance and other details of the request.
     #[serde(default, skip_serializing_if = "CheckContext::is_blank")]
     pub context: CheckContext,
-    /// Commands, encoded, that are taken as done by the caller: the answer is the one that there
-    /// would be then. Only an explanation takes them.
+    /// Encoded commands. The check is decided as if the caller had submitted them. Only `explain`
+    /// accepts this field.
     #[serde(
         default,
         skip_serializing_if = "Vec::is_empty",
         deserialize_with = "bounded::<PREVIEW_COMMANDS_MAX, _, _>"
     )]
     pub given: Vec<ByteBuf>,
-    /// Whether it is a test of the policy. Nobody makes the call, so nodes record neither a use nor
-    /// a denial.
+    /// Whether the check is a policy test, for which nodes record neither a use nor a denial.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_test: bool,
 }
 
-/// What the caller of a check knows beside.
+/// The optional details of a check.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CheckContext {
-    /// Where it is done: `org`, `zone:CODE`, `concept:CODE`, `store:CODE` or `till:STORE/TILL`.
+    /// The place of the action: `org`, `zone:CODE`, `concept:CODE`, `store:CODE` or
+    /// `till:STORE/TILL`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub place: Option<String>,
-    /// It is about one instance of a scope's or an entity's, rather than a list.
+    /// Whether the check is about one instance of a scope or an entity, rather than a list.
     pub instance: bool,
-    /// Who created the instance: a user's id, or `application:ID`.
+    /// The creator of the instance: a user's ID, or `application:ID`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub created_by: Option<String>,
-    /// Whom it is assigned to, likewise.
+    /// The assignee of the instance: a user's ID, or `application:ID`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub assigned_to: Option<String>,
-    /// The type in the body of a call about an application's registration (APP-4).
+    /// The application type in the body of a call to an application registration endpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub body_type: Option<String>,
-    /// A token of an identity provider names the subject. A node finds that out by itself: nobody
-    /// can send it.
+    /// Whether an identity provider's token identified the subject. Only a node sets this, and it
+    /// is not part of the wire format.
     #[serde(skip)]
     pub by_token: bool,
 }
 
 impl CheckContext {
-    /// Whether it says nothing.
+    /// Returns whether no field is set.
     pub fn is_blank(&self) -> bool {
         let Self { place, instance, created_by, assigned_to, body_type, by_token: _ } = self;
         !instance && [place, created_by, assigned_to, body_type].into_iter().all(Option::is_none)
     }
 
-    /// As decisions read it.
+    /// Returns the context in the form that the evaluator takes.
     pub fn read(&self) -> Context<'_> {
         Context {
             place: self.place.as_deref(),
@@ -89,56 +89,57 @@ impl CheckContext {
     }
 }
 
-/// An answer.
+/// The decision on a check.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct CheckReply {
     /// `permit`, `deny` or `indeterminate`.
     pub decision: String,
-    /// 0, 4000 or 4001.
+    /// The numeric result: 0 for a permit, and otherwise 4000 or 4001.
     pub code: u16,
-    /// Why. For an `action:` resource, see [`Self::reason_and_detail`].
+    /// The reason code. For an `action:` resource, see [`Self::reason_and_detail`].
     pub reason: String,
-    /// What the enforcement point must do besides.
+    /// The obligations that the enforcement point must apply to a permit.
     #[serde(default)]
     pub obligations: Vec<String>,
-    /// With the obligation `places`: where the permit holds.
+    /// The places at which the permit applies, if it has the obligation `places`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places: Vec<String>,
-    /// The revision it was decided at.
+    /// The revision at which the check was decided.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
-    /// Set on a permit that only an observing group gives: why it would have been denied (AG-33).
+    /// If only observe mode permits the request, the reason for which it would be denied.
     #[serde(default)]
     pub would_deny: Option<String>,
 }
 
 impl CheckReply {
-    /// The code of the reason, and the text that follows `condition_failed: ` and names the test.
+    /// Splits `reason` into its code and, for `condition_failed`, the description of that
+    /// condition.
     pub fn reason_and_detail(&self) -> (&str, Option<&str>) {
         self.reason.split_once(": ").map_or((&self.reason, None), |(code, it)| (code, Some(it)))
     }
 
-    /// Whether it is a permit without obligations. A permit with obligations holds only for who
-    /// meets them, so callers that don't look at them must deny whenever this is false.
+    /// Returns whether this is a permit without obligations. A caller that does not enforce
+    /// obligations must refuse the action unless this is true.
     pub fn permits_fully(&self) -> bool {
         self.decision == PERMIT && self.obligations.is_empty()
     }
 }
 
-/// Several questions at one revision.
+/// Several checks that are decided at one revision.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct CheckManyRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     #[serde(default)]
     pub org: Option<String>,
-    /// Subject, action and resource of each.
+    /// The subject, action and resource of each check, as in [`CheckRequest`].
     #[serde(deserialize_with = "bounded::<CHECKS_MAX, _, _>")]
     pub checks: Vec<(String, String, String)>,
-    /// Which state.
+    /// The consistency level.
     #[serde(default)]
     pub at: At,
-    /// What the caller knows beside: nothing at all, or of each check in their order.
+    /// The context of each check, in the same order. Empty if no check has one.
     #[serde(
         default,
         skip_serializing_if = "Vec::is_empty",
@@ -147,43 +148,42 @@ pub struct CheckManyRequest {
     pub contexts: Vec<CheckContext>,
 }
 
-/// Their answers.
+/// The decisions on a [`CheckManyRequest`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct CheckManyReply {
-    /// Decision and reason of each, in order.
+    /// The decision and the reason of each check, in the order of the request.
     pub answers: Vec<(String, String)>,
-    /// The one revision they were decided at.
+    /// The revision at which all checks were decided.
     pub revision: Revision,
-    /// How stale that can be, in milliseconds.
+    /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
-    /// Of permits that only an observing group gives: the place among the answers, and why it would
-    /// have been denied.
+    /// For each check that only observe mode permits: its index, and the reason for which it would
+    /// be denied.
     #[serde(default)]
     pub would_deny: Vec<(u64, String)>,
-    /// Of permits that have any: the place among the answers, and their obligations.
+    /// For each permit with obligations: its index, and the obligations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub obligations: Vec<(u64, Vec<String>)>,
-    /// Of those with the obligation `places`: the place among the answers, and where the permit
-    /// holds.
+    /// For each permit with the obligation `places`: its index, and the places.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places: Vec<(u64, Vec<String>)>,
 }
 
 impl CheckManyReply {
-    /// Whether the answer at this place, counted from 0, is a permit without obligations; see
-    /// [`CheckReply::permits_fully`]. False if there is no such answer.
+    /// Returns whether the check with this zero-based index exists, and is permitted without
+    /// obligations. See [`CheckReply::permits_fully`].
     pub fn permits_fully(&self, place: usize) -> bool {
         let is_permit = self.answers.get(place).is_some_and(|(decision, _)| decision == PERMIT);
         is_permit && !self.obligations.iter().any(|(of, _)| *of == place as u64)
     }
 }
 
-/// An answer with its proof.
+/// A decision with its explanation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ExplainReply {
-    /// The answer.
+    /// The decision.
     pub reply: CheckReply,
-    /// The chain that led to it; none when indeterminate.
+    /// The steps that led to the decision. `None` if it is indeterminate.
     #[serde(default)]
     pub explanation: Option<Explanation>,
 }

@@ -1,4 +1,4 @@
-//! The cluster and its members.
+//! The messages that report the cluster's status, and change its membership.
 
 use std::collections::BTreeMap;
 
@@ -8,197 +8,202 @@ use serde::{Deserialize, Serialize};
 /// A member of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Member {
-    /// Its id.
+    /// The node ID.
     pub id: u64,
-    /// Where peers reach it.
+    /// The address for other nodes, as `HOST:PORT`.
     pub peer: String,
-    /// Where callers reach it.
+    /// The address for clients, as `HOST:PORT`.
     pub client: String,
     /// `voter` or `learner`.
     pub role: String,
 }
 
-/// How a node is. A node that couldn't be asked has `error` set and little else.
+/// The status of a node. If the node did not respond, `error` is set, and most other fields have
+/// their defaults.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeStatus {
-    /// Its id.
+    /// The node ID.
     pub id: u64,
-    /// Where callers reach it.
+    /// The address for clients, as `HOST:PORT`.
     #[serde(default)]
     pub client: String,
-    /// Why it couldn't be asked.
+    /// Why the node did not respond.
     #[serde(default)]
     pub error: Option<String>,
-    /// The cluster.
+    /// The cluster's name.
     #[serde(default)]
     pub cluster: String,
-    /// `leader`, `follower`, `candidate`, `learner`, `shutdown`; `waiting` before it is a member of
-    /// anything.
+    /// The node's Raft state: `leader`, `follower`, `candidate`, `learner` or `shutdown`. It is
+    /// `waiting` until the node has joined a cluster.
     #[serde(default)]
     pub state: String,
-    /// `voter` or `learner`; `none` before it is a member, `removed` once it is none any more.
+    /// `voter` or `learner`. It is `none` until the node has joined, and `removed` after its
+    /// removal.
     #[serde(default)]
     pub role: String,
-    /// The term.
+    /// The node's current Raft term.
     #[serde(default)]
     pub term: u64,
-    /// Who it considers the leader.
+    /// The ID of the leader, as far as the node knows.
     #[serde(default)]
     pub leader: Option<u64>,
-    /// Index of the last entry of its log.
+    /// The index of the last entry in the node's Raft log.
     #[serde(default)]
     pub last_log: u64,
-    /// Index it knows to be committed.
+    /// The last index that the node knows to be committed.
     #[serde(default)]
     pub committed: u64,
-    /// Index it has applied.
+    /// The last index that the node has applied.
     #[serde(default)]
     pub applied: u64,
-    /// Index up to which its state is on disk.
+    /// The last index that the state on the node's disk includes.
     #[serde(default)]
     pub persisted: u64,
-    /// Index of its snapshot.
+    /// The last index that the node's snapshot includes.
     #[serde(default)]
     pub snapshot: u64,
-    /// Index up to which its log is purged.
+    /// The last index that the node has purged from its log.
     #[serde(default)]
     pub purged: u64,
-    /// Revision of its view.
+    /// The revision from which the node answers.
     #[serde(default)]
     pub revision: Revision,
-    /// How stale its view can be, in milliseconds; none before its first freshness round.
+    /// An upper bound for the staleness of the node's state, in milliseconds. `None` until the node
+    /// has first confirmed that it is current.
     #[serde(default)]
     pub staleness_ms: Option<u64>,
-    /// Staleness beyond which it answers indeterminate, in milliseconds.
+    /// The staleness above which the node answers `indeterminate`, in milliseconds.
     #[serde(default)]
     pub staleness_bound_ms: u64,
-    /// Round trip of the last freshness round, in microseconds.
+    /// How long the node's last read index request took, in microseconds.
     #[serde(default)]
     pub read_index_us: u64,
-    /// Seconds since it started.
+    /// The time since the node started, in seconds.
     #[serde(default)]
     pub uptime_s: u64,
-    /// Version of its program.
+    /// The version of the node's program.
     #[serde(default)]
     pub version: String,
-    /// Checks answered since it started, by reason, over all orgs. None are told to others than
-    /// operators.
+    /// The number of checks since the node started, by reason and over all organisations. Empty
+    /// unless the caller is a platform operator.
     #[serde(default)]
     pub decisions: BTreeMap<String, u64>,
-    /// Writes it proposed and answered since it started; 0 for others than operators.
+    /// The number of writes that the node has proposed and answered since it started. 0 unless the
+    /// caller is a platform operator.
     #[serde(default)]
     pub writes: u64,
-    /// Median time of its recent writes, in microseconds.
+    /// The median latency of the node's recent writes, in microseconds.
     #[serde(default)]
     pub write_p50_us: u64,
-    /// 99th percentile of the same.
+    /// The 99th percentile of the latency of recent writes, in microseconds.
     #[serde(default)]
     pub write_p99_us: u64,
-    /// Bytes free where its data lies.
+    /// The free space on the disk of the data directory, in bytes.
     #[serde(default)]
     pub disk_free_bytes: u64,
     /// Resident memory, in bytes.
     #[serde(default)]
     pub resident_bytes: u64,
-    /// Head of its chain over history, in hex.
+    /// The head of the audit log's hash chain, in hex.
     #[serde(default)]
     pub history_hash: String,
-    /// Hash over its content, in hex; only when asked for.
+    /// The hash of the current policy in hex, if the request asked for hashes.
     #[serde(default)]
     pub content_hash: Option<String>,
-    /// Members as it knows them.
+    /// The cluster's members, as far as the node knows.
     #[serde(default)]
     pub members: Vec<Member>,
-    /// Alarms, each a sentence.
+    /// The message of each active alarm.
     #[serde(default)]
     pub alarms: Vec<String>,
 }
 
-/// The cluster as one node sees it.
+/// The status of all members, as one node has collected it.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ClusterStatus {
-    /// The node that answered.
+    /// The ID of the node that answered.
     pub answered_by: u64,
-    /// Every member.
+    /// The status of each member.
     pub nodes: Vec<NodeStatus>,
-    /// How many voters there are, how many must agree, how many failures that bears: a sentence.
+    /// A sentence with the number of voters, the size of the quorum and the failures that it
+    /// tolerates.
     #[serde(default)]
     pub quorum: String,
 }
 
-/// A change of the cluster's members, one at a time.
+/// One change of the cluster's membership or leadership.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberChange {
-    /// A new node, as a learner: it gets the log and serves checks, and has no vote.
+    /// Adds a node as a learner, which receives the log and serves checks, but does not vote.
     Add {
-        /// Its id, which no node ever had.
+        /// The new node's ID, which must never have been used.
         id: u64,
-        /// `host:port` where the other nodes reach it.
+        /// The address for other nodes, as `HOST:PORT`.
         peer: String,
-        /// `host:port` where callers reach it.
+        /// The address for clients, as `HOST:PORT`.
         client: String,
     },
-    /// A learner becomes a voter.
+    /// Promotes a learner to a voter.
     Promote {
-        /// Which.
+        /// The learner's ID.
         id: u64,
     },
-    /// A node leaves, and its id is never used again.
+    /// Removes a member. Its ID can never be used again.
     Remove {
-        /// Which.
+        /// The member's ID.
         id: u64,
     },
-    /// Leadership moves.
+    /// Transfers leadership to another voter.
     Transfer {
-        /// To which voter; none is the one that lacks least of the log.
+        /// The voter's ID. Defaults to the voter with the most recent log.
         #[serde(default)]
         to: Option<u64>,
     },
 }
 
-/// A change of members that is asked for.
+/// A request to change the cluster's membership or leadership.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MemberChangeRequest {
-    /// Which.
+    /// The change to make.
     pub change: MemberChange,
-    /// Say what it would do, and do nothing.
+    /// Whether to report the effect without changing anything.
     #[serde(default)]
     pub dry_run: bool,
-    /// Why, for the audit.
+    /// The reason for the audit log.
     #[serde(default)]
     pub reason: Option<String>,
 }
 
-/// Who has a vote and who hasn't.
+/// The cluster's members, by role.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct MemberSets {
-    /// Ids of the voters.
+    /// The IDs of the voters.
     #[serde(default)]
     pub voters: Vec<u64>,
-    /// Ids of the learners.
+    /// The IDs of the learners.
     #[serde(default)]
     pub learners: Vec<u64>,
 }
 
-/// What a change of members did, or would do.
+/// What a membership change did, or would do.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct MemberChangeReply {
-    /// Whether the cluster is now as asked; not so for a dry run.
+    /// Whether the cluster is now in the requested state. Always false for a dry run.
     pub done: bool,
-    /// Whether it had to be changed for that, or would have to be.
+    /// Whether the request changed the cluster, or would change it.
     #[serde(default)]
     pub changed: bool,
-    /// The node it is about: for a transfer, the one that is to lead.
+    /// The node that the change concerns. For a transfer, this is the new leader.
     #[serde(default)]
     pub node: u64,
-    /// Members before.
+    /// The members before the change.
     #[serde(default)]
     pub before: MemberSets,
-    /// Members after.
+    /// The members after the change.
     #[serde(default)]
     pub after: MemberSets,
-    /// The effect in words.
+    /// Sentences that describe the effect.
     #[serde(default)]
     pub lines: Vec<String>,
 }

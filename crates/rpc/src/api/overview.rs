@@ -13,7 +13,7 @@ use super::{At, Denial};
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OverviewRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
     pub part: OverviewPart,
     pub at: At,
@@ -26,9 +26,9 @@ pub enum OverviewPart {
     /// Everything but the traffic.
     #[default]
     Summary,
-    /// The org's traffic, for callers who see the whole org.
+    /// The organisation's traffic, for callers who see the whole organisation.
     Traffic,
-    /// The traffic of all orgs together, for platform operators.
+    /// The combined traffic of all organisations, for platform operators.
     ClusterTraffic,
 }
 

@@ -1,4 +1,4 @@
-//! Messages about when grants were last used. Lenient like all of the wire.
+//! The messages that report when grants were last used.
 
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
@@ -6,22 +6,22 @@ use serde::{Deserialize, Serialize};
 /// Maximum number of rows in one page of `usage`.
 // limits.md: requests
 pub const USAGE_PAGE_MAX: usize = 1_000;
-/// Days for which a grant wasn't used that is called unused, unless the caller says otherwise.
+/// The default number of days after which a grant counts as unused.
 pub const UNUSED_DAYS: u32 = 30;
 
-/// Which grants.
+/// Selects the grants whose usage is reported.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UsageRequest {
-    /// The org; none is the caller's own.
+    /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// Only those of, to or at this object, written `kind:id`.
+    /// Selects the grants that involve this object, given as `kind:id`.
     pub of: Option<String>,
-    /// Only those that were not used in so many days.
+    /// Selects the grants that have not been used for this many days.
     pub unused_days: Option<u32>,
-    /// Where to go on, as the page before said.
+    /// The `next` of the previous page.
     pub cursor: Option<String>,
-    /// Rows wanted; 0 is as many as a page has.
+    /// The maximum number of rows. 0 requests a full page.
     pub max: usize,
 }
 
@@ -29,50 +29,52 @@ pub struct UsageRequest {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UsageRow {
-    /// Of which kind: `allocation`, `membership`, `user-set`, …
+    /// The kind of grant, such as `allocation`, `membership` or `user-set`.
     pub kind: String,
-    /// Which, in words.
+    /// A description of the grant.
     pub grant: String,
-    /// The first use that any node knows of, to the minute, by the clock of the node that saw it;
-    /// none if none does.
+    /// The earliest recorded use, to the minute and by the clock of its node. `None` if no node has
+    /// recorded one.
     pub first: Option<Tick>,
-    /// The last.
+    /// The latest recorded use.
     pub last: Option<Tick>,
-    /// Whether who or what has it was created within the days asked about. That nobody used it says
-    /// little then.
+    /// Whether the grant's holder was created within the requested days, so that a lack of use
+    /// means little.
     pub is_new: bool,
 }
 
-/// What a node's marks are to be measured by.
+/// How complete one node's usage records are.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UsageWindow {
-    /// The node.
+    /// The node ID.
     pub node: u64,
-    /// It has counted from here on, by its own clock.
+    /// When the node began to record usage, by its own clock.
     pub since: Tick,
-    /// Uses since then that it had no room for: what it says may be incomplete.
+    /// The number of uses that the node has dropped since then. If it is not 0, the rows may be
+    /// incomplete.
     pub missed: u64,
-    /// Uses that it hasn't looked at yet.
+    /// The number of uses that the node has not yet processed.
     pub pending: u64,
 }
 
-/// A page of grants. It may be short, or even empty, and still go on: so many are looked through at
-/// once.
+/// A page of grants with their usage. A node scans a limited number of grants for each request, so
+/// a page can be short or empty although another follows.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UsageReply {
-    /// They, by kind.
+    /// The grants, sorted by kind.
     pub rows: Vec<UsageRow>,
-    /// The cursor of the next page; none at the end.
+    /// The cursor of the next page, if there is one.
     pub next: Option<String>,
-    /// The nodes that answered.
+    /// One item for each node that responded.
     pub windows: Vec<UsageWindow>,
-    /// Nodes that didn't.
+    /// The nodes that did not respond.
     pub silent: Vec<u64>,
-    /// All nodes that answered have counted from here on, and none that counted has been removed.
+    /// The time since which all responding nodes have recorded usage, and no node with records has
+    /// been removed.
     pub since: Tick,
-    /// The revision of the grants.
+    /// The revision at which the grants were read.
     pub revision: Revision,
 }
 
