@@ -1,5 +1,4 @@
-//! Counts the bytes that arrive from a node, to tell an answer that is on its way over a slow line
-//! from a node that is silent.
+//! Counts the bytes that arrive from a node, to distinguish a slow link from a silent node.
 
 use std::future::Future;
 use std::io;

@@ -1,5 +1,5 @@
-//! The methods of the released services, each with a time limit that suits it. New reads have no
-//! method of their own: [`Client::call`] sends them.
+//! The methods of the released services, each with its own timeouts. New reads have no method of
+//! their own: [`Client::call`] sends them.
 
 use std::time::Duration;
 
@@ -35,16 +35,16 @@ const NODE_WAIT: Duration = Duration::from_secs(2);
 /// A batch of up to this many checks is answered about as fast as a single check.
 const FEW_CHECKS: usize = 100;
 
-/// How long a change of members may take: an election, a node that catches up, two rounds of the
-/// voters.
+/// The timeout of a membership change, which can need an election, a node's catch-up and two
+/// commits.
 const MEMBERS_WAIT: Duration = Duration::from_secs(20);
 
-/// How long one step of a backup may take: a node reads all of it once before it sends the first
-/// piece.
+/// The timeout of one backup request. A node reads the whole backup before it sends the first
+/// chunk.
 const BACKUP_WAIT: Duration = Duration::from_secs(50);
 
-/// Makes a closure that may be called for each node that is tried: the arguments are cloned for
-/// each.
+/// Creates a closure that clones its arguments, so that it can be called for each node that is
+/// tried.
 macro_rules! call {
     ($method:ident $(, $arg:ident)*) => {
         |stub, context| {
@@ -110,18 +110,18 @@ impl Client {
         .await
     }
 
-    /// Returns the outcome of a request, from any node.
+    /// Returns the outcome of an earlier change, given its request ID.
     pub async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, ClientError> {
         self.read::<Changes, _, _, _>(self.unmeasured(), call!(outcome, id)).await
     }
 
-    /// Previews what changes would do.
+    /// Returns the effect that some commands would have, without applying them.
     pub async fn preview(&self, request: PreviewRequest) -> Result<PreviewReply, ClientError> {
         self.read::<Changes, _, _, _>(self.slow(), call!(preview, request)).await
     }
 
-    /// Returns every row of a put that would be rejected, and the revision at which the rows were
-    /// checked.
+    /// Validates a command that imports rows. Returns the revision at which it was validated, and
+    /// every invalid row.
     pub async fn faults(
         &self,
         command: &Command,
@@ -136,32 +136,33 @@ impl Client {
         self.read::<Changes, _, _, _>(self.slow(), call!(faults, command)).await
     }
 
-    /// Returns the command that would undo an entry of the audit, encoded.
+    /// Returns the encoded command that would undo an audit log entry.
     pub async fn inverse(&self, of: Revision) -> Result<ByteBuf, ClientError> {
         self.read::<Changes, _, _, _>(self.slow(), call!(inverse, of)).await
     }
 
-    /// A window of a permission matrix.
+    /// Returns a window of a permission matrix.
     pub async fn matrix(&self, request: MatrixRequest) -> Result<MatrixReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(matrix, request)).await
     }
 
-    /// Everyone who may do something within a place, with where, through what and until when.
+    /// Returns a page of the subjects that may perform an action within a place, each with the
+    /// places, sources and expiry of its grants.
     pub async fn holders(&self, request: HoldersRequest) -> Result<HoldersReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(holders, request)).await
     }
 
-    /// The access reviews that the caller sees, with their progress.
+    /// Returns the access reviews that the caller may see, with their progress.
     pub async fn reviews(&self, request: ReviewsRequest) -> Result<ReviewsReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(reviews, request)).await
     }
 
-    /// A page of the rights in an access review, with their last use.
+    /// Returns a page of the rights in an access review, with their last use.
     pub async fn review(&self, request: ReviewRequest) -> Result<ReviewReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(review, request)).await
     }
 
-    /// The revision that was current at a time.
+    /// Returns the revision that was current at a time.
     pub async fn revision_at(
         &self,
         request: RevisionAtRequest,
@@ -169,7 +170,7 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(revision_at, request)).await
     }
 
-    /// The current decision on a request, and the change that led to it.
+    /// Returns the current decision on a request, and the change that led to it.
     pub async fn decision_history(
         &self,
         request: DecisionHistoryRequest,
@@ -177,7 +178,7 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(decision_history, request)).await
     }
 
-    /// Decisions as if the caller had made a change. Nothing is changed.
+    /// Decides checks as if the caller had made a change. Nothing is changed.
     pub async fn check_assuming(
         &self,
         request: AssumedChecksRequest,
@@ -185,17 +186,17 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(check_assuming, request)).await
     }
 
-    /// Recently denied requests that the caller may see, with their revisions.
+    /// Returns recently denied requests that the caller may see, with their revisions.
     pub async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(denials, request)).await
     }
 
-    /// The rights of one subject, with where, through what and until when.
+    /// Returns the rights of one subject, each with its places, source and expiry.
     pub async fn rights(&self, request: RightsRequest) -> Result<RightsReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(rights, request)).await
     }
 
-    /// What the caller may change and assign.
+    /// Returns what the caller may change and assign.
     pub async fn abilities(
         &self,
         request: AbilitiesRequest,
@@ -203,13 +204,13 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(abilities, request)).await
     }
 
-    /// An organisation's key figures.
+    /// Returns an organisation's key figures.
     pub async fn overview(&self, request: OverviewRequest) -> Result<OverviewReply, ClientError> {
         self.read::<Reporting, _, _, _>(self.slow(), call!(overview, request)).await
     }
 
-    /// A page of attachments, such as external IDs. Fails with `unsupported` if all reachable nodes
-    /// predate this call; such a cluster stores none.
+    /// Returns a page of attachments, such as external IDs. Fails with `unsupported` if all
+    /// reachable nodes predate this call; such a cluster stores none.
     pub async fn attachments(
         &self,
         request: AttachmentsRequest,
@@ -217,7 +218,7 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(attachments, request)).await
     }
 
-    /// An organisation's directories, and when they last synchronised.
+    /// Returns an organisation's directories, and when they last synchronised.
     pub async fn directories(
         &self,
         request: DirectoriesRequest,
@@ -225,7 +226,7 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(directories, request)).await
     }
 
-    /// The scheduled changes that the caller may see.
+    /// Returns the scheduled changes that the caller may see.
     pub async fn schedules(
         &self,
         request: SchedulesRequest,
@@ -233,7 +234,7 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(schedules, request)).await
     }
 
-    /// A page of the audit.
+    /// Returns a page of the audit log.
     pub async fn audit(&self, query: AuditQuery) -> Result<AuditReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(audit, query)).await
     }
@@ -244,8 +245,8 @@ impl Client {
         self.read::<Reporting, _, _, _>(self.slow(), call!(object_history, query)).await
     }
 
-    /// Returns the audit log entries after a position. A node that no longer retains them is passed
-    /// over. Fails with `unsupported` if all reachable nodes predate this call.
+    /// Returns the audit log entries after a position, from a node that still retains them. Fails
+    /// with `unsupported` if all reachable nodes predate this call.
     pub async fn audit_feed(
         &self,
         request: AuditFeedRequest,
@@ -265,12 +266,12 @@ impl Client {
         self.read::<Reporting, _, _, _>(limits, call!(verify_audit)).await
     }
 
-    /// One entry of the audit.
+    /// Returns one audit log entry with its changes.
     pub async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(audit_entry, revision)).await
     }
 
-    /// What differs between two revisions of an org.
+    /// Returns the objects and the access that differ between two revisions of an organisation.
     pub async fn diff(
         &self,
         org: Option<OrgCode>,
@@ -280,32 +281,32 @@ impl Client {
         self.read::<Browsing, _, _, _>(self.slow(), call!(diff, org, from, to)).await
     }
 
-    /// Returns the calls that were denied lately.
+    /// Returns recent denials, merged from all nodes.
     pub async fn denies(&self, request: DeniesRequest) -> Result<DeniesReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.unmeasured(), call!(denies, request)).await
     }
 
-    /// A page of when grants were last used.
+    /// Returns a page of grants, each with its first and last use.
     pub async fn usage(&self, request: UsageRequest) -> Result<UsageReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(usage, request)).await
     }
 
-    /// Suggests a group from the calls that were made.
+    /// Returns the smallest access group that permits the given calls.
     pub async fn suggest(&self, request: SuggestRequest) -> Result<SuggestReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(suggest, request)).await
     }
 
-    /// A page of who may do something.
+    /// Returns a page of the subjects that may perform an action.
     pub async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(who_can, request)).await
     }
 
-    /// A page of what a subject may do.
+    /// Returns a page of the actions that a subject may perform.
     pub async fn what_can(&self, request: WhatCanRequest) -> Result<WhatCanReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(what_can, request)).await
     }
 
-    /// A page of the scopes that a subject holds, and how.
+    /// Returns a page of the scopes that a subject holds, with their sources.
     pub async fn effective_scopes(
         &self,
         request: ScopesRequest,
@@ -313,17 +314,18 @@ impl Client {
         self.read::<Browsing, _, _, _>(self.slow(), call!(effective_scopes, request)).await
     }
 
-    /// All that a user or an application holds.
+    /// Returns the rights that are assigned to a user or an application.
     pub async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.limits_at(&request.at), call!(holdings, request)).await
     }
 
-    /// What the lint finds in an org.
+    /// Returns the likely mistakes in an organisation's policy.
     pub async fn lint(&self, org: Option<OrgCode>) -> Result<LintReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.slow(), call!(lint, org)).await
     }
 
-    /// Returns who the caller is. The client also learns the cluster's time for its request ids.
+    /// Returns the caller's identity. The client also records the cluster's time, for
+    /// [`Client::new_request_id`].
     pub async fn whoami(&self) -> Result<WhoAmI, ClientError> {
         let who: WhoAmI = self.read::<Browsing, _, _, _>(self.limits(), call!(whoami)).await?;
         if let Some(now) = who.now {
@@ -332,7 +334,7 @@ impl Client {
         Ok(who)
     }
 
-    /// A window of a list.
+    /// Returns a window of a list.
     pub async fn list(&self, query: ListQuery, at: At) -> Result<ListReply, ClientError> {
         if query.list.as_selection().is_none() {
             return self
@@ -374,20 +376,21 @@ impl Client {
         }
     }
 
-    /// One object.
+    /// Returns one object.
     pub async fn get(&self, id: ObjectId, at: At) -> Result<GetReply, ClientError> {
         self.read::<Browsing, _, _, _>(self.limits_at(&at), call!(get, id, at)).await
     }
 
-    /// Waits for changes. The deadline is longer than the wait, so that "nothing happened" is an
-    /// answer. The next request goes on with the `next` and the `receipt` of this answer.
+    /// Waits for changes. If none occurs within the request's `wait_ms`, the reply has no events.
+    /// To continue, send the reply's `next` and `receipt` with the next request.
     pub async fn watch(&self, request: WatchRequest) -> Result<WatchReply, ClientError> {
         let attempt = Duration::from_millis(request.wait_ms.saturating_add(LONG_POLL_SLACK_MS));
         let limits = TimeLimits { whole: attempt + self.limits().whole, attempt, measures: false };
         self.read::<Browsing, _, _, _>(limits, call!(watch, request)).await
     }
 
-    /// Returns the status of every member, as one of them sees it.
+    /// Returns the status of every member, as one node has collected it. With `hashes`, each member
+    /// also hashes its whole state.
     pub async fn status(&self, hashes: bool) -> Result<ClusterStatus, ClientError> {
         let status =
             self.read::<Members, _, _, _>(self.unmeasured(), call!(status, hashes)).await?;
@@ -403,8 +406,8 @@ impl Client {
         self.ask_node::<Members, _, _, _>(index, limits, call!(node, hashes)).await
     }
 
-    /// Changes the cluster's members, through any node. Repeating the same request is safe, and
-    /// happens if a node fails in the middle.
+    /// Changes the cluster's membership, through any node. Repeating the request is safe, and
+    /// happens if a node fails before it replies.
     pub async fn change_members(
         &self,
         request: MemberChangeRequest,
@@ -432,7 +435,7 @@ impl Client {
         self.read::<Versioning, _, _, _>(limits, call!(upgrade, request)).await
     }
 
-    /// Takes a backup, or reads more of one from the node that has it.
+    /// Starts a backup, or returns its next chunk from the node that has it.
     pub async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ClientError> {
         let limits = TimeLimits { whole: 2 * BACKUP_WAIT, attempt: BACKUP_WAIT, measures: false };
         match request.node.and_then(|id| self.index_of(id)) {
@@ -467,8 +470,8 @@ impl Client {
         }
     }
 
-    /// The time limits of a check. A node that lacks the revision of a receipt says so before the
-    /// check's deadline. Others may have that revision, so they are asked as soon as for any check.
+    /// The time limits of a check. A node that lacks a receipt's revision reports that before the
+    /// deadline, so the client fails over as quickly as for any other check.
     fn limits_of_check(&self, at: &At) -> TimeLimits {
         match at {
             At::AtLeast(_) => TimeLimits { measures: false, ..self.limits() },
@@ -480,8 +483,8 @@ impl Client {
         }
     }
 
-    /// The time limits of many checks at once, and of one that is explained. They may take longer
-    /// than a service waits for a check, and still another node can be asked.
+    /// The time limits of a large batch or an explanation. They are longer than those of a check,
+    /// and leave time to try another node.
     fn limits_of_long_check(&self, at: &At) -> TimeLimits {
         let usual = self.limits_of_check(at);
         TimeLimits {
@@ -491,8 +494,8 @@ impl Client {
         }
     }
 
-    /// The time limits of a read at a certain state. A node may wait for this state, so the time it
-    /// takes doesn't say how near the node is.
+    /// The time limits of a read at a consistency level. If the node may have to wait for that
+    /// state, the call's duration is not used as a round trip.
     fn limits_at(&self, at: &At) -> TimeLimits {
         match at {
             At::Local => self.limits(),

@@ -1,5 +1,5 @@
-//! `Client`, which stands for the whole cluster. It does the I/O; `failover` decides which node to
-//! ask, and `write` what to do after each answer to a write.
+//! `Client`, which performs the I/O for calls to a cluster. `failover` chooses the node for each
+//! attempt, and `write` decides what follows each reply to a write.
 
 use std::fmt;
 use std::future::Future;
@@ -48,18 +48,16 @@ pub use crate::deprecated::Patience;
 /// How long the client waits for an answer beyond the deadline that the node was given.
 const ANSWER_SLACK: Duration = Duration::from_millis(250);
 
-/// How long a node must at least have been silent to count as failed when the caller of a check
-/// gives up.
+/// How long a node must have been silent to count as failed when its caller cancels a check.
 const SILENCE_MIN: Duration = Duration::from_millis(100);
 
-/// How long one node is waited for with a small write. A node gives a write up after 5 s, and says
-/// so.
+/// The timeout of a small write on one node. The node itself reports a timeout after 5 s.
 const SMALL_WRITE_WAIT: Duration = Duration::from_secs(6);
 
-/// From this size on, in bytes, a command may take long to send.
+/// The size in bytes from which a command may take long to send.
 const LARGE_COMMAND: usize = 64 * 1024;
 
-/// The longest time limit. Longer ones are cut to this, since an `Instant` has an end.
+/// The maximum timeout. Longer ones are clamped, because adding them to an `Instant` can overflow.
 const TIME_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// A client of a cluster. Clones share their connections.
@@ -72,9 +70,10 @@ pub struct Client {
 
 struct Inner {
     config: ClientConfig,
-    /// How it authenticates now.
+    /// The credential for new connections.
     credential: ArcSwap<Credential>,
-    /// The runtime that it was made in, where its connections live: other callers' may end before.
+    /// The runtime on which the client was created. Connections run there, because a caller's
+    /// runtime may end sooner.
     runtime: Handle,
     tls: Arc<ArcSwap<rustls::ClientConfig>>,
     nodes: Vec<NodeSlots>,
@@ -101,23 +100,23 @@ impl fmt::Debug for Client {
     }
 }
 
-/// A change to be made, before it has an id.
+/// A command, with the options for submitting it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
     /// The command to apply.
     pub command: Command,
-    /// The id to send it with; a new one when none is given.
+    /// The request ID, which makes a retry safe. By default, the client generates one.
     pub request_id: Option<RequestId>,
-    /// The objects that the change is based on, with the revisions that changed them last.
+    /// The objects on which the change is based, each with the revision that last changed it.
     pub reads: Vec<(ObjectId, Revision)>,
-    /// Digest of the preview, so that exactly what was previewed is applied.
+    /// The digest of a preview. The change is rejected if its impact differs from that preview.
     pub expect: Option<String>,
-    /// The reason, for the audit.
+    /// The reason for the audit log.
     pub reason: Option<String>,
-    /// The import that this is a batch of.
+    /// The ID of the import of which this change is a batch.
     pub job: Option<RequestId>,
-    /// How long it may take, the search for its outcome included; the configured time when none is
-    /// given.
+    /// The timeout, including any queries for the outcome. Defaults to
+    /// [`ClientConfig::write_timeout`].
     pub timeout: Option<Duration>,
 }
 
@@ -136,7 +135,7 @@ impl Change {
     }
 }
 
-/// Returns a new request id with the time of the local clock. The cluster rejects it if that clock
+/// Returns a new request ID with the time of the local clock. The cluster rejects it if that clock
 /// is wrong; [`Client::new_request_id`] uses the cluster's time.
 pub fn new_request_id() -> RequestId {
     RequestId(ulid::Ulid::new().0)
@@ -145,18 +144,18 @@ pub fn new_request_id() -> RequestId {
 /// The time limits of a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TimeLimits {
-    /// The time for all nodes together.
+    /// The timeout of the whole call, over all nodes.
     pub whole: Duration,
-    /// The time for one node, while nothing arrives from it.
+    /// How long one node may be silent before the next is tried.
     pub attempt: Duration,
-    /// Whether the time that the call takes says how near the node is. It doesn't for long polls
-    /// and waits.
+    /// Whether the call's duration counts as a round trip to the node. It does not for long polls
+    /// and other calls in which the node waits.
     pub measures: bool,
 }
 
 impl TimeLimits {
-    /// The same limit for one node and for all, whatever arrives. The time that the call takes
-    /// isn't measured.
+    /// Returns limits with the same timeout for one node and for the whole call. The call's
+    /// duration does not count as a round trip.
     fn uniform(time: Duration) -> Self {
         Self { whole: time, attempt: time, measures: false }
     }
@@ -195,8 +194,8 @@ impl fmt::Display for CallFault {
 }
 
 impl Client {
-    /// Creates a client of a cluster. Reads the certificates, and connects only when the first call
-    /// is made, unless it probes. Fails outside a Tokio runtime.
+    /// Creates a client, and reads its certificates. Connections are opened on first use, or by the
+    /// probes if [`ClientConfig::probe_every`] is set. Fails outside a Tokio runtime.
     pub fn connect(mut config: ClientConfig) -> Result<Self, ClientError> {
         for time in
             [&mut config.read_timeout, &mut config.attempt_timeout, &mut config.write_timeout]
@@ -248,26 +247,25 @@ impl Client {
         Ok(Self { inner, _probes: Arc::new(stop.drop_guard()) })
     }
 
-    /// Health of the nodes as it changes.
+    /// Returns a receiver that is notified whenever the health of a node changes.
     pub fn health(&self) -> watch::Receiver<ClusterHealth> {
         self.inner.health.subscribe()
     }
 
-    /// The configuration.
+    /// Returns the client's configuration.
     pub fn config(&self) -> &ClientConfig {
         &self.inner.config
     }
 
-    /// Replaces how the client authenticates, for instance by a new token before the old one ends.
-    /// New connections use it.
+    /// Replaces the credential for new connections, for example before a token expires.
     pub fn authenticate(&self, credential: Credential) -> Result<(), ClientError> {
         tls_of(&self.inner.config.ca, &credential)?;
         self.inner.credential.store(Arc::new(credential));
         self.reload()
     }
 
-    /// Reads certificate and CA again. New connections use them. By itself, the client reads the CA
-    /// for each connection, and the certificate when a node refuses the old one.
+    /// Reloads the client certificate and the CA for new connections. This is rarely needed: the
+    /// client reads the CA for each connection, and the certificate when a node refuses it.
     pub fn reload(&self) -> Result<(), ClientError> {
         self.inner.tls.store(tls_of(&self.inner.config.ca, &self.inner.credential.load())?);
         self.inner.nodes.iter().for_each(NodeSlots::forget);
@@ -275,9 +273,8 @@ impl Client {
         Ok(())
     }
 
-    /// Ends all connections, including those of clones, as soon as the calls in progress on them
-    /// are over. Waits until that is done. Calls that still wait for a connection fail, and so do
-    /// further calls of clones.
+    /// Waits for the calls in progress, and closes all connections, including those of clones.
+    /// Calls that are still waiting for a connection fail, and so do later calls on clones.
     pub async fn close(self) {
         self.inner.stop.cancel();
         self.inner.nodes.iter().for_each(NodeSlots::forget);
@@ -288,8 +285,8 @@ impl Client {
         tasks.wait().await;
     }
 
-    /// The configured time limits of a read. One node gets at most half of the time, so that
-    /// another can be asked.
+    /// Returns the configured time limits of a read. One node gets at most half of the time, so
+    /// that another can be tried.
     pub fn limits(&self) -> TimeLimits {
         let config = &self.inner.config;
         TimeLimits {
@@ -299,7 +296,7 @@ impl Client {
         }
     }
 
-    /// Sends a call to any node, and to another one if that fails. All reads are made with this.
+    /// Sends a read to any node, and fails over to the others.
     #[doc(hidden)]
     pub async fn read<S, T, F, Fut>(&self, limits: TimeLimits, call: F) -> Result<T, ClientError>
     where
@@ -310,8 +307,8 @@ impl Client {
         self.read_until::<S, _, _, _>(limits, call, |_| Quality::Final).await
     }
 
-    /// Like `read`, but passes over nodes whose answers aren't final, as long as there are others.
-    /// If nobody's is, returns the best answer.
+    /// Like `read`, but tries the other nodes while the answers are not final. If none is, returns
+    /// the best one.
     pub(crate) async fn read_until<S, T, F, Fut>(
         &self,
         limits: TimeLimits,
@@ -412,8 +409,8 @@ impl Client {
         }
     }
 
-    /// Returns the error for a read that has timed out although its node is well. Another node
-    /// would have even less time for the same work, so it is not asked.
+    /// Returns the error for a read that has timed out on a healthy node. Another node would have
+    /// even less time for the same work, so it is not tried.
     async fn give_up_if_too_slow(
         &self,
         index: NodeIndex,
@@ -440,7 +437,7 @@ impl Client {
         Some(ClientError::NoNode { tried: vec![cause] })
     }
 
-    /// Asks one node and no other.
+    /// Sends a call to one node, without failover.
     #[doc(hidden)]
     pub async fn ask_node<S, T, F, Fut>(
         &self,
@@ -461,11 +458,11 @@ impl Client {
         }
     }
 
-    /// Makes a change. An error means that certainly nothing was changed; if that isn't certain,
-    /// the outcome is `Unknown`.
+    /// Submits a change. After an error, nothing was changed. If the change may have been applied,
+    /// the outcome is [`WriteOutcome::Unknown`] instead.
     ///
-    /// A change without an id succeeds however wrong the local clock is: if the cluster rejects the
-    /// time in the generated id, the client asks for the cluster's time and sends a new id.
+    /// A change without a request ID does not depend on the local clock: if the cluster rejects the
+    /// time in the generated ID, the client fetches the cluster's time and sends a new ID.
     pub async fn submit(&self, change: Change) -> Result<WriteOutcome, ClientError> {
         let time = change.timeout.unwrap_or(self.inner.config.write_timeout).min(TIME_MAX);
         let until = Instant::now() + time;
@@ -494,9 +491,8 @@ impl Client {
         }
     }
 
-    /// Returns a new request id with the cluster's time, for a caller that must know the id before
-    /// it submits. The client learns that time from [`Client::whoami`], so call that first: until
-    /// then the id has the local time.
+    /// Returns a new request ID with the cluster's time, for a caller that needs the ID before it
+    /// submits. Call [`Client::whoami`] first, or the ID has the local time.
     pub fn new_request_id(&self) -> RequestId {
         self.inner.clock.new_request_id()
     }
@@ -505,8 +501,7 @@ impl Client {
         &self.inner.clock
     }
 
-    /// Makes a change from a request in its final form, for retries that must be identical to the
-    /// byte.
+    /// Submits a request that is already encoded, for retries that must be byte-identical.
     pub async fn submit_request(
         &self,
         request: SubmitRequest,
@@ -586,7 +581,7 @@ impl Client {
         }
     }
 
-    /// The index of a node in the configuration, once the node has reported its id.
+    /// The index of a node in the configuration, once the node has reported its ID.
     pub(crate) fn index_of(&self, id: u64) -> Option<NodeIndex> {
         self.inner.lock().failover.nodes().iter().position(|node| node.id == Some(id))
     }
@@ -597,8 +592,8 @@ impl Client {
     }
 }
 
-/// How long one node is waited for with a write. It waits for a quorum, and for an election if
-/// necessary. It gets half of the time left, so that some remains to ask for its outcome.
+/// The timeout of a write on one node, which waits for a quorum and perhaps for an election. It is
+/// half of the remaining time, so that the rest can be used to query the outcome.
 fn time_of_write(may_take_long: bool, left: Duration, attempt: Duration) -> Duration {
     let half = left / 2;
     let time = if may_take_long { half } else { half.min(SMALL_WRITE_WAIT) };
@@ -665,8 +660,8 @@ impl Inner {
         answer
     }
 
-    /// Lets reads return to their home, if it failed a while ago and is well again. No call waits
-    /// for that, and those in progress stay on their connections.
+    /// Probes the home node in the background, so that reads return to it once it has recovered.
+    /// Calls in progress stay on their connections.
     fn ask_home<S: Service>(self: &Arc<Self>) {
         let Some(home) = self.lock().failover.home_to_ask(self.now_ms()) else { return };
         let inner = Arc::clone(self);
@@ -944,8 +939,7 @@ impl Inner {
         }
     }
 
-    /// The data under the lock is consistent after every statement, so a panic elsewhere doesn't
-    /// spoil it.
+    /// Ignores poisoning, because the data under the lock is consistent after every statement.
     fn lock(&self) -> MutexGuard<'_, Machine> {
         self.machine.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -986,7 +980,7 @@ impl<S: Service> Drop for Waiting<'_, S> {
     }
 }
 
-/// Asks every node for its status, again and again, until the client is dropped.
+/// Probes every node at an interval, until the client is dropped.
 async fn probe_for_ever(client: std::sync::Weak<Inner>, every: Duration, stop: CancellationToken) {
     loop {
         let Some(inner) = client.upgrade() else { return };
@@ -1004,7 +998,8 @@ async fn probe_for_ever(client: std::sync::Weak<Inner>, every: Duration, stop: C
 }
 
 impl Inner {
-    /// Asks one node for its status, which also names the leader. Returns whether the node is well.
+    /// Requests one node's status, which also names the leader. Returns whether the node is
+    /// healthy.
     async fn probe(&self, index: NodeIndex) -> bool {
         let call = |stub: <crate::pool::Members as Service>::Stub, context| async move {
             stub.node(context, false).await

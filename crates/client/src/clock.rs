@@ -1,5 +1,5 @@
-//! The cluster's time as a client knows it. A request id contains the time at which it was made,
-//! and the cluster rejects an id that is over a minute ahead of its own time or a day behind.
+//! The client's estimate of the cluster's time. A request ID contains its creation time, and the
+//! cluster rejects an ID that is over a minute ahead of its own time or a day behind.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -22,7 +22,7 @@ impl ClusterClock {
         self.offset_ms.store(now.0.wrapping_sub(local.0).cast_signed(), Ordering::Relaxed);
     }
 
-    /// Returns a new request id with the cluster's time.
+    /// Returns a new request ID with the cluster's time.
     pub fn new_request_id(&self) -> RequestId {
         let id = new_request_id();
         let offset_ms = self.offset_ms.load(Ordering::Relaxed);
@@ -30,7 +30,7 @@ impl ClusterClock {
     }
 }
 
-/// Returns whether a write was rejected for the time in its id. No copy of such a write can be
+/// Returns whether a write was rejected for the time in its ID. No copy of such a write can be
 /// applied: if one may still be in progress, the outcome is `Unknown` instead.
 pub(crate) fn is_rejected_for_its_time(outcome: &WriteOutcome) -> bool {
     let codes = [RejectionCode::RequestAhead, RejectionCode::RequestExpired].map(|c| c.as_str());

@@ -1,5 +1,4 @@
-//! Configuration of a client: where the nodes are, which authorities it trusts, and how it
-//! authenticates.
+//! The configuration of a client: the nodes' addresses, the trusted CAs and the credential.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -15,44 +14,42 @@ use crate::failover::Settings;
 /// How a client authenticates.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum Credential {
-    /// No authentication. A node refuses this, and says which credential it wants.
+    /// No credential. A node refuses such a client, except for single sign-on.
     #[default]
     None,
-    /// With a certificate that the cluster's CA signed.
+    /// A client certificate that a CA trusted by the nodes has signed.
     Certificate(KeyFiles),
-    /// With an access token.
+    /// An access token.
     Token(Token),
 }
 
-/// The configuration of a client. Nothing of it is read from the environment.
+/// The configuration of a client. Nothing is read from the environment.
 #[derive(Clone)]
 pub struct ClientConfig {
-    /// Where callers reach the nodes: `host:port` of each. Any one is enough to begin with, but
-    /// only these are used.
+    /// The addresses of the nodes' client listeners, as `host:port`. List every node, because the
+    /// client does not discover others.
     pub nodes: Vec<String>,
-    /// The certificates of the authorities that the client trusts, PEM. Read again for each
-    /// connection.
+    /// The PEM file with the trusted CA certificates. It is read again for each connection.
     pub ca: PathBuf,
     /// How the client authenticates.
     pub credential: Credential,
-    /// The client's name in the nodes' logs: `bailiwick 0.1.4`.
+    /// The client's name in the nodes' logs, such as `bailiwick 0.1.4`.
     pub name: String,
-    /// How long a read may take over all nodes. One node gets at most half of it. Explanations, and
-    /// more than 100 checks at once, get at least 4 s.
+    /// The timeout of a read, including failover. One node gets at most half of it. Explanations,
+    /// and batches of more than 100 checks, get at least 4 s.
     pub read_timeout: Duration,
-    /// How long one node may be silent before another is asked: for a check its whole time, for
-    /// other reads as long as nothing arrives. For reads it is at most half of `read_timeout`, so
-    /// that another node can be asked.
+    /// How long one node may be silent before the next is tried. For a check, this limits the whole
+    /// attempt; other reads continue while data arrives. At most half of `read_timeout` is used.
     pub attempt_timeout: Duration,
-    /// How long a write may take over all nodes, its outcome included.
+    /// The timeout of a write, including failover and queries for its outcome.
     pub write_timeout: Duration,
-    /// How often every node is asked how it is, for the display of health and the choice of the
-    /// nearest; none for programs that end soon. Without it, reads never leave a node that answers
-    /// slowly but within `attempt_timeout`, since nobody knows that others are faster.
+    /// The interval at which every node is probed, to report its health and to find the nearest
+    /// one. Use `None` for short-lived programs. Without probes, reads stay on a slow node as long
+    /// as it answers within `attempt_timeout`.
     pub probe_every: Option<Duration>,
-    /// The settings of failover.
+    /// The backoff and the preferences of failover.
     pub failover: Settings,
-    /// The network; tests put faults in.
+    /// The network through which connections are opened. Tests replace it to inject faults.
     pub net: Arc<dyn Net>,
 }
 
@@ -73,9 +70,8 @@ impl ClientConfig {
         }
     }
 
-    /// Creates a configuration for a service that waits for the answers to its checks. The client
-    /// leaves a silent node after 300 ms, gives a read up after 1 s, and asks every node every 5 s
-    /// how it is.
+    /// Creates a configuration for a service that needs low latency. The client fails over from a
+    /// silent node after 300 ms, times a read out after 1 s, and probes every node every 5 s.
     pub fn for_service(nodes: Vec<String>, ca: PathBuf, credential: Credential) -> Self {
         Self {
             read_timeout: Duration::from_secs(1),

@@ -17,43 +17,43 @@ pub const DEV_FILE: &str = "dev.json";
 pub struct DevCluster {
     /// The cluster's name.
     pub cluster: String,
-    /// The demo's org.
+    /// The code of the demo organisation.
     pub org: String,
-    /// The certificate of its authority.
+    /// The path of the CA certificate.
     pub ca: PathBuf,
-    /// Its nodes.
+    /// The cluster's nodes.
     pub nodes: Vec<DevNode>,
     /// The first operator's certificate.
     pub operator: DevOperator,
-    /// A file with the access token of the demo org's owner.
+    /// The path of a file with the access token of the demo organisation's owner.
     #[serde(default)]
     pub owner_token: Option<PathBuf>,
 }
 
-/// One of its nodes.
+/// A node of the development cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DevNode {
-    /// Its id.
+    /// The node ID.
     pub id: u64,
-    /// Where callers reach it.
+    /// The address of the client listener.
     pub client: String,
-    /// Where the others reach it.
+    /// The address of the peer listener.
     pub peer: String,
-    /// Where gateways and monitors reach it, by HTTP and gRPC; blank with an older node.
+    /// The address of the HTTP listener. Empty if an older release started the cluster.
     #[serde(default)]
     pub web: String,
-    /// Its process id.
+    /// The process ID.
     pub pid: u32,
-    /// The directory with its data.
+    /// The data directory.
     pub dir: PathBuf,
 }
 
 /// The first operator's files.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DevOperator {
-    /// The certificate, PEM.
+    /// The path of the certificate, in PEM format.
     pub certificate: PathBuf,
-    /// Its key, PEM.
+    /// The path of the private key, in PEM format.
     pub key: PathBuf,
 }
 
@@ -62,13 +62,13 @@ pub struct DevOperator {
 pub enum DevError {
     /// Neither `XDG_STATE_HOME` nor `HOME` is set.
     NoHome,
-    /// There is no such file: no cluster was started.
+    /// The file does not exist, so no cluster has been started.
     NotRunning(PathBuf),
-    /// The file can't be read or understood.
+    /// The file cannot be read or parsed.
     File {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause of the error.
         cause: String,
     },
 }
@@ -97,8 +97,8 @@ impl fmt::Display for DevError {
 impl std::error::Error for DevError {}
 
 impl DevCluster {
-    /// The path of the file for this user: in `BAILIWICK_DEV_STATE`, as for `bailiwick-node dev`,
-    /// or else where the XDG rules have it.
+    /// Returns the path of `dev.json`: in `BAILIWICK_DEV_STATE` if that is set, or else in the
+    /// user's XDG state directory.
     pub fn path(lookup: Lookup<'_>) -> Result<PathBuf, DevError> {
         let set = lookup("BAILIWICK_DEV_STATE")
             .filter(|directory| !directory.is_empty())
@@ -106,7 +106,7 @@ impl DevCluster {
         set.or_else(|| state_file(lookup, DEV_FILE)).ok_or(DevError::NoHome)
     }
 
-    /// Reads the file. Doesn't check that the nodes are running: connecting shows it.
+    /// Reads the file. This does not check that the nodes are running.
     pub fn read(path: &Path) -> Result<Self, DevError> {
         let text = std::fs::read_to_string(path).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => DevError::NotRunning(path.to_owned()),
@@ -116,7 +116,7 @@ impl DevCluster {
             .map_err(|error| DevError::File { path: path.to_owned(), cause: error.to_string() })
     }
 
-    /// The configuration of a client that acts as the cluster's first operator.
+    /// Returns the configuration of a client that authenticates as the cluster's first operator.
     pub fn client_config(&self) -> ClientConfig {
         let own = KeyFiles {
             certificate: self.operator.certificate.clone(),

@@ -1,4 +1,4 @@
-//! The errors of calls. Outcomes of writes are not errors and are not here.
+//! The errors of calls. A rejected change is not an error, but a `WriteOutcome`.
 
 use std::fmt;
 
@@ -9,19 +9,19 @@ use bailiwick_rpc::api::ApiError;
 pub enum ClientError {
     /// A node answered with an error.
     Api(ApiError),
-    /// No node could be asked, or none answered in time.
+    /// No node was reachable, or none responded in time.
     NoNode {
         /// The last error of each node, with its address.
         tried: Vec<String>,
     },
-    /// Every node refuses the client, and trying again won't help.
+    /// Every node refused the client. A retry will not help.
     Refused {
         /// The last error of each node, with its address.
         tried: Vec<String>,
     },
-    /// The message can't be sent or read: it is too large, or of another version.
+    /// A message could not be encoded or decoded, because it is too large or of another version.
     Message(String),
-    /// The client can't be set up: a file, an address.
+    /// The configuration is invalid, for example because a file cannot be read.
     Setup(String),
 }
 

@@ -15,109 +15,110 @@
 /// The index of a node in the configuration. A node's ID is known only once it has answered.
 pub type Place = usize;
 
-/// Which kind of node a call needs.
+/// The kind of call for which a node is chosen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Purpose {
     /// A read. Any node can answer it, so the nearest healthy one is asked.
     Read,
-    /// A write. It goes to the leader if that is known; any other node passes it on.
+    /// A write. It goes to the leader if that is known. Any other node forwards it.
     Write,
 }
 
-/// Something that happened to a node or a call.
+/// An observation about a node or a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
     /// A node accepted a connection.
     Connected {
         /// The node's index.
         place: Place,
-        /// Its id.
+        /// The node ID.
         id: u64,
     },
     /// A node answered a short call.
     Answered {
         /// The node's index.
         place: Place,
-        /// How long it took, in microseconds.
+        /// The duration of the call, in microseconds.
         round_trip_us: u64,
     },
-    /// A node could not be reached, broke off, or didn't answer in time.
+    /// A node was unreachable, closed the connection, or did not respond in time.
     Failed {
         /// The node's index.
         place: Place,
-        /// Whether trying again won't help: mistrust, a refused credential.
+        /// Whether the failure is permanent, such as an untrusted certificate or a refused
+        /// credential.
         lasting: bool,
-        /// A random number below 1,000 that spreads retries of many clients.
+        /// A random number below 1,000, which spreads the retries of many clients over time.
         jitter_permille: u32,
     },
-    /// A node named the leader, or said that there is none.
+    /// A node reported the leader, or that there is none.
     Leader {
-        /// The leader's id.
+        /// The leader's ID.
         id: Option<u64>,
     },
-    /// The files or the credential have changed, so lasting failures may be over.
+    /// The certificates or the credential have changed, so permanent failures may no longer apply.
     Reloaded,
-    /// The node that `home_to_ask` named is well.
+    /// The node that [`Failover::home_to_ask`] returned is healthy.
     HomeIsWell,
 }
 
 /// What a call does next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Decision {
-    /// Ask this node.
+    /// Send the call to this node.
     Use(Place),
     /// Wait, then begin a new round.
     Wait {
-        /// How long; never 0.
+        /// The time to wait, in milliseconds. Never 0.
         ms: u64,
     },
-    /// Every node refuses the client for good: a person must act.
+    /// Every node has refused the client permanently, so the call fails.
     Hopeless,
 }
 
-/// The state of a node, as far as it is known.
+/// The last known state of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Health {
-    /// Never tried.
+    /// The node has not been tried.
     #[default]
     Unknown,
-    /// It answers.
+    /// The node responds.
     Up,
-    /// It failed.
+    /// The last attempt failed.
     Down {
-        /// When it may be tried again, on the clock of `on`.
+        /// When the node may be tried again, by the clock that is passed to [`Failover::on`].
         retry_at_ms: u64,
-        /// Whether the failure was of the lasting kind.
+        /// Whether the failure was permanent.
         lasting: bool,
     },
 }
 
-/// What is known of a node.
+/// What the client knows about a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Node {
-    /// Its id, once it has reported it.
+    /// The node ID, once the node has reported it.
     pub id: Option<u64>,
-    /// Its state.
+    /// The node's last known state.
     pub health: Health,
-    /// Smoothed round trip in microseconds, once measured.
+    /// The smoothed round-trip time in microseconds, once it has been measured.
     pub round_trip_us: Option<u64>,
-    /// Failures since it last answered.
+    /// The number of failures since the node last responded.
     pub failures: u32,
 }
 
-/// Settings of the state machine.
+/// The backoff and the preferences of [`Failover`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The wait after a first failure, in milliseconds; doubled by each further one.
+    /// The backoff after a first failure, in milliseconds. Each further failure doubles it.
     pub retry_ms_min: u64,
-    /// The longest wait, in milliseconds.
+    /// The maximum backoff, in milliseconds.
     pub retry_ms_max: u64,
-    /// How many microseconds nearer another node must be to become the favourite. It must also be
-    /// less than half as far.
+    /// How many microseconds shorter another node's round trip must be for reads to switch to it.
+    /// It must also be less than half as long.
     pub nearer_us_min: u64,
-    /// How long after its last failure reads return to the home node, in milliseconds; half of this
-    /// time is random. Like any other node, it may lack the newest changes for a moment. A
-    /// [`Session`](crate::Session) waits for its own.
+    /// How long after its last failure reads return to the home node, in milliseconds. Half of this
+    /// time is random. That node may briefly lack the newest changes, so use a
+    /// [`Session`](crate::Session) to read your own writes.
     pub return_ms: u64,
 }
 
@@ -139,9 +140,9 @@ pub struct Failover {
     favourite: Place,
     /// The first favourite, which reads return to.
     home: Place,
-    /// When the home may be asked how it is.
+    /// When the home node may next be probed.
     ask_home_at_ms: u64,
-    /// From one node in the list to the next that is tried: one forwards, or one backwards.
+    /// The step from one node in the list to the next that is tried: forwards or backwards by one.
     step: usize,
 }
 
@@ -162,23 +163,23 @@ impl Failover {
         }
     }
 
-    /// What is known of each node, by index.
+    /// Returns what is known about each node, in the order of the configuration.
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
     }
 
-    /// The leader's id, as last heard.
+    /// Returns the ID of the last reported leader.
     pub fn leader(&self) -> Option<u64> {
         self.leader
     }
 
-    /// The node that reads go to. It may be down.
+    /// Returns the preferred node for reads. It may be down.
     pub fn favourite(&self) -> Place {
         self.favourite
     }
 
-    /// The home node, if reads have left it and it is time to ask whether it is well. The next time
-    /// is a while later.
+    /// Returns the home node if reads have left it and a probe is due, and schedules the next
+    /// probe.
     pub fn home_to_ask(&mut self, now_ms: u64) -> Option<Place> {
         let is_due = self.favourite != self.home && self.ask_home_at_ms <= now_ms;
         if is_due {
@@ -248,7 +249,7 @@ impl Failover {
         }
     }
 
-    /// Chooses a node among those that aren't yet `tried` in this round.
+    /// Chooses a node for a call, among those that have not been `tried` in this round.
     pub fn pick(&self, now_ms: u64, purpose: Purpose, tried: &[Place]) -> Decision {
         let free = |place: &Place| !tried.contains(place);
         if purpose == Purpose::Write
@@ -347,8 +348,8 @@ impl Node {
 }
 
 impl Settings {
-    /// The wait after so many failures, in milliseconds. It doubles with each failure up to the
-    /// maximum, and half of it is random.
+    /// The backoff after this many failures, in milliseconds. It doubles with each failure up to
+    /// the maximum, and half of it is random.
     pub fn wait_ms(&self, failures: u32, jitter_permille: u32) -> u64 {
         let doubled = self
             .retry_ms_min

@@ -1,45 +1,44 @@
-//! The state of the nodes as the client knows it, for a console to show. It is published whenever
-//! it changes.
+//! The health of the nodes as the client has observed it. It is published whenever it changes.
 
 use crate::failover::{Failover, Health};
 
-/// The state of the cluster, as observed at `changed`. Readers compute ages themselves.
+/// The health of the cluster, as observed at the time `changed`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClusterHealth {
     /// Each node, in the order of the configuration.
     pub nodes: Vec<NodeHealth>,
     /// The index in `nodes` of the node that reads go to, or `None` while no node answers.
     pub reading_from: Option<usize>,
-    /// The leader's id, as last heard.
+    /// The ID of the last reported leader.
     pub leader: Option<u64>,
-    /// Whether a call in progress has failed, and no node is known to answer. A call that waits for
-    /// a node's answer isn't looking for another node, even if it failed before.
+    /// Whether a call in progress has failed on one node, and no other is known to respond. A call
+    /// that is waiting for a node's reply does not count, even if it failed earlier.
     pub failing_over: bool,
     /// When the client last observed this state.
     pub changed: std::time::Instant,
 }
 
 impl ClusterHealth {
-    /// Whether any node answers.
+    /// Returns whether any node responds.
     pub fn is_connected(&self) -> bool {
         self.reading_from.is_some()
     }
 }
 
-/// One node.
+/// The health of one node.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NodeHealth {
-    /// Its address.
+    /// The address of the node's client listener.
     pub addr: String,
-    /// Its id, once it has reported it.
+    /// The node ID, once the node has reported it.
     pub id: Option<u64>,
-    /// Whether it answers, or `None` if it was never tried.
+    /// Whether the node responds, or `None` if it has not been tried.
     pub up: Option<bool>,
-    /// Smoothed round trip in microseconds.
+    /// The smoothed round-trip time, in microseconds.
     pub round_trip_us: Option<u64>,
-    /// Failures since it last answered.
+    /// The number of failures since the node last responded.
     pub failures: u32,
-    /// Its last error.
+    /// The node's last error.
     pub trouble: Option<String>,
 }
 

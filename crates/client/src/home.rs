@@ -1,8 +1,8 @@
-//! The paths of a user's files, by the XDG rules.
+//! The paths of a user's files, according to the XDG Base Directory Specification.
 
 use std::path::PathBuf;
 
-/// Looks up an environment variable. Tests bring their own function.
+/// A function that looks up an environment variable, which tests can replace.
 pub type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Looks up a variable in the environment of the process.

@@ -23,8 +23,8 @@ use crate::arrivals::Arrivals;
 pub trait Service: Sized + Send + Sync + 'static {
     /// Its name in the preface.
     const NAME: &'static str;
-    /// Whether an answer may take longer over a slow line than a node may be silent. Such answers
-    /// are compressed, and the client waits for them as long as they keep arriving.
+    /// Whether a reply can be large enough to exceed the node's timeout on a slow link. Such
+    /// replies are compressed, and the client waits as long as data keeps arriving.
     const LONG_ANSWERS: bool;
     /// The generated client.
     type Stub: Clone + Send + Sync + 'static;
@@ -108,11 +108,11 @@ services! {
     Calling, "call", true, CallsClient, call;
 }
 
-/// An open connection, as its users see it.
+/// A shared handle to an open connection.
 pub struct Live<S: Service> {
     /// The generated client.
     pub stub: S::Stub,
-    /// The node's greeting when it accepted the connection.
+    /// The preface with which the node accepted the connection.
     pub hello: Arc<Accepted>,
     alive: Arc<AtomicBool>,
 }

@@ -1,7 +1,6 @@
-//! Profiles: the clusters a person works with, each under a name, in one TOML file, with the
-//! settings of the console.
+//! The user's configuration file, which holds named connection profiles and the console's settings.
 //!
-//! An unknown key is an error, since a mistyped one would otherwise be silently without effect.
+//! An unknown key is an error, because a misspelt one would otherwise have no effect.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,25 +16,25 @@ use crate::home::{Lookup, config_file, home};
 /// The file's name in the user's configuration directory.
 pub const PROFILE_FILE: &str = "config.toml";
 
-/// The content of the file.
+/// The contents of the configuration file.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profiles {
     /// The profiles by name.
     #[serde(default)]
     pub profile: BTreeMap<String, Profile>,
-    /// The settings of the console, for every cluster.
+    /// The console's settings, which apply to every profile.
     #[serde(default)]
     pub console: ConsoleSettings,
 }
 
-/// The look and the keys of the console.
+/// The console's theme and key bindings.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ConsoleSettings {
-    /// The theme; none chooses one for the terminal.
+    /// The theme. By default, one is chosen for the terminal.
     pub theme: Option<ThemeName>,
-    /// The keys of actions, separated by spaces, by the action's name.
+    /// The keys for each action, separated by spaces.
     pub keys: BTreeMap<String, String>,
 }
 
@@ -43,40 +42,40 @@ pub struct ConsoleSettings {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ThemeName {
-    /// True colours. `light` and `dark` also say which background the terminal has.
+    /// 24-bit colours. The names `light` and `dark` also state the terminal's background.
     #[serde(alias = "light", alias = "dark")]
     Default,
     /// The sixteen colours of the terminal's own palette.
     #[serde(rename = "16")]
     Sixteen,
-    /// No colour at all: bold, reverse, underline. What `NO_COLOR` asks for.
+    /// Only bold, reverse and underlined text, as with `NO_COLOR`.
     #[serde(rename = "mono")]
     Monochrome,
-    /// Monochrome, and nothing but ASCII.
+    /// Monochrome, with only ASCII characters.
     Ascii,
 }
 
-/// A cluster, and the user's credential there.
+/// The addresses of a cluster, and the user's credential for it.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// Where callers reach the nodes: `host:port` of each.
+    /// The addresses of the nodes' client listeners, as `host:port`.
     pub nodes: Vec<String>,
-    /// The certificate of the cluster's authority.
+    /// The path of the cluster's CA certificate.
     pub ca: PathBuf,
-    /// The user's certificate.
+    /// The path of the user's client certificate.
     #[serde(default)]
     pub certificate: Option<PathBuf>,
-    /// Its key.
+    /// The path of the certificate's private key.
     #[serde(default)]
     pub key: Option<PathBuf>,
     /// A file with an access token, instead of a certificate.
     #[serde(default)]
     pub token_file: Option<PathBuf>,
-    /// The org to begin with.
+    /// The default organisation.
     #[serde(default)]
     pub org: Option<String>,
-    /// The name of the environment in the console: `production`, `test`.
+    /// A name that the console displays, such as `production` or `test`.
     #[serde(default)]
     pub environment: Option<String>,
     /// Whether the console sends no changes. This only prevents mistakes: the cluster decides what
@@ -85,30 +84,30 @@ pub struct Profile {
     pub read_only: bool,
 }
 
-/// What is wrong with a profile.
+/// Why a profile could not be loaded.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ProfileError {
     /// Neither `XDG_CONFIG_HOME` nor `HOME` is set.
     NoHome,
-    /// A file can't be read or understood.
+    /// A file cannot be read or parsed.
     File {
-        /// Its path.
+        /// The file's path.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause of the error.
         cause: String,
     },
-    /// No profile of that name.
+    /// No profile has the requested name.
     Unknown {
-        /// The name.
+        /// The requested name.
         name: String,
         /// The profiles that exist.
         known: Vec<String>,
     },
-    /// The keys of a profile don't fit together.
+    /// The settings of a profile are inconsistent.
     Profile {
         /// The profile's name.
         name: String,
-        /// What is wrong and what would be right.
+        /// What is wrong, and how to correct it.
         cause: String,
     },
 }
@@ -138,13 +137,13 @@ impl fmt::Display for ProfileError {
 impl std::error::Error for ProfileError {}
 
 impl Profiles {
-    /// The path of the file for this user.
+    /// Returns the path of the current user's configuration file.
     pub fn path(lookup: Lookup<'_>) -> Result<PathBuf, ProfileError> {
         config_file(lookup, PROFILE_FILE).ok_or(ProfileError::NoHome)
     }
 
-    /// Reads the file; one that isn't there has no profiles. Relative paths in it count from its
-    /// directory, `~/` from the user's home.
+    /// Reads the file. A missing file has no profiles. Relative paths in it start at its directory,
+    /// and `~/` at the user's home directory.
     pub fn read(path: &Path, lookup: Lookup<'_>) -> Result<Self, ProfileError> {
         let bad = |cause: String| ProfileError::File { path: path.to_owned(), cause };
         let text = match bailiwick_text::read(path) {
@@ -182,7 +181,7 @@ impl Profiles {
         })
     }
 
-    /// The configuration of a client for a profile.
+    /// Returns the client configuration for a profile.
     pub fn client_config(&self, name: &str) -> Result<ClientConfig, ProfileError> {
         let profile = self.get(name)?;
         let credential = profile

@@ -1,4 +1,4 @@
-//! Reading one's own writes: a session remembers the newest receipt and asks for states no older.
+//! Read-your-writes consistency: a session tracks its newest receipt, for later reads to require.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -9,7 +9,7 @@ use crate::client::{Change, Client};
 use crate::error::ClientError;
 use crate::write::WriteOutcome;
 
-/// A client that remembers what one person or one script has seen. Clones share the memory.
+/// A client that tracks the newest revision that it has seen. Clones share that revision.
 #[derive(Clone, Debug)]
 pub struct Session {
     client: Client,
@@ -17,17 +17,17 @@ pub struct Session {
 }
 
 impl Session {
-    /// A session that has seen nothing yet.
+    /// Creates a session without a receipt.
     pub fn new(client: Client) -> Self {
         Self { client, last: Arc::default() }
     }
 
-    /// The underlying client.
+    /// Returns the underlying client.
     pub fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Makes a change, and remembers its receipt.
+    /// Submits a change, and records its receipt.
     pub async fn submit(&self, change: Change) -> Result<WriteOutcome, ClientError> {
         let outcome = self.client.submit(change).await?;
         if let WriteOutcome::Committed(committed) = &outcome {
@@ -36,18 +36,17 @@ impl Session {
         Ok(outcome)
     }
 
-    /// The state that reads ask for: none older than what the session has seen.
+    /// Returns the consistency level that includes everything that the session has seen.
     pub fn at(&self) -> At {
         self.last().map_or(At::Local, At::AtLeast)
     }
 
-    /// The newest receipt.
+    /// Returns the newest receipt.
     pub fn last(&self) -> Option<Receipt> {
         self.lock().clone()
     }
 
-    /// Remembers a receipt from elsewhere: from an outcome that was asked for, or from another
-    /// program.
+    /// Records a receipt from another source, such as an outcome query or another program.
     pub fn remember(&self, receipt: &Receipt) {
         let mut last = self.lock();
         let newer = match (last.as_ref().and_then(Receipt::parts), receipt.parts()) {
@@ -63,8 +62,8 @@ impl Session {
         }
     }
 
-    /// Remembers the revision of an answer, so that the next answer isn't older. Without a receipt
-    /// the revision is ignored, since its cluster isn't known.
+    /// Records the revision of a reply, so that later replies are not older. It is ignored until
+    /// the session has a receipt, which identifies the cluster.
     pub fn saw(&self, revision: Revision) {
         let mut last = self.lock();
         let raised =
@@ -74,7 +73,7 @@ impl Session {
         }
     }
 
-    /// Forgets all receipts. After a restore they belong to an incarnation that is gone.
+    /// Discards the receipt. Call this after a restore, which makes earlier receipts invalid.
     pub fn forget(&self) {
         *self.lock() = None;
     }

@@ -1,78 +1,76 @@
-//! The state of one write: a pure state machine over answers and failures.
+//! The progress of one write, as a pure state machine over replies and failures.
 //!
-//! Above all it tracks whether the request may have been proposed. As long as it certainly wasn't,
-//! a failure is an error and nothing has changed. Once it may have been, only an outcome ends the
-//! write, and when time runs out that outcome is `Unknown`. Sending the request again is always
-//! safe: each request id applies once.
+//! It tracks whether the request may have been proposed. Until then, a failure is an error, and
+//! nothing has changed. Afterwards, only an outcome ends the write, and a timeout gives the outcome
+//! `Unknown`. Resending is always safe, because each request ID is applied at most once.
 
 use bailiwick_model::ids::{RequestId, Revision};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_rpc::api::{ApiError, OutcomeReply, Receipt, RejectionBody, SubmitReply};
 
-/// The outcome of a write. "Unknown" is an outcome of its own, neither success nor failure.
+/// The outcome of a write. Do not treat `Unknown` as either success or failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum WriteOutcome {
-    /// In force from this revision on.
+    /// The change is in effect.
     Committed(Committed),
-    /// Rejected by the rules of the policy: nothing has changed.
+    /// The change was rejected, and had no effect.
     Rejected(RejectionBody),
-    /// The write may have been applied, or may be applied yet. Ask for its outcome by its id, or
-    /// send it again with the same id.
+    /// The change may have been applied, or may still be. Query its outcome by its request ID, or
+    /// submit it again with the same ID.
     Unknown {
-        /// The id to ask with.
+        /// The request ID of the change.
         request_id: RequestId,
-        /// Why it isn't known.
+        /// Why the outcome is unknown.
         message: String,
     },
 }
 
-/// A write that is in force.
+/// A change that is in effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Committed {
-    /// The id it was sent with.
+    /// The request ID of the change.
     pub request_id: RequestId,
     /// Lets a read on any node see this write.
     pub receipt: Receipt,
-    /// The revision.
+    /// The revision from which the change is in effect.
     pub revision: Revision,
-    /// Whether anything changed.
+    /// Whether the command changed any object.
     pub changed: bool,
-    /// Notes for the caller; the change was made nevertheless.
+    /// Side effects and likely mistakes. The change was made regardless.
     pub warnings: Vec<String>,
 }
 
 /// The result of the last step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Heard {
-    /// A node answered the request.
+    /// A node replied to the request.
     Answer(SubmitReply),
-    /// A node answered the question for the outcome.
+    /// A node replied to the query for the outcome.
     Outcome(OutcomeReply),
     /// A node answered with an error.
     Error(ApiError),
-    /// The message certainly wasn't handled by a node: there was no connection, or the node didn't
-    /// admit it.
+    /// No node processed the message, because the connection failed or the node did not admit it.
     NotSent(String),
-    /// A node may have handled the message: the connection broke, or no answer came in time.
+    /// A node may have processed the message, because the connection broke or the reply timed out.
     Lost(String),
-    /// The deadline is over.
+    /// The deadline has passed.
     TimeIsUp,
 }
 
 /// What to do next.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Next {
-    /// Send the request, with its one id.
+    /// Send the request, always with the same ID.
     Send,
-    /// Ask any node for the outcome.
+    /// Query any node for the outcome.
     AskOutcome,
-    /// The write is over, with this outcome.
+    /// The write has ended with this outcome.
     Done(WriteOutcome),
-    /// The write is over, and has certainly changed nothing.
+    /// The write has ended, and changed nothing.
     NotMade(NotMade),
 }
 
-/// Why a write was certainly not made.
+/// Why a write failed without any effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NotMade {
     /// A node refused the request before it proposed anything.
@@ -87,7 +85,7 @@ pub struct Write {
     request_id: RequestId,
     /// Whether some node may have proposed it.
     maybe: bool,
-    /// Whether the question for the outcome is in progress, rather than the request.
+    /// Whether the call in progress is the query for the outcome, rather than the request.
     asking: bool,
     /// Why a copy of the request was refused as a conflict, after an earlier copy may have been
     /// proposed.
@@ -98,7 +96,7 @@ pub struct Write {
 }
 
 impl Write {
-    /// Creates the state of a write that wasn't sent yet.
+    /// Creates the state of a write that has not been sent.
     pub fn new(request_id: RequestId) -> Self {
         Self {
             request_id,
@@ -110,8 +108,8 @@ impl Write {
         }
     }
 
-    /// Whether some node may have proposed the request. From then on `NotMade` is no longer
-    /// possible.
+    /// Returns whether a node may have proposed the request. If so, the write cannot end with
+    /// [`Next::NotMade`].
     pub fn may_have_happened(&self) -> bool {
         self.maybe
     }
@@ -241,8 +239,7 @@ impl Write {
     }
 }
 
-/// Whether another node, or the same one later, may answer. Such errors say that nothing was
-/// proposed.
+/// Whether a retry may succeed. These errors all mean that nothing was proposed.
 pub fn is_passing(error: &ApiError) -> bool {
     [ApiError::UNAVAILABLE, ApiError::OVERLOADED, ApiError::BEHIND].contains(&error.code.as_str())
 }

@@ -64,8 +64,8 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Notes that a node has refused the call. If the node is overloaded, waits before the next
-    /// try, longer each time, since trying again at once would make it worse.
+    /// Records that a node has refused the call. After an overload, backs off, because an immediate
+    /// retry would add to the load.
     pub async fn refused(&mut self, no: &ApiError, until: Instant) {
         if no.code == ApiError::OVERLOADED {
             self.overloaded = self.overloaded.saturating_add(1);
