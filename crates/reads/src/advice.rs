@@ -67,9 +67,11 @@ fn suggest(snapshot: &Snapshot, request: SuggestRequest) -> Result<SuggestReply,
             calls.len()
         )));
     }
+
     let org = whole_org(snapshot, org)?;
     let endpoints = calls.iter().map(|(method, path, _)| (method.as_str(), path.as_str()));
     let suggestion = bailiwick_policy::suggest::suggest(org, endpoints, narrow);
+
     let mut reply = SuggestReply {
         grants: suggestion.grants,
         revision: snapshot.revision(),
@@ -81,9 +83,15 @@ fn suggest(snapshot: &Snapshot, request: SuggestRequest) -> Result<SuggestReply,
             Some(reason) => reply.left.push((method, path, reason.as_str().to_owned(), count)),
         }
     }
+
     reply.left_total = reply.left.len() as u64;
-    // The most frequent calls first.
-    reply.left.sort_by(|a, b| b.3.cmp(&a.3).then_with(|| a.cmp(b)));
+    reply.left.sort_by(|a, b| call_count(b).cmp(&call_count(a)).then_with(|| a.cmp(b)));
     reply.left.truncate(SUGGEST_LEFT_MAX);
+
     Ok(reply)
+}
+
+/// The count of a call, given as its method, path, reason and count.
+fn call_count((.., count): &(String, String, String, u64)) -> u64 {
+    *count
 }

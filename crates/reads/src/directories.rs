@@ -42,6 +42,7 @@ fn report(
     if !snapshot.viewer()?.reads_all(state, org.as_str()) {
         return Err(Error::org_not_found(org));
     }
+
     let summaries = state.orgs.get(&org).map(|org| directories(state, org)).unwrap_or_default();
     let mut rows = Vec::new();
     for summary in summaries {
@@ -49,6 +50,7 @@ fn report(
         let last_change = last_change(audit, state, directory)?;
         rows.push(DirectoryRow { summary, last_change, last_request: None });
     }
+
     Ok(DirectoriesReply {
         directories: rows,
         revision: snapshot.revision(),

@@ -48,7 +48,9 @@ impl Read for DecisionHistoryRequest {
 
 async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<RevisionAtReply, Error> {
     cx.caller().ensure_own_org(request.org.as_ref())?;
-    let (org, time) = (request.org.or_else(|| cx.viewer().org().cloned()), request.time);
+    let org = request.org.or_else(|| cx.viewer().org().cloned());
+    let time = request.time;
+
     let now = cx.cluster_time().await;
     // The caller may have taken the time from a node whose clock is slightly ahead.
     if time.0 > now.0.saturating_add(REQUEST_AHEAD_MS) {
@@ -58,14 +60,17 @@ async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<Revision
             moment(now)
         )));
     }
+
     let mut view = cx.latest();
     if view.state.tick <= time {
         // This node may lack changes that were made by then.
         view = cx.read(&At::Linearizable).await?.view;
     }
+
     let head = view.revision;
     let (last, next) = cx.read_audit(move |audit| last_by(audit, head, time)).await?;
     let state = cx.state_at(last).await?;
+
     if let Some(org) = &org
         && !state.orgs.contains_key(org)
     {
@@ -74,6 +79,7 @@ async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<Revision
             moment(time)
         )));
     }
+
     let found = in_effect(&state, next.as_ref(), org.as_ref(), time);
     Ok(RevisionAtReply { revision: found.revision, has_overdue_limits: !found.is_exact })
 }
@@ -118,9 +124,13 @@ fn decision_history(
 ) -> Result<DecisionHistoryReply, Error> {
     let action = normalize_action(&request.action);
     let parsed = parse(&org, &request, &action)?;
-    let (read, state, viewer) = (&snapshot.read, snapshot.whole_state(), snapshot.viewer()?);
+    let read = &snapshot.read;
+    let state = snapshot.whole_state();
+    let viewer = snapshot.viewer()?;
+
     let target = parsed.target(state, || snapshot.now);
     let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
+
     // The caller must be able to ask about the subject at both ends of the period.
     let may_check = |viewer: &Viewer, state: &State| {
         viewer.may_check(state, org.as_str(), parsed.subject, selected.request.context.place)
@@ -128,10 +138,12 @@ fn decision_history(
     if !may_check(&past.viewer()?, past.state()) || !may_check(&viewer, state) {
         return Err(Error::NotFound(format!("`{}` not found", request.subject)));
     }
+
     let mut reply = DecisionHistoryReply {
         current: build_reply(decide(&read.view.index, &selected.request), read, state, &selected),
         ..DecisionHistoryReply::default()
     };
+
     let denial_in = |state: &State| {
         let decide = |request: &Request<'_>| evaluate::decide(state, request);
         let target = parsed.target(state, || snapshot.now);
@@ -184,6 +196,7 @@ fn find_change(
     let subjects = deciding_subjects(org);
     let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
     let mut rewind = Rewind::new(state, denial);
+
     let mut read = 0;
     for row in audit.about(&subjects, page)? {
         let row = row?;
@@ -198,6 +211,7 @@ fn find_change(
             return Ok(Search::Found(row));
         }
     }
+
     let is_compacted = audit.floor()?.0 > since.0.saturating_add(1);
     Ok(if is_compacted { Search::Truncated } else { Search::Unchanged })
 }

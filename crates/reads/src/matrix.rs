@@ -45,6 +45,7 @@ impl Source {
         let current = cx.snapshot(&request.at).await?;
         let viewer = current.viewer()?;
         let org = current.caller.resolve_org(request.org.clone())?;
+
         let earlier = match request.compare_with {
             // Reading a later revision would wait for it.
             Some(compared) if compared > current.revision() => {
@@ -60,6 +61,7 @@ impl Source {
             }
             None => None,
         };
+
         Ok(Self {
             org,
             current,

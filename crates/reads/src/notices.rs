@@ -2,7 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::report::overview::notices;
+use bailiwick_policy::report::overview::{Notice, notices};
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{NoticesReply, NoticesRequest};
 
@@ -24,25 +24,34 @@ impl Read for NoticesRequest {
 }
 
 fn reply(snapshot: &Snapshot, request: NoticesRequest) -> Result<NoticesReply, Error> {
-    let (caller, state, now) = (&snapshot.caller, snapshot.whole_state(), snapshot.now);
+    let Snapshot { caller, now, .. } = snapshot;
+    let state = snapshot.whole_state();
     let org = match request.org {
         org if caller.viewer.user().is_some() => Some(caller.resolve_whole_org(org)?),
         Some(org) if !state.orgs.contains_key(&org) => return Err(Error::org_not_found(org)),
         org => org,
     };
+
     let horizon = Tick(now.0.saturating_add(request.ahead_ms));
-    let mut page = notices(state, &caller.viewer, org.as_ref(), now, horizon);
+    let mut page = notices(state, &caller.viewer, org.as_ref(), *now, horizon);
     page.retain(|notice| request.after.as_ref().is_none_or(|after| notice.key() > *after));
-    let mut bytes = 0;
-    let fitting = page.iter().take_while(|notice| {
-        let has_room = bytes < REPLY_BYTES_MAX;
-        bytes += NOTICE_BYTES
-            + notice.summary.len()
-            + notice.details.iter().map(String::len).sum::<usize>();
-        has_room
-    });
-    let count = fitting.count();
+
+    let count = count_fitting(&page);
     let has_more = count < page.len();
     page.truncate(count);
     Ok(NoticesReply::new(page, has_more))
+}
+
+/// Counts the leading notices that fit into one reply. The first always does.
+fn count_fitting(notices: &[Notice]) -> usize {
+    let mut bytes = 0;
+    for (index, notice) in notices.iter().enumerate() {
+        if bytes >= REPLY_BYTES_MAX {
+            return index;
+        }
+
+        let details: usize = notice.details.iter().map(String::len).sum();
+        bytes += NOTICE_BYTES + notice.summary.len() + details;
+    }
+    notices.len()
 }

@@ -56,8 +56,12 @@ async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewRe
             "the overview shows the present only: omit the revision".to_owned(),
         ));
     }
+
     let Snapshot { read, caller, now, .. } = cx.snapshot(&at).await?;
-    let (org, view, viewer) = (caller.resolve_org(org)?, read.view, caller.viewer);
+    let org = caller.resolve_org(org)?;
+    let view = read.view;
+    let viewer = caller.viewer;
+
     let summary = {
         let (view, viewer, org) = (view.clone(), viewer.clone(), org.clone());
         cx.run_blocking(move || {
@@ -65,11 +69,13 @@ async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewRe
         })
         .await?
     };
+
     let revision = view.revision;
     let enforced =
         DenialsRequest { org: Some(org.clone()), observed: Some(false), ..Default::default() };
     let changes = cx.read_audit(move |audit| latest_changes(audit, &view, &viewer, &org)).await?;
     let denials = enforced.serve(cx).await?;
+
     Ok(OverviewReply {
         revision,
         summary: Some(summary),

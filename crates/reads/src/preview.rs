@@ -91,16 +91,19 @@ fn preview(
     audit: &dyn AuditLog,
     request: PreviewRequest,
 ) -> Result<(PreviewReply, Vec<Delta>), Error> {
-    let (state, viewer) = (snapshot.whole_state(), &snapshot.viewer()?);
-    let (now, with_impact) = (snapshot.now, !request.without_impact);
+    let state = snapshot.whole_state();
+    let viewer = &snapshot.viewer()?;
+    let with_impact = !request.without_impact;
     let commands = request
         .commands
         .iter()
         .map(|bytes| decode_command(bytes))
         .collect::<Result<Vec<_>, _>>()?;
+
     let actor = Actor::Credential(viewer.credential.clone());
     let mut planned =
-        bailiwick_policy::preview::preview(state, &actor, &commands, now, with_impact);
+        bailiwick_policy::preview::preview(state, &actor, &commands, snapshot.now, with_impact);
+
     // Only owners and operators can erase, so only they cause reads of the audit log.
     if planned.rejected.is_none() && planned.changes.iter().any(Delta::marks_erasure) {
         let mut mutations = commands.iter().map(Mutation::from);
@@ -108,6 +111,7 @@ fn preview(
             planned.warnings.extend(erasure::warnings(state, audit, &org, &user)?);
         }
     }
+
     let digest =
         if with_impact { preview_digest(state, &commands, &planned) } else { String::new() };
     Ok(to_reply(snapshot, viewer, planned, digest))
@@ -123,15 +127,18 @@ pub(crate) fn to_reply(
     let state = snapshot.whole_state();
     planned.examples.append_to(&mut planned.impact.people);
     redact::impact(viewer, state, &mut planned.impact);
+
     let rejected = planned.rejected.as_ref().map(|(index, rejection)| {
         let mut body = rejection_body(rejection);
         redact::examples(viewer, state, &mut body.examples);
         (*index, body)
     });
+
     // A new object comes from the caller's own command, so it needs no filtering.
     let is_visible = |change: &&Delta| {
         change.before.as_ref().is_none_or(|object| visible(viewer, state, &object.id()))
     };
+
     let mut reply = PreviewReply {
         revision: snapshot.revision(),
         rejected,
@@ -154,6 +161,7 @@ pub(crate) fn to_reply(
             .collect(),
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
     };
+
     abridge::preview(&mut reply);
     (reply, planned.changes)
 }

@@ -6,6 +6,7 @@ use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::what_can::{self, WhatCan};
 use bailiwick_policy::scopes;
+use bailiwick_policy::state::OrgState;
 use bailiwick_policy::whoami::whoami;
 use bailiwick_rpc::api::*;
 
@@ -101,29 +102,38 @@ pub(crate) fn resolve_org_and_subject(
     let org = org.or_else(|| viewer.org().cloned()).ok_or_else(Error::org_required)?;
     let text = resolve_subject(viewer, subject)?;
     let parsed = Subject::parse(&text).map_err(Error::BadRequest)?;
+
     let view = &snapshot.caller.latest;
     if !view.state.orgs.contains_key(&org) || viewer.org().is_some_and(|own| *own != org) {
         return Err(Error::org_not_found(org));
     }
-    let exists = snapshot.state().orgs.get(&org).is_none_or(|org| match parsed {
-        Subject::Store(code) => org.stores.contains_key(code),
-        Subject::Till(id) => id
-            .split_once('/')
-            .and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)))
-            .is_some_and(|key| org.tills.contains_key(&key)),
-        Subject::User(_) | Subject::Application(_) => true,
-    });
+
+    let exists = snapshot.state().orgs.get(&org).is_none_or(|org| has_subject(org, parsed));
     if !exists || !viewer.may_check(&view.state, org.as_str(), parsed, None) {
         return Err(Error::NotFound(format!("subject_unknown: `{text}` not found")));
     }
     Ok((org, text))
 }
 
+/// Returns false for an unknown store or till. Other subjects are left to `may_check`.
+fn has_subject(org: &OrgState, subject: Subject<'_>) -> bool {
+    match subject {
+        Subject::Store(code) => org.stores.contains_key(code),
+        Subject::Till(id) => id
+            .split_once('/')
+            .and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)))
+            .is_some_and(|key| org.tills.contains_key(&key)),
+        Subject::User(_) | Subject::Application(_) => true,
+    }
+}
+
 /// A page of what a subject may do.
 fn what_can(snapshot: &Snapshot, request: WhatCanRequest) -> Result<WhatCanReply, Error> {
     let skip = page_offset(request.cursor.as_deref())?;
     let (org, subject) = resolve_org_and_subject(snapshot, request.org, &request.subject)?;
-    let (view, staleness_ms) = (&snapshot.read.view, snapshot.staleness_ms());
+    let view = &snapshot.read.view;
+    let staleness_ms = snapshot.staleness_ms();
+
     let place = request.context.place.as_deref();
     let is_hidden =
         place.is_some_and(|place| !snapshot.caller.viewer.knows_place(&view.state, place));
@@ -136,6 +146,7 @@ fn what_can(snapshot: &Snapshot, request: WhatCanRequest) -> Result<WhatCanReply
     if request.nodes {
         can = WhatCan { closed: can.closed, nodes: can.nodes, ..WhatCan::default() };
     }
+
     let rows = page_size(request.max);
     let total = Pager::page(&mut can, skip, rows);
     let end = skip.saturating_add(rows);
@@ -147,9 +158,10 @@ fn what_can(snapshot: &Snapshot, request: WhatCanRequest) -> Result<WhatCanReply
 fn effective_scopes(snapshot: &Snapshot, request: ScopesRequest) -> Result<ScopesReply, Error> {
     let skip = page_offset(request.cursor.as_deref())?;
     let (org, subject) = resolve_org_and_subject(snapshot, request.org, &request.subject)?;
-    let (state, revision) = (snapshot.state(), snapshot.revision());
-    let scopes = match (state.orgs.get(&org), Subject::parse(&subject).map_err(Error::BadRequest)?)
-    {
+    let parsed = Subject::parse(&subject).map_err(Error::BadRequest)?;
+
+    let state = snapshot.state();
+    let scopes = match (state.orgs.get(&org), parsed) {
         (Some(org), Subject::User(id)) => {
             org.users.get(id).map(|user| scopes::of_user(state, org, user))
         }
@@ -159,10 +171,14 @@ fn effective_scopes(snapshot: &Snapshot, request: ScopesRequest) -> Result<Scope
             .map(|application| scopes::of_application(state, org, application)),
         (Some(_), Subject::Store(_) | Subject::Till(_)) | (None, _) => None,
     };
-    let (mut scopes, staleness_ms) = (scopes.unwrap_or_default(), snapshot.staleness_ms());
+    let mut scopes = scopes.unwrap_or_default();
+
     let mut pager = Pager { skip, left: page_size(request.max), total: 0 };
     let end = skip.saturating_add(pager.left);
     pager.trim(&mut scopes);
+
+    let revision = snapshot.revision();
+    let staleness_ms = snapshot.staleness_ms();
     let next = (end < pager.total).then(|| Cursor::encode(revision, end));
     Ok(ScopesReply { scopes, total: pager.total as u64, next, revision, staleness_ms })
 }

@@ -134,17 +134,20 @@ fn page(
     max: usize,
 ) -> (Vec<UsageRow>, Option<String>) {
     let marks = merge(grants.len(), replies);
+
     let mut rows = Vec::new();
     let mut last = None;
     for (grant, mark) in grants.iter().zip(marks) {
         if rows.len() >= max {
             return (rows, last.map(Used::key));
         }
+
         last = Some(grant);
         if unused_before.is_none_or(|before| mark.is_none_or(|(_, last)| last < before)) {
             rows.push(UsageRow { is_new: mark.is_none() && is_new(grant), ..row(grant, mark) });
         }
     }
+
     (rows, last.filter(|_| more).map(Used::key))
 }
 

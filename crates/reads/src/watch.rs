@@ -47,26 +47,31 @@ pub fn scan_events(
     max: usize,
 ) -> Result<WatchReply, Error> {
     let from = Revision(after.0.saturating_add(1));
-    let (mut events, mut next, mut scanned) = (Vec::new(), view.revision, 0);
-    for row in
-        audit.about(&subjects_of(org), AuditPage { from, order: Order::Up, max: EVENTS_MAX })?
-    {
+    let page = AuditPage { from, order: Order::Up, max: EVENTS_MAX };
+
+    let mut events = Vec::new();
+    let mut next = view.revision;
+    let mut scanned = 0;
+    for row in audit.about(&subjects_of(org), page)? {
         let row = row?;
         let revision = row.revision;
         if revision > view.revision {
             break;
         }
+
         scanned += weight(&row);
         let row = if let Some(org) = org { restrict_to_org(row, org) } else { Some(row) };
         events.extend(
             row.and_then(|row| audit_part(viewer, &view.state, row))
                 .map(|row| event(&row, &view.state)),
         );
+
         if events.len() >= max || scanned >= EVENTS_MAX {
             next = revision;
             break;
         }
     }
+
     // The floor is read last, because a snapshot may have been installed in the meantime.
     let floor = audit.floor()?;
     if floor > from {
@@ -76,6 +81,7 @@ pub fn scan_events(
             ..WatchReply::default()
         });
     }
+
     Ok(WatchReply { events, next, ..WatchReply::default() })
 }
 

@@ -53,6 +53,7 @@ async fn diff(
              is {DIFF_ENTRIES_MAX}): choose a smaller range"
         )));
     }
+
     wait_for_revision(&cx, high).await?;
     let of = org.clone();
     let mut changes = cx.read_audit(move |audit| changes_between(audit, &of, low, high)).await?;
@@ -62,24 +63,19 @@ async fn diff(
     if cx.viewer().org().is_some() {
         changes = changes.into_iter().filter_map(without_issuer_hosts).collect();
     }
+
     if changes.is_empty() {
         return Ok(DiffReply { from, to, ..DiffReply::default() });
     }
+
     // The clock matters only through the grants of this organisation that it starts or expires.
     changes.retain(|change| change.id() != Some(ObjectId::Clock) && !change.is_internal());
+
     let before = cx.state_at(from).await?;
     let after = cx.state_at(to).await?;
     cx.run_blocking(move || {
-        let (earlier, later) =
-            if before.clock <= after.clock { (&before, &after) } else { (&after, &before) };
-        let timed = earlier
-            .flipping(later.clock)
-            .map(|id| Delta { before: before.get(id), after: after.get(id) });
-        let all: Vec<Delta> = changes
-            .iter()
-            .cloned()
-            .chain(timed.filter(|change| change.org() == Some(&org)))
-            .collect();
+        let mut all = changes.clone();
+        all.extend(timed_changes(&before, &after, &org));
         let mut impact = impact(&isolate_org(&before, &org), &isolate_org(&after, &org), &all);
         abridge::impact(&mut impact);
         Ok(DiffReply {
@@ -91,6 +87,19 @@ async fn diff(
         })
     })
     .await
+}
+
+/// Returns the organisation's objects with a time limit that lies between two states. Their stored
+/// values can be equal, although they grant different access.
+fn timed_changes(before: &State, after: &State, org: &OrgCode) -> Vec<Delta> {
+    let (earlier, later) =
+        if before.clock <= after.clock { (before, after) } else { (after, before) };
+
+    earlier
+        .flipping(later.clock)
+        .map(|id| Delta { before: before.get(id), after: after.get(id) })
+        .filter(|change| change.org() == Some(org))
+        .collect()
 }
 
 /// Whether a change affects every org: a change to the platform's catalogue, or to the clock, which
@@ -153,6 +162,7 @@ fn changes_between(
     if audit.floor()? > Revision(low.0.saturating_add(1)) {
         return Err(ReadError::Indeterminate(Reason::Compacted).into());
     }
+
     let subjects = [
         AuditSubject::Org(org.clone()),
         AuditSubject::Object(ObjectId::Clock),
@@ -163,13 +173,16 @@ fn changes_between(
         order: Order::Up,
         max: usize::try_from(high.0 - low.0).unwrap_or(usize::MAX),
     };
-    let (mut changes, mut read) = (BTreeMap::new(), 0);
+
+    let mut changes = BTreeMap::new();
+    let mut read = 0;
     for row in audit.about(&subjects, page)? {
         cancel::checkpoint();
         let row = row?;
         if row.revision > high {
             break;
         }
+
         read += weight(&row) as u64;
         merge_changes(std::iter::once(row), org, &mut changes);
         if changes.len() > DIFF_OBJECTS_MAX || read > DIFF_ENTRIES_MAX {
@@ -181,6 +194,7 @@ fn changes_between(
             return Err(Error::BadRequest(message));
         }
     }
+
     Ok(changes.into_values().filter(differs).collect())
 }
 

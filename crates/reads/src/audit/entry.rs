@@ -56,33 +56,8 @@ pub async fn entry(
 /// command is allowed is decided when it is planned.
 pub async fn inverse(cx: Context, org: Option<OrgCode>, of: Revision) -> Result<ByteBuf, Error> {
     let (row, is_complete) = visible_row(&cx, org.as_ref(), of).await?;
-    if org.is_some() && row.org != org {
-        return Err(Error::Forbidden(format!(
-            "cannot undo audit log entry {of} (`{}`) for one organisation: it belongs to the \
-             whole platform",
-            row.command
-        )));
-    }
-    if !is_complete {
-        return Err(Error::Forbidden(format!(
-            "cannot undo audit log entry {of}: you can see only part of it; ask an owner to undo \
-             it"
-        )));
-    }
-    if row.changes.is_empty() {
-        return Err(Error::BadRequest(format!(
-            "cannot undo audit log entry {of} (`{}`): it records a cluster operation, which \
-             changed no objects",
-            row.command
-        )));
-    }
-    if let Some(erasure) = cx.read_audit(move |audit| audit.redacted_by(of)).await? {
-        return Err(Error::BadRequest(format!(
-            "cannot undo audit log entry {of} (`{}`): it was redacted when a user was erased at \
-             revision {erasure}; revert its changes manually",
-            row.command
-        )));
-    }
+    ensure_undoable(&cx, org.as_ref(), &row, is_complete).await?;
+
     let changes = plan::inverse_changes(&row).into_iter().map(redact::secrets).collect();
     let command = Command::Revert { of: row.revision, changes };
     let bytes = encode_command(&command)?;
@@ -96,6 +71,47 @@ pub async fn inverse(cx: Context, org: Option<OrgCode>, of: Revision) -> Result<
     Ok(bytes)
 }
 
+/// Refuses an entry whose inverse cannot be built from the part that the caller sees.
+async fn ensure_undoable(
+    cx: &Context,
+    org: Option<&OrgCode>,
+    row: &AuditRow,
+    is_complete: bool,
+) -> Result<(), Error> {
+    let of = row.revision;
+    if org.is_some() && row.org.as_ref() != org {
+        return Err(Error::Forbidden(format!(
+            "cannot undo audit log entry {of} (`{}`) for one organisation: it belongs to the \
+             whole platform",
+            row.command
+        )));
+    }
+
+    if !is_complete {
+        return Err(Error::Forbidden(format!(
+            "cannot undo audit log entry {of}: you can see only part of it; ask an owner to undo \
+             it"
+        )));
+    }
+
+    if row.changes.is_empty() {
+        return Err(Error::BadRequest(format!(
+            "cannot undo audit log entry {of} (`{}`): it records a cluster operation, which \
+             changed no objects",
+            row.command
+        )));
+    }
+
+    if let Some(erasure) = cx.read_audit(move |audit| audit.redacted_by(of)).await? {
+        return Err(Error::BadRequest(format!(
+            "cannot undo audit log entry {of} (`{}`): it was redacted when a user was erased at \
+             revision {erasure}; revert its changes manually",
+            row.command
+        )));
+    }
+    Ok(())
+}
+
 /// The part of an entry that the caller may see, and whether that is all of it. With `org`, even an
 /// operator sees only what that organisation does.
 async fn visible_row(
@@ -105,12 +121,14 @@ async fn visible_row(
 ) -> Result<(AuditRow, bool), Error> {
     cx.caller().ensure_own_org(org)?;
     wait_for_revision(cx, revision).await?;
+
     let read = move |audit: &dyn AuditLog| Ok((audit.first_from(revision)?, audit.floor()?));
     let (row, floor) = cx.read_audit(read).await?;
     let mut row = row.filter(|row| row.revision == revision);
     if let Some(org) = org.or(cx.viewer().org()) {
         row = row.and_then(|row| restrict_to_org(row, org));
     }
+
     let total =
         row.as_ref().map_or(0, |row| row.changes.iter().filter(|it| !it.is_internal()).count());
     match row.and_then(|row| audit_part(cx.viewer(), &cx.latest().state, row)) {
@@ -143,12 +161,15 @@ pub(super) fn find_undo(
     else {
         return Ok((None, 0));
     };
+
     let page = AuditPage {
         from: Revision(row.revision.0.saturating_add(1)),
         order: Order::Up,
         max: BATCH_ROWS,
     };
-    let (mut undoing, mut read) = (Vec::new(), 0);
+
+    let mut undoing = Vec::new();
+    let mut read = 0;
     for candidate in audit.about(&[AuditSubject::Object(object)], page)? {
         let candidate = candidate?;
         read += weight(&candidate);
@@ -157,11 +178,13 @@ pub(super) fn find_undo(
         else {
             continue;
         };
+
         let later = if of == row.revision { None } else { audit.first_from(of)? };
         read += later.as_ref().map_or(0, weight);
         if restores(&candidate, later.as_ref().unwrap_or(row)) {
             undoing.push((candidate.revision, of));
         }
     }
+
     Ok((undone_by(row.revision, &undoing), read))
 }

@@ -20,6 +20,7 @@ pub async fn read_feed(
     start: FeedStart,
 ) -> Result<AuditFeedReply, Error> {
     cx.caller().ensure_own_org(query.org.as_ref())?;
+
     let start = match start {
         FeedStart::Oldest => Start::Oldest,
         FeedStart::Now => {
@@ -30,11 +31,15 @@ pub async fn read_feed(
         }
         FeedStart::After(receipt) => locate(&cx, &receipt).await?,
     };
+
     let snapshot = cx.snapshot(&query.at).await?;
-    let (viewer, view, latest) = (snapshot.viewer()?, snapshot.read.view, snapshot.caller.latest);
+    let viewer = snapshot.viewer()?;
+    let view = snapshot.read.view;
+    let latest = snapshot.caller.latest;
     if let Some(org) = query.org.as_ref().filter(|org| !latest.state.orgs.contains_key(*org)) {
         return Err(Error::org_not_found(org));
     }
+
     let search = Search::parse(&viewer, &view.state, query)?;
     let cluster = cx.node().cluster.to_owned();
     let read = move |audit: &dyn AuditLog| {
@@ -59,12 +64,14 @@ async fn locate(cx: &Context, receipt: &Receipt) -> Result<Start, Error> {
         .parts()
         .filter(|(_, incarnation, _)| *incarnation > 0)
         .ok_or_else(|| invalid("invalid format: expected CLUSTER.INCARNATION.REVISION"))?;
+
     if cluster != cx.node().cluster {
         return Err(invalid(&format!(
             "issued by another cluster, not by `{}`: check the profile or --nodes",
             cx.node().cluster
         )));
     }
+
     let is_ahead =
         |view: &PolicyView| (incarnation, revision) > (incarnation_of(view), view.revision);
     // This node may only be lagging.
@@ -94,8 +101,10 @@ struct Feed<'a> {
 
 impl Feed<'_> {
     fn page(&self, search: Search, start: Start) -> Result<AuditFeedReply, Error> {
-        let (head, current) = (self.latest.revision, incarnation_of(self.latest));
+        let head = self.latest.revision;
+        let current = incarnation_of(self.latest);
         let before_floor = Revision(self.audit.floor()?.0.saturating_sub(1));
+
         let (lineage, resume) = match start {
             Start::Oldest => (
                 Lineage::read(self.audit, before_floor, head, current)?,
@@ -109,25 +118,29 @@ impl Feed<'_> {
                 (lineage, resume)
             }
         };
+
         let compacted = |floor| AuditFeedReply { floor, ..AuditFeedReply::default() };
         let position = match resume {
             Resume::After(position) | Resume::Discarded(position) => position,
             // `locate` has rejected a position that is ahead.
             Resume::Compacted | Resume::Unknown => return Ok(compacted(self.audit.floor()?)),
         };
+
         let HistoryReply { page, events, .. } =
             search.feed_after(position).run_with_relations(self.audit, self.viewer, self.view)?;
         let receipt = |at| Receipt::new(self.cluster, lineage.incarnation_at(at), at);
         let mut entries = Vec::new();
         for entry in page.entries {
-            let (receipt, hash) = (receipt(entry.revision), self.hash_of(&entry)?);
-            entries.push(FeedEntry { entry, receipt, hash });
+            let hash = self.hash_of(&entry)?;
+            entries.push(FeedEntry { receipt: receipt(entry.revision), entry, hash });
         }
+
         // The floor is read last, because a snapshot may have been installed in the meantime.
         let floor = self.audit.floor()?;
         if floor.0 > position.0.saturating_add(1) {
             return Ok(compacted(floor));
         }
+
         let end = page.next.or(page.in_force).unwrap_or(page.revision).max(position);
         let restores = lineage.restores().filter(|at| *at > position && *at <= end);
         Ok(AuditFeedReply {

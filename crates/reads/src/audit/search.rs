@@ -79,6 +79,7 @@ impl Search {
             .clone()
             .map(|object| [attachment_ids(state, &object), vec![object]].concat());
         let max = if query.max == 0 { AUDIT_PAGE_MAX } else { query.max.min(AUDIT_PAGE_MAX) };
+
         Ok(Self {
             org,
             actors,
@@ -176,10 +177,13 @@ impl Search {
         floor: Revision,
         head: Revision,
     ) -> Result<(Revision, Revision, Option<Revision>), Error> {
-        let (mut low, mut high, mut in_force) = (floor, head, None);
+        let mut low = floor;
         if let Some(since) = self.since {
             low = low.max(find_first_not_before(audit, floor, head, since)?);
         }
+
+        let mut high = head;
+        let mut in_force = None;
         if let Some(until) = self.until {
             high = high.min(Revision(
                 find_first_not_before(audit, floor, head, until)?.0.saturating_sub(1),
@@ -193,6 +197,7 @@ impl Search {
             }
             in_force = Some(high).filter(|last| *last > Revision(0));
         }
+
         match (self.cursor, self.order) {
             (None, _) => {}
             (Some(cursor), Order::Up) => low = low.max(Revision(cursor.0.saturating_add(1))),
@@ -238,24 +243,29 @@ impl Search {
         let floor = audit.floor()?.max(Revision(1));
         let (low, high, in_force) = self.range(audit, floor, head)?;
         let subjects = self.subjects(history);
+
         let mut all_events = Vec::new();
         let mut reply = AuditReply { floor, revision: head, in_force, ..AuditReply::default() };
         if self.actors.as_ref().is_some_and(Vec::is_empty) {
             return Ok((reply, all_events));
         }
-        let (mut scanned, mut bytes) = (0, 0);
+
         // The last entry of a feed's page can add `REPLY_BYTES_MAX` by itself.
         let bytes_max = if self.is_feed { REPLY_BYTES_MAX / 4 } else { REPLY_BYTES_MAX };
         let from = match self.order {
             Order::Up => low,
             Order::Down => high,
         };
+
+        let mut scanned = 0;
+        let mut bytes = 0;
         for row in audit.about(&subjects, AuditPage { from, order: self.order, max: SCAN_MAX })? {
             let row = row?;
             let revision = row.revision;
             if !(low..=high).contains(&revision) {
                 break;
             }
+
             scanned += weight(&row);
             if let Some(found) = self.select(row, viewer, &view.state, history) {
                 let Found { row, listed, events } = found;
@@ -267,6 +277,7 @@ impl Search {
                 reply.entries.push(entry);
                 all_events.extend(events);
             }
+
             if reply.entries.len() >= self.max || scanned >= SCAN_MAX || bytes >= bytes_max {
                 let end = match self.order {
                     Order::Up => high,
