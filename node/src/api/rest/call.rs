@@ -134,6 +134,7 @@ pub fn router(pdp: &Pdp, service: &Service) -> Router {
     for operation in OPERATIONS.iter() {
         by_path.entry(&operation.path).or_default().push(operation);
     }
+
     let mut router = Router::<Backend>::new()
         .route("/openapi.json", get(async || ([(CONTENT_TYPE, JSON)], DOCUMENT.as_str())));
     for (path, operations) in by_path {
@@ -146,6 +147,7 @@ pub fn router(pdp: &Pdp, service: &Service) -> Router {
         };
         router = router.route(path, any(handler));
     }
+
     for prefix in PREFIXES {
         router = router.route(prefix, any(unknown_route));
     }
@@ -178,17 +180,20 @@ async fn handle(
 ) -> Response {
     let (head, body) = request.into_parts();
     let headers = head.headers.clone();
+
     let serve = async {
         let operation = select(&operations, &head.method)?;
         let call = backend.accept(&connection, operation, path, head, body).await?;
         run(operation, &call).await
     };
+
     let response = serve.await.unwrap_or_else(|problem: Problem| {
         if problem.status() == StatusCode::UNAUTHORIZED {
             connection.record_error(&headers, &Error::Unauthenticated(problem.detail().to_owned()));
         }
         problem.into_response()
     });
+
     echo_request_id(&headers, response)
 }
 

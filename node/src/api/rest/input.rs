@@ -279,18 +279,21 @@ pub fn query_parameters(operation: &Operation, query: &str) -> Result<Map<String
     let decode = |text: &str| {
         percent_decode_str(&text.replace('+', " ")).decode_utf8().map(|text| text.into_owned())
     };
+
     let mut parameters = Map::new();
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
         let (Ok(name), Ok(text)) = (decode(name), decode(text)) else {
             return Err(Problem::invalid(&abbreviate(name), "is not percent-encoded UTF-8"));
         };
+
         let Some(parameter) = known().find(|known| known.name == name) else {
             let names: Vec<&str> = known().map(|known| known.name.as_str()).collect();
             let expected = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
             let cause = format!("unknown query parameter; this operation takes {expected}");
             return Err(Problem::invalid(&abbreviate(&name), cause));
         };
+
         if let Some(schema) = parameter.schema.get("items") {
             let values = parameters.entry(name).or_insert_with(|| Value::Array(Vec::new()));
             if let Value::Array(values) = values {

@@ -94,8 +94,13 @@ impl<'a> Edits<'a> {
         if differs {
             self.commands.push(command);
         } else {
-            self.unchanged.get_or_insert(command);
+            self.push_if_unchanged(command);
         }
+    }
+
+    /// Offers a command without effect, which is submitted only if no part of the object differs.
+    pub fn push_if_unchanged(&mut self, command: Command) {
+        self.unchanged.get_or_insert(command);
     }
 
     /// Suspends or resumes the target if `wanted` differs from `current`.

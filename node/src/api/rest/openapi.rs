@@ -105,11 +105,13 @@ pub fn inline_schema<T: JsonSchema>() -> Value {
 pub fn document(api: &mut Api) -> Value {
     let problem = api.schemas.output::<ProblemDetails>();
     let mut components = Components { problem, ..Components::default() };
+
     let mut paths = BTreeMap::<&str, Map<String, Value>>::new();
     for operation in &api.operations {
         let method = operation.method.as_str().to_ascii_lowercase();
         paths.entry(&operation.path).or_default().insert(method, components.operation(operation));
     }
+
     let (schemas, references) = api.schemas.finish();
     let tags = api.tags.iter().map(|(name, text)| json!({ "name": name, "description": text }));
     let mut document = json!({
@@ -144,6 +146,7 @@ pub fn document(api: &mut Api) -> Value {
             "headers": components.headers,
         },
     });
+
     replace_references(&mut document, &references);
     document
 }
@@ -167,12 +170,14 @@ impl Components {
         for status in &operation.problems {
             responses.insert(status.as_str().to_owned(), self.problem(*status));
         }
+
         let parameters: Vec<Value> =
             operation.parameters.iter().map(|parameter| self.parameter(parameter)).collect();
         let content: Map<String, Value> = (operation.body.iter())
             .map(|(media_type, schema)| (media_type.clone(), json!({ "schema": schema })))
             .collect();
         let body = (!content.is_empty()).then(|| json!({ "required": true, "content": content }));
+
         without_blanks(json!({
             "operationId": operation.id,
             "tags": [operation.tag],

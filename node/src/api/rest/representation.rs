@@ -176,27 +176,22 @@ fn define(
 ) {
     let mut required = body.get("required").and_then(Value::as_array).cloned().unwrap_or_default();
     let mut fields = properties(&body);
+
     if purpose == Purpose::Patch {
         for (name, schema) in &mut fields {
-            // A generated client would send a default, and so overwrite the current value.
-            if let Some(keywords) = schema.as_object_mut() {
-                keywords.remove("default");
-            }
-            if !is_nullable(schema) && !required.contains(&json!(name)) {
-                let description = schema.as_object_mut().and_then(|it| it.remove("description"));
-                *schema = json!({ "anyOf": [schema.take(), { "type": "null" }] });
-                if let (Some(keywords), Some(text)) = (schema.as_object_mut(), description) {
-                    keywords.insert("description".to_owned(), text);
-                }
-            }
+            adapt_to_patch(schema, required.contains(&json!(name)));
         }
         required.clear();
     }
+
+    // A field that the path names is optional in the body.
     let path = &operation.operation.path;
     required.retain(|name| !path.contains(&format!("{{{}}}", name.as_str().unwrap_or(""))));
+
     for name in read_only {
         fields.insert(name.clone(), json!({ "description": "Read-only. It is ignored." }));
     }
+
     let schema = json!({
         "type": "object",
         "properties": fields,
@@ -205,4 +200,21 @@ fn define(
     });
     let reference = operation.schemas.define_input(name, schema);
     operation.body(if purpose == Purpose::Patch { MERGE_PATCH_JSON } else { JSON }, reference);
+}
+
+/// Changes a field's schema for a merge patch, in which `null` clears an optional field.
+fn adapt_to_patch(schema: &mut Value, is_required: bool) {
+    // A generated client would send a default, and so overwrite the current value.
+    if let Some(keywords) = schema.as_object_mut() {
+        keywords.remove("default");
+    }
+    if is_required || is_nullable(schema) {
+        return;
+    }
+
+    let description = schema.as_object_mut().and_then(|keywords| keywords.remove("description"));
+    *schema = json!({ "anyOf": [schema.take(), { "type": "null" }] });
+    if let (Some(keywords), Some(text)) = (schema.as_object_mut(), description) {
+        keywords.insert("description".to_owned(), text);
+    }
 }

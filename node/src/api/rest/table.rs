@@ -223,6 +223,7 @@ impl Api {
             problems: Vec::new(),
             start,
         });
+
         let operation = self.operations.last_mut().expect("an operation was just added");
         let mut operation = Describe { operation, schemas: &mut self.schemas };
         operation.problems(&[
@@ -234,6 +235,7 @@ impl Api {
             StatusCode::TOO_MANY_REQUESTS,
             StatusCode::SERVICE_UNAVAILABLE,
         ]);
+
         if path.contains("{org}") {
             <super::Org as Input>::describe(&mut operation);
         }

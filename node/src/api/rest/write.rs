@@ -153,6 +153,7 @@ impl Write {
         if self.options.dry_run {
             return self.preview(&command).await;
         }
+
         let reads = std::mem::take(&mut *self.reads.lock());
         let has_reads = !reads.is_empty();
         let submission = Submission {
@@ -162,6 +163,7 @@ impl Write {
             reason: self.options.reason.as_ref().map(|reason| reason.0.to_string()),
             idempotency: self.idempotency,
         };
+
         match self.call.service().change(self.call.caller(), submission).await? {
             // A conflict with the preview names no objects.
             Resolution::Rejected(it) if has_reads && it.code == "conflict" && it.count > 0 => {
@@ -246,8 +248,10 @@ impl Write {
             }
         };
         applied.warnings.extend(self.due_note());
+
         // A replay has generated a key too, but the first request's key is the one that was stored.
         let token = self.token.lock().take().filter(|_| !applied.is_replay);
+
         // A change without effect creates no proposal.
         let stage = if self.options.propose && applied.changed {
             let url = format!("{base}/proposals/{}", applied.request_id);

@@ -91,6 +91,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
         let members = members.iter().map(|(name, schema)| (name.to_string(), (*schema).clone()));
         json!({ "type": "object", "required": required, "properties": Map::from_iter(members) })
     };
+
     let (entity, action, page) = (reference("Entity"), reference("Action"), reference("Page"));
     let request = |required: &[&str], more: &[(&str, &Value)]| {
         let common = [
@@ -101,12 +102,14 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ];
         object(required, &[&common, more].concat())
     };
+
     let options = object(
         &[],
         &[("evaluations_semantic", &text), ("include_reasons", &flag), ("display_only", &flag)],
     );
     let filter_options = object(&[], &[("supports_operands", &flag)]);
     let paging = object(&[], &[("token", &text), ("limit", &count)]);
+
     let (obligations, context) = (list("Entity"), reference("DecisionContext"));
     let result = [
         ("type", &text),
@@ -122,6 +125,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ("obligations", &obligations),
         ("error", &properties),
     ];
+
     let clause = [
         ("places", &texts),
         ("except_stores", &texts),
@@ -139,6 +143,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ("operand", &text),
         ("negated", &flag),
     ];
+
     vec![
         ("Properties", json!({ "type": "object", "additionalProperties": true })),
         ("Entity", object(&[], &[("type", &text), ("id", &text), ("properties", &properties)])),

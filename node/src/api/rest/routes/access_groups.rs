@@ -171,6 +171,8 @@ impl Editable for AccessGroups {
         let old: Cells =
             group.grants.iter().map(|it| ((it.resource.clone(), it.class), it.clone())).collect();
         let new = cells(&body.grants, &old)?;
+
+        // The command names only the cells that change. One without levels is removed.
         let mut cells: Vec<access::Grant> = new
             .iter()
             .filter(|(key, it)| old.get(*key) != Some(*it))
@@ -186,10 +188,12 @@ impl Editable for AccessGroups {
                 Some(_) => {}
             }
         }
+
         let name = changed(&group.name, body.name.0);
         let description = changed(&group.description, body.description.0);
         let differs = name.is_some() || description.is_some() || !cells.is_empty();
-        let (org, id) = (edits.org.clone(), GroupRef::from(group.id.clone()));
+        let org = edits.org.clone();
+        let id = GroupRef::from(group.id.clone());
         edits.push_if(
             differs,
             Command::EditGroup {
@@ -201,6 +205,7 @@ impl Editable for AccessGroups {
                 widen,
             },
         );
+
         if let Some(active) = body.active.filter(|active| *active != group.active) {
             edits.push(activation(org, id, active));
         }

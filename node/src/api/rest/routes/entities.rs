@@ -200,17 +200,20 @@ fn set_table(
         require: row.require.into_iter().map(Into::into).collect(),
         scopes: sorted(&row.scopes),
     };
+
     let stored = current.and_then(table_of);
     let has_conditions = stored.as_ref().is_some_and(|table| table.properties.is_some());
     if let Some(table) = body.actions.0.value() {
         check_new_tests(table, stored.as_ref())?;
     }
+
     let wanted = body.actions.or(stored);
     // A client that predates conditions would send the table back without its limits.
     if has_conditions && wanted.as_ref().is_some_and(|table| table.properties.is_none()) {
         let message = "is missing, but the table has conditions: send them again, or send `{}`";
         return Err(Problem::invalid("actions.properties", message));
     }
+
     let wanted = wanted.map(|table| {
         let rows = table.rows.into_iter().map(row).collect();
         let creator_property = table.creator_property;
@@ -220,6 +223,7 @@ fn set_table(
             rows,
         })
     });
+
     let target = ObjectId::Entity(edits.org.clone(), body.id.0);
     edits.attach(&target, current, AttachmentKind::ActionTable, wanted);
     Ok(())

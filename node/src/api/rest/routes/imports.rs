@@ -251,6 +251,7 @@ async fn export(
     if filter.with_sets && !matches!(path.kind, ExportedRows::Users) {
         return Err(Problem::invalid("with_sets", "applies only to users"));
     }
+
     let kind = match (path.kind, filter.group) {
         (ExportedRows::Stores, group) => {
             ExportKind::Stores(group.map(|group| GroupFilter::Effective(group.0)))
@@ -263,10 +264,12 @@ async fn export(
         (ExportedRows::Users, None) if filter.with_sets => ExportKind::UsersWithSets,
         (ExportedRows::Users, None) => ExportKind::Users,
     };
+
     let selector = filter.r#where.map(|selector| selector.0);
     if selector.is_some() && !matches!(kind, ExportKind::Stores(_) | ExportKind::Tills) {
         return Err(Problem::invalid("where", "applies only to stores and tills"));
     }
+
     let delimiter = output.csv_delimiter()?;
     let file =
         call.service().export_rows(call.caller(), org, at, kind, selector, delimiter).await?;

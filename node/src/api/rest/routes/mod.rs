@@ -37,12 +37,14 @@ use super::Api;
 pub fn register(api: &mut Api) {
     orgs::register(api);
     requests::register(api);
+
     trees::register(api);
     stores::register(api);
     tills::register(api);
     access_groups::register(api);
     resources::register(api);
     endpoints::register(api);
+
     scopes::register(api);
     entities::register(api);
     access_controls::register(api);
@@ -52,17 +54,20 @@ pub fn register(api: &mut Api) {
     permission_sets::register(api);
     roles::register(api);
     exclusions::register(api);
+
     applications::register(api);
     directories::register(api);
     credentials::register(api);
     settings::register(api);
     catalogue::register(api);
+
     decisions::register(api);
     access_reports::register(api);
     org_reports::register(api);
     matrices::register(api);
     audit::register(api);
     events::register(api);
+
     proposals::register(api);
     reviews::register(api);
     schedules::register(api);

@@ -93,23 +93,29 @@ async fn apply(
     Query(query): Query<ApplyQuery>,
     write: Write,
 ) -> Result<FileWritten, Problem> {
-    let (file, at) = (call.body().clone(), At::Linearizable);
+    let file = call.body().clone();
     if file.is_empty() {
         return Err(Problem::bad_request("the request body is empty: send a policy file"));
     }
-    let (service, caller, is_planned) = (call.service(), call.caller(), AtomicBool::new(false));
+
+    let service = call.service();
+    let caller = call.caller();
+    let is_planned = AtomicBool::new(false);
     let plan = service
-        .plan_policy(caller, org.clone(), at, file.clone(), query.into())
+        .plan_policy(caller, org.clone(), At::Linearizable, file.clone(), query.into())
         .inspect_ok(|_| is_planned.store(true, Ordering::Relaxed));
     let problem = match write.submit_file(&org, plan).await {
         Ok(written) => return Ok(written),
         Err(problem) => problem,
     };
+
     // Unlike an error in the file, a rejection of its changes has no line yet.
-    let is_rejection = matches!(problem.status().as_u16(), 409 | 422);
+    let is_rejection =
+        matches!(problem.status(), StatusCode::CONFLICT | StatusCode::UNPROCESSABLE_ENTITY);
     if !is_rejection || !is_planned.load(Ordering::Relaxed) {
         return Err(problem);
     }
+
     let (code, message) = (problem.code().to_owned(), problem.detail().to_owned());
     Err(match service.locate_rejection(caller, org, file, code, message).await {
         Ok(Some(place)) => problem.located(&place),

@@ -144,11 +144,19 @@ async fn get(
         unused_days: query.unused_days,
         ..filter("target", &query.target, query.right, query.text)?
     };
-    let (org, id) = (Some(org), path.id.0);
-    let request = ReviewRequest { org, id, filter, cursor: paging.after, max: paging.limit, at };
+
+    let request = ReviewRequest {
+        org: Some(org),
+        id: path.id.0,
+        filter,
+        cursor: paging.after,
+        max: paging.limit,
+        at,
+    };
     let reply = call.service().read(call.caller(), request).await?;
-    let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
-    Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(reply.into(), next)))
+
+    let next = reply.next.clone();
+    Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), Paged::new(reply.into(), next)))
 }
 
 async fn confirm(
@@ -184,6 +192,7 @@ async fn decide(
     if all != (filter == ItemFilter::default()) {
         return Err(Problem::invalid("all", "send either `all: true` or other conditions"));
     }
+
     let plan = async {
         let selected = read(call, org, id, filter.clone(), usize::MAX).await?;
         let comment = comment.as_ref().map(|comment| &*comment.0);

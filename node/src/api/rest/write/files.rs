@@ -173,6 +173,7 @@ impl Write {
             warnings: Vec::new(),
             notes,
         };
+
         if can_be_previewed {
             let (service, caller) = (self.call.service(), self.call.caller());
             let reply = service.preview_batches(caller, commands, revision).await?;
@@ -189,6 +190,7 @@ impl Write {
                 ..body
             };
         }
+
         body.warnings.extend(warnings);
         Ok(self.file_response(StatusCode::OK, Revision(body.revision), body))
     }
@@ -312,9 +314,11 @@ fn resolved_batches(org: &OrgCode, submitted: Submitted) -> Result<Finished, Pro
         SubmitOutcome::Rejected(rejection) => (rejection.clone().into(), rejection.to_string()),
         SubmitOutcome::Failed(error) => (Problem::from(error.clone()), error.to_string()),
     };
+
     if applied == 0 {
         return Err(problem.with_progress(applied, batches));
     }
+
     let (done, remedy) = if !schedules.is_empty() {
         ("scheduled", "cancel those schedules, remove the cause and repeat the request")
     } else if proposals.is_empty() {
@@ -325,6 +329,7 @@ fn resolved_batches(org: &OrgCode, submitted: Submitted) -> Result<Finished, Pro
     let detail = format!(
         "{applied} of {batches} batches were {done}, and the next one failed ({cause}): {remedy}"
     );
+
     let proposals = proposals.iter().map(ToString::to_string);
     let ids: Vec<String> = proposals.chain(schedules.iter().map(ToString::to_string)).collect();
     let count = ids.len() as u64;

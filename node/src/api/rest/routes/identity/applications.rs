@@ -201,6 +201,7 @@ impl Editable for Applications {
             return Err(unexpected(current));
         };
         immutable("type", body.kind.is_some_and(|kind| kind != old.kind.into()))?;
+
         let group = changed(&old.group, body.group.clone().map(|it| it.0));
         let source = changed(&old.source, body.source.clone().map(|it| it.0));
         let edit = Command::EditApplication {
@@ -213,9 +214,11 @@ impl Editable for Applications {
             external: changed(&old.external, body.external),
         };
         edits.push_if(ApplicationRoles::blank_edit(current).as_ref() != Some(&edit), edit);
+
         let roles = ApplicationRoles::current(current).unwrap_or_default();
         let lists = (roles.as_slice(), given(&body.roles).unwrap_or(&roles));
         assign(edits, "roles", lists, |verb, list| ApplicationRoles::command(current, verb, list))?;
+
         body.set_flags(edits, old.id.clone(), Some(current));
         Ok(())
     }
@@ -320,16 +323,19 @@ async fn create(
         let cause = "cannot be combined with `key_id` or `key_duration_s`";
         return Err(Problem::invalid("without_key", cause));
     }
+
     let lasts_ms = key_duration_s.map(|seconds| seconds.saturating_mul(1_000));
     let key = if without_key { None } else { Some(new_key(&write, key_id, lasts_ms)?) };
     let mut body = body.into_inner();
     body.id = Some(Valid(or_generated(&write, body.id.take())?));
+
     let derive = async {
         let mut edits = Edits::new(org, write.snapshot().await?);
         body.register(&mut edits, key)?;
         Ok(edits.into_command())
     };
     let submitted = write.submit_with(derive).await?;
+
     let secret = submitted.secret();
     Ok(submitted.created_with(|applied| {
         let key_id = applied.created.iter().find_map(Credentials::key);

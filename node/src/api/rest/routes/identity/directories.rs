@@ -212,12 +212,14 @@ async fn create(
     body: Creation<DirectoryBody, Directory>,
 ) -> Result<Created<NewDirectory>, Problem> {
     let key = new_key(&write, key_id, key_duration_s.map(|it| it.saturating_mul(1_000)))?;
+
     let derive = async {
         let mut edits = Edits::new(org, write.snapshot().await?);
         body.into_inner().register(&mut edits, Some(key));
         Ok(edits.into_command())
     };
     let submitted = write.submit_with(derive).await?;
+
     let secret = submitted.secret();
     Ok(submitted.created_with(|applied| {
         let key_id = applied.created.iter().find_map(Credentials::key);

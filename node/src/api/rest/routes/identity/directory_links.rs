@@ -118,6 +118,7 @@ async fn link(
         external_id: group.external_id.map(|id| id.0),
     });
     let links: Vec<NewLink> = users.chain(groups).collect();
+
     let command = DirectoryRef { org: org.clone(), id: path.id.0 }.link(&links);
     Ok(act(&update, &target.id, command).await?.result())
 }
@@ -134,6 +135,7 @@ async fn unlink(
     let groups =
         body.user_groups.into_iter().map(|id| ObjectId::UserGroup(target.org.clone(), id.0));
     let objects: Vec<ObjectId> = users.chain(groups).collect();
+
     let snapshot = update.snapshot().await?;
     for id in &objects {
         let link = snapshot.entry(id).as_ref().and_then(link_of);
@@ -143,5 +145,6 @@ async fn unlink(
             return Err(Problem::invalid(field, cause));
         }
     }
+
     Ok(act(&update, &target.id, directory.unlink(&objects)).await?.result())
 }

@@ -138,12 +138,14 @@ impl Issuer {
             KeySource::Url(url) => (Some(url.clone()), None),
             KeySource::Fixed(keys) => (None, Some(keys.iter().map(json_web_key).collect())),
         };
+
         let (user_claim, application_claim, store_claim, till_claim) = match stored.subject.clone()
         {
             TokenSubject::User(claim) => (Some(claim), None, None, None),
             TokenSubject::Application(claim) => (None, Some(claim), None, None),
             TokenSubject::Till { store, till } => (None, None, Some(store), Some(till)),
         };
+
         Self {
             id: Valid(stored.id.clone()),
             issuer: stored.issuer.clone(),
@@ -177,6 +179,7 @@ impl Issuer {
                 None => Field::Clear,
             }
         }
+
         let sign_in = self.sign_in.as_ref().map(|it| issuer::SignIn {
             client_id: it.client_id.clone(),
             scopes: it.scopes.clone(),
@@ -184,9 +187,11 @@ impl Issuer {
         let audience_claim = Some(self.audience_claim.clone());
         let wanted =
             IssuerOptions { audience_claim, sign_in, ..IssuerOptions::default() }.normalised();
+
         let stored = snapshot.issuer_options(org, &self.id.0);
         let verification = find(snapshot, org, &self.id.0).and_then(|it| it.email_verification);
         let changed = self.email_verification.filter(|wanted| Some(*wanted) != verification);
+
         IssuerOptionsEdit {
             email_verification: changed.map(Into::into),
             audience_claim: field(wanted.audience_claim, stored.audience_claim.as_ref()),
@@ -196,6 +201,7 @@ impl Issuer {
 
     fn into_command(self, snapshot: &Snapshot, org: &OrgCode) -> Result<Command, Problem> {
         let options = self.options_edit(snapshot, org);
+
         let keys = match (self.keys_url, self.keys) {
             (Some(url), None) => KeySource::Url(url),
             (None, Some(keys)) => KeySource::Fixed(public_keys(keys)?),
@@ -204,6 +210,7 @@ impl Issuer {
                 return Err(Problem::invalid("keys", "send either `keys` or `keys_url`"));
             }
         };
+
         let claims = (self.user_claim, self.application_claim, self.store_claim, self.till_claim);
         let subject = match claims {
             (Some(claim), None, None, None) => TokenSubject::User(claim),
@@ -215,6 +222,7 @@ impl Issuer {
                 return Err(Problem::invalid("user_claim", cause));
             }
         };
+
         let issuer = issuer::Issuer {
             id: self.id.0,
             issuer: self.issuer,
@@ -348,6 +356,7 @@ async fn put(
         update.check(&ObjectId::Settings(org.clone()), exists).await?;
         Ok(command)
     };
+
     let submitted = update.submit_with(derive).await?;
     if creates {
         return Ok(created(submitted, &org, &id).or_written());

@@ -17,8 +17,10 @@ pub fn register(api: &mut Api) {
         "A selector that matches no store is `not_found`. Each batch of {ALLOCATE_STORES_MAX} stores \
          is atomic."
     );
+
     let summary = "Allocate an access group to the stores that match a selector";
     api.post(&path("allocate"), "allocateMatchingStores", summary, allocate).description(&batches);
+
     for (action, summary, active) in [
         ("suspend", "Suspend the stores that match a selector", false),
         ("resume", "Resume the stores that match a selector", true),
@@ -30,6 +32,7 @@ pub fn register(api: &mut Api) {
         api.post(&path(action), &format!("{action}MatchingStores"), summary, handler)
             .description(&batches);
     }
+
     let summary = "Start break-glass access at the stores that match a selector";
     api.post(&path("break-glass"), "startBreakGlassAtMatchingStores", summary, break_glass)
         .description(&batches);

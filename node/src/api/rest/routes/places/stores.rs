@@ -204,6 +204,7 @@ impl Editable for Stores {
         let Item::Store { store, over, .. } = &current.item else {
             return Err(Problem::not_found(&body.code.0));
         };
+
         // Allocating the emergency group again, with another mode, would make it permanent.
         let allocation = (store.group.clone(), store.observe);
         if let Some(running) = over
@@ -215,16 +216,20 @@ impl Editable for Stores {
                 "cannot change during break-glass access: allocate a group to the store first";
             return Err(Problem::invalid("observe", cause));
         }
+
         let details = body.details()?;
         let differs = body.name.0 != store.name
             || body.zone != store.zone.clone().map(Valid)
             || body.concept != store.concept.clone().map(Valid)
             || details != store.details.as_deref().cloned().unwrap_or_default();
+
         let mut row = body.row(details);
         edits.warnings = normalize_store(&mut row, store.details.as_deref());
         differences::of_store(&mut row, store);
-        let (org, rows) = (edits.org.clone(), vec![row]);
-        edits.push_if(differs, Command::PutStores { org, mode: PutMode::Edit, rows });
+        let edit =
+            Command::PutStores { org: edits.org.clone(), mode: PutMode::Edit, rows: vec![row] };
+        edits.push_if(differs, edit);
+
         body.set_labels(edits, Some(current));
         body.set_access(edits, allocation, store.active);
         Ok(())

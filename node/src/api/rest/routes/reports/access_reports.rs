@@ -231,6 +231,7 @@ async fn what_can(
         at,
     };
     let reply = call.service().read(call.caller(), request.clone()).await?;
+
     let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
     let mut report = WhatCanReport::from(reply);
     if let Some(actions) = report.actions_request(request) {
@@ -256,13 +257,17 @@ async fn scopes(
     paging: Paging,
     Consistency(at): Consistency,
 ) -> Result<Reply<Paged<EffectiveScopes>>, Problem> {
-    let (service, mut subject) = (call.service(), of.validated()?);
+    let service = call.service();
+
+    // The reply names its subject, which defaults to the caller.
+    let mut subject = of.validated()?;
     if subject.is_empty() {
         let caller = service.read(call.caller(), WhoAmIRequest::new()).await?;
         let user = caller.user.map(|id| format!("user:{id}"));
         let application = caller.application.map(|id| format!("application:{id}"));
         subject = user.or(application).unwrap_or_default();
     }
+
     let request = ScopesRequest {
         org: Some(org),
         subject: subject.clone(),
@@ -271,6 +276,7 @@ async fn scopes(
         at,
     };
     let reply = service.read(call.caller(), request).await?;
+
     let (revision, staleness_ms) = (reply.revision, reply.staleness_ms);
     let scopes = reply.scopes.iter().map(Into::into).collect();
     let report = EffectiveScopes { subject, scopes, revision, staleness_ms };

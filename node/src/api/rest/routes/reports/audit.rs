@@ -142,11 +142,13 @@ async fn search(
     let cursor = paging.after.map(|text| text.parse().map(Revision)).transpose();
     let cause = "expected the `next_cursor` of the previous page";
     let cursor = cursor.map_err(|_| Problem::invalid("cursor", cause))?;
+
     let query = filter.into_query(org.clone(), at)?;
     let query = AuditQuery { cursor, oldest_first, max: paging.limit, ..query };
     call.service().ensure_org_exists(call.caller(), &org).await?;
     let HistoryReply { page: reply, events, .. } =
         call.service().read(call.caller(), HistoryRequest::new(query)).await?;
+
     let page = Page {
         items: reply.entries.iter().map(|entry| AuditRecord::with_events(entry, &events)).collect(),
         next_cursor: reply.next.map(|revision| Paging::cursor(&revision.to_string())),
@@ -191,6 +193,7 @@ async fn feed(
     let max = in_range("limit", position.limit.unwrap_or(100), AUDIT_PAGE_MAX)?;
     let query = AuditQuery { max, ..filter.into_query(org, at)? };
     let request = AuditFeedRequest { query, start, wait_ms: 0 };
+
     let reply = call.service().audit_feed(call.caller(), request).await?;
     let Some(next) = reply.next else {
         let message = format!(
@@ -200,6 +203,7 @@ async fn feed(
         );
         return Err(ApiError::new(ApiError::COMPACTED, message).into());
     };
+
     let line = |FeedEntry { entry, receipt, hash }| AuditLine {
         record: AuditRecord::with_events(&entry, &reply.events),
         receipt: Some(receipt),

@@ -117,6 +117,8 @@ pub fn action_and_resource(action: &str, resource: &str) -> Result<(String, Stri
 impl AccessRequest {
     fn into_check(self, call: &Call, org: &OrgCode, at: At) -> Result<CheckRequest, Problem> {
         let (action, resource) = action_and_resource(&self.action, &self.resource)?;
+
+        // The properties are read from the raw body, so that numbers keep their exact digits.
         let mut properties = Vec::new();
         if self.properties.is_some() {
             let raw: RawProperties = serde_json::from_slice(call.body())
@@ -124,6 +126,9 @@ impl AccessRequest {
             properties
                 .extend(raw.properties.into_iter().map(|(name, json)| (name, json.to_string())));
         }
+
+        // The target is validated without the properties first, so that an error names the right
+        // field.
         let time = self.time.as_deref();
         let target =
             Target { action: Some(&action), resource: Some(&resource), time, ..Target::default() };
@@ -131,6 +136,7 @@ impl AccessRequest {
         let (action, resource) = (Target { properties: &properties, ..target }
             .action_and_resource())
         .map_err(|error| Problem::invalid("properties", error))?;
+
         Ok(CheckRequest {
             org: Some(org.to_string()),
             subject: subject("subject", self.subject)?,
@@ -172,15 +178,19 @@ async fn check(
     if body.assume.is_some() {
         return Err(Problem::invalid("assume", "only `explain` accepts this field"));
     }
+
     let has_time = body.time.is_some();
-    let (service, request) = (call.service(), body.into_check(&call, &org, at)?);
+    let service = call.service();
+    let request = body.into_check(&call, &org, at)?;
     let deadline = Instant::now() + CHECK_WAIT;
+
     // A live check never grants a right outside its period, so a fixed time needs `explain`.
     let reply = if has_time {
         service.explain(call.caller(), request, deadline).await?.reply
     } else {
         service.check(call.caller(), request, deadline).await?
     };
+
     let decision = decided(&org, &reply)?;
     let stale = service.stale_after_ms().is_some_and(|bound| reply.staleness_ms > bound);
     Ok(Reply::new(&call, reply.revision, decision.staleness_ms, CheckResult { decision, stale }))
@@ -192,7 +202,9 @@ async fn explain(
     Consistency(at): Consistency,
     Json(mut body): Json<AccessRequest>,
 ) -> Result<Reply<ExplainResult>, Problem> {
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
+
     let assumed = body.assume.take();
     let mut request = body.into_check(&call, &org, at.clone())?;
     if let Some(policy) = assumed.filter(|policy| !policy.is_empty()) {
@@ -204,8 +216,11 @@ async fn explain(
             request.given.push(encode_command(&command)?);
         }
     }
+
     let reply = service.explain(caller, request.clone(), Instant::now() + CHECK_WAIT).await?;
     let decision = decided(&org, &reply.reply)?;
+
+    // The explanation of a past revision also says what the decision is now.
     let mut now = None;
     if let At::AtExactly(since) = at
         && request.given.is_empty()
@@ -219,6 +234,7 @@ async fn explain(
             Err(error) => return Err(error.into()),
         };
     }
+
     let (revision, staleness_ms) = (decision.revision, decision.staleness_ms);
     let explanation = reply.explanation.map(|it| ExplanationRecord::new(it, &reply.reply));
     let body = ExplainResult { decision, explanation, now };

@@ -114,15 +114,18 @@ async fn get(
     };
     let compare_with = selection.compare_with.map(Revision);
     let request = MatrixRequest { org: Some(org), query: query.clone(), at, compare_with };
+
     if let Some(delimiter) = output.csv_delimiter()? {
         let window = ["row_offset", "row_limit", "column_offset", "column_limit"];
         formats::refuse_with_csv(&call, &window)?;
         let file = call.service().matrix_csv(call.caller(), request, delimiter).await?;
         return Ok(formats::download(&call, CSV, file));
     }
+
     let reply = call.service().read(call.caller(), request).await?;
     let (row_offset, row_total) = (reply.window.row_offset, reply.window.row_total);
     let (column_offset, column_total) = (reply.window.column_offset, reply.window.column_total);
+
     let mut reader = MatrixReader::new(query);
     reader.add(reply.window);
     let matrix = reader.finish(reply.revision, compare_with);

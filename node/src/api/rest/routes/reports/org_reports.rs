@@ -35,16 +35,19 @@ pub fn register(api: &mut Api) {
         "Count the stores by zone and access group",
         zone_groups,
     );
+
     api.get(&path("lint"), "lint", "Find likely mistakes in the policy", lint);
     api.get(&path("usage"), "listUsage", "List when grants were last used", usage)
         .description("A page may be short or empty although `next_cursor` is set.");
     api.get(&path("denials"), "listDenials", "List recently denied requests", denials);
+
     let summary = "Derive the smallest access group that permits the calls of a log";
     let path = path("suggested-access-group");
     formats::consumes_table(&mut api.post(&path, "suggestAccessGroup", summary, suggest))
         .description("The log has the columns `method`, `path` and, optionally, `count`.")
         .body_limit(UPLOAD_BYTES_MAX)
         .problems(&[StatusCode::UNPROCESSABLE_ENTITY]);
+
     api.get(
         "/v1/orgs/{org}/reports/followers",
         "listFollowers",
@@ -149,10 +152,12 @@ async fn usage(
     paging: Paging,
 ) -> Result<Reply<Paged<UsageReport>>, Problem> {
     catch_up(&call).await?;
-    let (cursor, max) = (paging.after, paging.limit);
+
     let followers = FollowersRequest::new(Some(org.clone()), At::Local);
-    let request = UsageRequest { org: Some(org), of, unused_days, cursor, max };
+    let request =
+        UsageRequest { org: Some(org), of, unused_days, cursor: paging.after, max: paging.limit };
     let reply = call.service().read(call.caller(), request).await?;
+
     let report = UsageReport {
         rows: reply.rows.into_iter().map(Into::into).collect(),
         windows: reply.windows.into_iter().map(Into::into).collect(),

@@ -106,10 +106,12 @@ pub fn assign<T: Assignment>(
     (current, wanted): (&[T], &[T]),
     command: impl Fn(Verb, Vec<Assign>) -> Option<Command>,
 ) -> Result<(), Problem> {
-    let (current, wanted) = (normalised(field, current)?, normalised(field, wanted)?);
+    let current = normalised(field, current)?;
+    let wanted = normalised(field, wanted)?;
     if current == wanted {
         return Ok(());
     }
+
     // An assignment that has ended is still listed, but no command may name its time limits.
     let now = edits.snapshot.now();
     let (ended, live): (Vec<Assign>, Vec<Assign>) =
@@ -122,6 +124,7 @@ pub fn assign<T: Assignment>(
         let steps = [(Verb::Remove, gone.map(removal).collect()), (Verb::Add, live)];
         steps.into_iter().filter(|(_, list): &(Verb, Vec<Assign>)| !list.is_empty()).collect()
     };
+
     for command in steps.into_iter().filter_map(|(verb, list)| command(verb, list)) {
         edits.push(command);
     }
@@ -195,7 +198,7 @@ async fn set<A: Assignments>(
         let command = |verb, list| A::command(&entry, verb, list);
         assign(&mut edits, "items", (current.as_slice(), body.items.as_slice()), command)?;
         if let Some(command) = unchanged::<A>(&entry, edits.snapshot.now()) {
-            edits.push_if(false, command);
+            edits.push_if_unchanged(command);
         }
         Ok(edits.into_command())
     };

@@ -245,39 +245,57 @@ async fn set_all(
 ) -> Result<Written<ChangeResult>, Problem> {
     let wanted = wanted_members(body)?;
     let mut warnings = Vec::new();
+
     let derive = async {
         let snapshot = write.snapshot().await?;
         let entry = group_entry(snapshot, &org, &group)?;
         let current = current_members(snapshot, &org, &group).await?;
+
         let command = |verb, users, period| members_command(&org, &group, verb, users, period);
         let mut edits = Edits::new(org.clone(), snapshot);
-        let gone: Vec<UserId> =
+
+        // Remove the members whom the body omits.
+        let removed: Vec<UserId> =
             current.keys().filter(|user| !wanted.contains_key(*user)).cloned().collect();
+        if !removed.is_empty() {
+            edits.push(command(Verb::Remove, removed, Bounds::ALWAYS));
+        }
+
+        for (period, users) in added_by_period(&current, &wanted) {
+            edits.push(command(Verb::Add, users, period));
+        }
+
         let placed = snapshot.placed_members(&org, &group);
         if placed.iter().any(|user| !wanted.contains_key(user) && !current.contains_key(user)) {
             warnings.push(format!(
                 "user group `{group}` also has placed members, who remain: see its `placed-members`"
             ));
         }
-        if !gone.is_empty() {
-            edits.push(command(Verb::Remove, gone, Bounds::ALWAYS));
-        }
-        let mut added = BTreeMap::<Bounds, Vec<UserId>>::new();
-        for (user, period) in wanted.iter().filter(|it| current.get(it.0) != Some(it.1)) {
-            added.entry(*period).or_default().push(user.clone());
-        }
-        for (period, users) in added {
-            edits.push(command(Verb::Add, users, period));
-        }
+
         let unchanged = match current.iter().find(|it| !has_ended(*it.1, snapshot.now())) {
             Some((user, period)) => command(Verb::Add, vec![user.clone()], *period),
             None => GroupControls::blank_edit(&entry).ok_or_else(|| unexpected(&entry))?,
         };
-        edits.push_if(false, unchanged);
+        edits.push_if_unchanged(unchanged);
         Ok(edits.into_command())
     };
+
     let submitted = write.submit_with(derive).await?;
     Ok(submitted.with_warnings(warnings).result())
+}
+
+/// Groups the users whose membership is new or has another period by that period.
+fn added_by_period(
+    current: &BTreeMap<UserId, Bounds>,
+    wanted: &BTreeMap<UserId, Bounds>,
+) -> BTreeMap<Bounds, Vec<UserId>> {
+    let mut added = BTreeMap::<Bounds, Vec<UserId>>::new();
+    for (user, period) in wanted {
+        if current.get(user) != Some(period) {
+            added.entry(*period).or_default().push(user.clone());
+        }
+    }
+    added
 }
 
 fn wanted_members(body: UserGroupMemberList) -> Result<BTreeMap<UserId, Bounds>, Problem> {

@@ -140,6 +140,7 @@ impl Editable for PermissionSets {
         body: PermissionSetBody,
     ) -> Result<(), Problem> {
         let Item::Set { set, .. } = &current.item else { return Err(unexpected(current)) };
+
         // The command keeps the modules that it does not name, and removes one without actions.
         let mut actions = body.actions();
         for grant in set.grants.iter() {
@@ -147,6 +148,7 @@ impl Editable for PermissionSets {
                 actions.remove(&grant.module);
             }
         }
+
         edits.push(Command::EditSet {
             org: edits.org.clone(),
             set: set.id.as_str().into(),

@@ -211,9 +211,12 @@ pub fn assign_groups(
             return Err(Problem::invalid(&format!("groups[{index}]"), cause));
         }
     }
+
+    // End the memberships that are no longer wanted, and skip those that are unchanged.
     let org = edits.org.clone();
     for membership in current {
-        let (group, users) = (&membership.group, vec![user.clone()]);
+        let group = &membership.group;
+        let users = vec![user.clone()];
         match periods.get(group).copied() {
             None => {
                 edits.push(members_command(&org, group, Verb::Remove, users, Bounds::ALWAYS));
@@ -224,6 +227,7 @@ pub fn assign_groups(
             Some(_) => {}
         }
     }
+
     for (group, period) in periods {
         edits.push(members_command(&org, group, Verb::Add, vec![user.clone()], period));
     }

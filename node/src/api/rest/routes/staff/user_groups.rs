@@ -162,7 +162,7 @@ impl Editable for UserGroups {
         if let Some(command) =
             assignments::unchanged::<GroupControls>(current, edits.snapshot.now())
         {
-            edits.push_if(false, command);
+            edits.push_if_unchanged(command);
         }
         let controls = GroupControls::current(current).unwrap_or_default();
         let lists = (controls.as_slice(), given(&body.controls).unwrap_or(&controls));

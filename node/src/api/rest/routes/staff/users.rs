@@ -210,6 +210,7 @@ impl Kind for Users {
         let more = user.more();
         let Profile { title, first, middle, last, mobile } = more.profile.clone();
         let designation = more.designation.clone();
+
         Some(User {
             id: Valid(user.id.clone()),
             name: Valid(user.name.clone()),
@@ -268,11 +269,13 @@ impl Editable for Users {
         let Item::User { user } = &current.item else { return Err(unexpected(current)) };
         immutable("audience", body.audience.is_some_and(|it| it != user.audience().into()))?;
         if let Some(command) = assignments::unchanged::<UserRoles>(current, edits.snapshot.now()) {
-            edits.push_if(false, command);
+            edits.push_if_unchanged(command);
         }
+
         // The body lists only permanent places.
         let places = permanent(&user.more().places, temporary_places(current));
         let user = &user.with_more(UserMore { places, ..user.more().clone() });
+
         let mut row = body.row(user.id.clone(), user.more());
         differences::of_user(&mut row, user);
         let (user_type, more) = row.applied_to(Some(user), PutMode::Edit);
@@ -280,6 +283,7 @@ impl Editable for Users {
             body.name.0 != user.name || user_type != user.user_type || more != *user.more();
         let edit =
             Command::PutUsers { org: edits.org.clone(), mode: PutMode::Edit, rows: vec![row] };
+
         // Some permission sets need a rank, so they go before a demotion and come after a promotion.
         if user_type > user.user_type {
             body.assign(edits, &user.id, user.more())?;
@@ -288,6 +292,7 @@ impl Editable for Users {
             edits.push_if(differs, edit);
             body.assign(edits, &user.id, user.more())?;
         }
+
         body.set_flags(edits, user.id.clone(), Some(current));
         Ok(())
     }
