@@ -57,11 +57,15 @@ fn views_somewhere(rights: &AdminRights<'_>, module: AdminModule) -> bool {
 
 fn assignable(viewer: &Viewer, rights: &AdminRights<'_>) -> Assignable {
     let AdminRights { state, org, user } = *rights;
-    let (giver, code, platform) = (Giver::new(rights), &org.org.org, &state.platform);
+    let giver = Giver::new(rights);
+    let code = &org.org.org;
+    let platform = &state.platform;
     let sees = |id: ObjectId| visible(viewer, state, &id);
+
     let sets = org.sets.keys().chain(platform.sets.iter().map(|set| &set.id));
     let controls = org.controls.keys().chain(platform.controls.iter().map(|control| &control.id));
     let roles = org.roles.keys().chain(platform.roles.iter().map(|role| &role.id));
+
     Assignable {
         places: user.more().places.clone(),
         sets: sets

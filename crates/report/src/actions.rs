@@ -223,11 +223,13 @@ fn group_extents(
     let platform = &state.platform;
     let is_own = scopes::find(platform, org, scope).is_some_and(|info| info.own);
     let wider = scopes::wider(platform, org, scope);
+
     let mut all = Vec::new();
     for grant in group.controls.iter().filter(|grant| grant.bounds.hold(state.clock)) {
         let listed = scopes::of_control(platform, org, &grant.control).unwrap_or_default();
         let held = scopes::closure(platform, org, listed.iter());
         let has = |wanted: &ScopeId| held.contains_key(wanted);
+
         let is_wider = wider.iter().any(has);
         if is_wider || has(scope) {
             let places = Reach::of_grant(&grant.places).places(org).into_iter();

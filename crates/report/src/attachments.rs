@@ -55,6 +55,7 @@ pub fn visible_attachments(
 ) -> Vec<Attachment> {
     let Some(org) = state.orgs.get(org) else { return Vec::new() };
     let reads_all = viewer.reads_all(state, org.org.org.as_str());
+
     let all: Box<dyn Iterator<Item = &Attachment>> = match targets {
         [] => Box::new(org.attachments.iter()),
         _ => {
@@ -62,8 +63,10 @@ pub fn visible_attachments(
             Box::new(targets.flat_map(|target| org.attachments.by_target(target)))
         }
     };
+
     let all = all.filter(|attachment| is_listed(attachment.value.kind()));
     let all = all.filter(|attachment| kind.is_none_or(|kind| kind == attachment.value.kind()));
+
     let seen = all.filter(|attachment| {
         let id = if matches!(attachment.target, ObjectId::Org(_)) {
             &attachment.id()
@@ -72,6 +75,7 @@ pub fn visible_attachments(
         };
         reads_all || visible(viewer, state, id)
     });
+
     seen.skip(skip).take(max).cloned().collect()
 }
 

@@ -103,6 +103,7 @@ pub fn compare_with_rules(
     let mine = rights(first, first_actions);
     let theirs = rights(second, second_actions);
     let names: BTreeSet<_> = mine.keys().chain(theirs.keys()).collect();
+
     let mut comparison =
         Comparison { closed: [first.closed, second.closed], ..Comparison::default() };
     for key in names {
@@ -118,12 +119,14 @@ pub fn compare_with_rules(
             });
         }
     }
+
     comparison
 }
 
 fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
     let WhatCan { closed: _, endpoints, permissions, scopes, nodes, privileges } = can;
     let mut all = Rights::new();
+
     for row in endpoints {
         let observed = row.decision.would_deny.map(|_| "observed");
         let words = row
@@ -137,6 +140,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
             .or_default()
             .insert(Terms { words, ..Terms::default() });
     }
+
     for row in permissions {
         for action in row.actions.each() {
             held(
@@ -148,6 +152,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
             );
         }
     }
+
     for row in scopes {
         let everywhere = [Place::Org];
         held(
@@ -158,6 +163,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
             row.bounds,
         );
     }
+
     for row in nodes {
         let words = [if row.full { "full" } else { "empty" }]
             .into_iter()
@@ -167,12 +173,15 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
             .or_default()
             .insert(Terms { words, ..Terms::default() });
     }
+
     for row in privileges {
         held(&mut all, Kind::Privilege, row.privilege.to_string(), &[], row.bounds);
     }
+
     for right in actions.iter().filter(|right| right.rule.is_some() || right.assigns.is_some()) {
         held(&mut all, Kind::Action, right.to_string(), &right.places, right.bounds);
     }
+
     all
 }
 

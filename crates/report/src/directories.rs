@@ -48,7 +48,9 @@ fn summarize(
     application: &Application,
     directory: &Directory,
 ) -> DirectorySummary {
-    let (code, linked) = (&application.org, org.attachments.linked(&application.id));
+    let code = &application.org;
+    let linked = org.attachments.linked(&application.id);
+
     // A deactivated user is inactive, so the links of the others need not be read.
     let deactivated = linked.iter().flat_map(|linked| &linked.users).filter(|id| {
         org.users.get(*id).is_some_and(|user| !user.active)
@@ -57,11 +59,13 @@ fn summarize(
                 .link(&ObjectId::User(code.clone(), (*id).clone()))
                 .is_some_and(|link| link.deactivated)
     });
+
     let mut keys: Vec<_> = state
         .valid_keys_of(application)
         .map(|key| (key.meta.created_at, key.id.clone(), key.bounds.not_after))
         .collect();
     keys.sort();
+
     DirectorySummary {
         id: application.id.clone(),
         name: application.name.clone(),

@@ -129,6 +129,7 @@ impl Document {
                 user.places.get_or_insert_with(|| vec![Place::Org]);
             }
         }
+
         let mut applications = file.applications.iter().flatten().flat_map(BTreeMap::keys);
         if let Some(id) =
             applications.find(|id| org.attachments.directory(&org.org.org, id).is_some())
@@ -136,6 +137,7 @@ impl Document {
             let cause = "this is a directory, which a policy file cannot change: delete the entry";
             return Err(bad(format!("applications.{id}"), cause));
         }
+
         let mut present = Self::from_org(org);
         // `get /v2/orders/{x}` is the endpoint that is shown as `GET /v2/orders/{id}`.
         for key in file.endpoints.iter().flatten().flat_map(BTreeMap::keys) {
@@ -145,9 +147,11 @@ impl Document {
                 present.endpoints.entry(key.clone()).or_insert_with(|| endpoint_part(endpoint));
             }
         }
+
         if file.org.iter().flatten().any(|org| org.name == Some(None)) {
             return Err(bad("org.name", "the organisation's name cannot be empty"));
         }
+
         issuers::forget_unlisted_options(&file, &mut present);
         // A table that the file doesn't mention is removed with its entity.
         if prune && let Some(Some(entities)) = &file.entities {
@@ -156,6 +160,7 @@ impl Document {
         if prune {
             hours::forget_pruned_places(&file, &mut present);
         }
+
         Self::complete(Some(file), Some(&present), prune)
     }
 
@@ -171,44 +176,53 @@ impl Document {
         prune: bool,
     ) -> Result<Vec<Delta>, BadDocument> {
         let state = &*state.as_written(&org.org.org);
-        let mut made = Difference::new(state, &org.org.org);
-        made.prunes = prune;
-        self.put(org, &mut made)?;
+        let mut difference = Difference::new(state, &org.org.org);
+        difference.prunes = prune;
+        self.put(org, &mut difference)?;
+
         // A group can be deactivated only once nothing has it.
         let (ended, mut changes): (Vec<_>, Vec<_>) =
-            made.changes.into_iter().partition(deactivates);
+            difference.changes.into_iter().partition(deactivates);
         changes.extend(ended);
-        made.changes = changes;
-        if prune {
-            let mut there = Difference::new(state, &org.org.org);
-            Self { org: None, ..Self::from_org(org) }.put(org, &mut there)?;
-            let lacking = there.named.into_iter().filter(|(id, _)| !made.named.contains_key(id));
-            let mut gone: Vec<(usize, ObjectId)> = lacking.map(|(id, at)| (at, id)).collect();
-            gone.sort();
-            let taken = made
-                .changes
-                .iter()
-                .enumerate()
-                .filter_map(|(at, change)| Some((taken_name(change)?, at)));
-            let taken: BTreeMap<_, usize> = taken.collect();
-            let removal = |(_, id): &(usize, ObjectId)| {
-                let before = state.get(id);
-                let at =
-                    before.as_ref().and_then(unique).and_then(|name| taken.get(&name).copied());
-                (at.unwrap_or(usize::MAX), Delta { before, after: None })
-            };
-            let mut changes: Vec<(usize, Delta)> = gone
-                .iter()
-                .rev()
-                .map(removal)
-                .chain(made.changes.into_iter().enumerate())
-                .collect();
-            // A removal stays before the change with the same number.
-            changes.sort_by_key(|(at, _)| *at);
-            made.changes = changes.into_iter().map(|(_, change)| change).collect();
-        }
-        Ok(made.changes)
+        difference.changes = changes;
+
+        if prune { with_removals(state, org, difference) } else { Ok(difference.changes) }
     }
+}
+
+/// Adds the removal of every object that the document lacks. A removal comes last, or just before
+/// the change that takes the object's name.
+fn with_removals(
+    state: &State,
+    org: &OrgState,
+    wanted: Difference<'_>,
+) -> Result<Vec<Delta>, BadDocument> {
+    // The organisation's own document lists each object after those that it refers to.
+    let mut existing = Difference::new(state, &org.org.org);
+    Document { org: None, ..Document::from_org(org) }.put(org, &mut existing)?;
+    let omitted = existing.named.into_iter().filter(|(id, _)| !wanted.named.contains_key(id));
+    let mut omitted: Vec<(usize, ObjectId)> = omitted.map(|(id, order)| (order, id)).collect();
+    omitted.sort();
+
+    let taken_names: BTreeMap<_, usize> = wanted
+        .changes
+        .iter()
+        .enumerate()
+        .filter_map(|(position, change)| Some((taken_name(change)?, position)))
+        .collect();
+
+    let mut changes: Vec<(usize, Delta)> = Vec::new();
+    for (_, id) in omitted.iter().rev() {
+        let before = state.get(id);
+        let name = before.as_ref().and_then(unique);
+        let position = name.and_then(|name| taken_names.get(&name).copied());
+        changes.push((position.unwrap_or(usize::MAX), Delta { before, after: None }));
+    }
+
+    // The sort is stable, so a removal stays before the change with the same position.
+    changes.extend(wanted.changes.into_iter().enumerate());
+    changes.sort_by_key(|(position, _)| *position);
+    Ok(changes.into_iter().map(|(_, change)| change).collect())
 }
 
 /// Returns what only one object of its kind can have, in a form for comparison: a name, a user's

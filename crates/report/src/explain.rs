@@ -38,12 +38,14 @@ pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
 fn explain_without_remedies(state: &State, request: &Request<'_>) -> Explanation {
     let (decision, trace) = evaluate(state, request);
     let Decision { reason, would_deny, obligations } = decision;
+
     let limited = obligations.contains(Obligations::PLACES);
     let places = trace
         .org
         .zip(trace.outcomes.as_ref())
         .filter(|_| limited)
         .map(|(org, outcomes)| places_of(org, request.ask, outcomes));
+
     let mut explanation = Explanation {
         org: request.org.into(),
         subject: request.subject.to_string().into(),
@@ -59,6 +61,7 @@ fn explain_without_remedies(state: &State, request: &Request<'_>) -> Explanation
         miss: None,
         remedies: Vec::new(),
     };
+
     explanation.miss = miss::nearest(state, request, &explanation);
     explanation.sentence =
         rule::denial(state, request, reason).unwrap_or_else(|| prose::sentence(&explanation));
@@ -79,11 +82,13 @@ fn as_written<'a>(state: &'a State, request: &Request<'a>) -> Ask<'a> {
 /// Converts the trace of an evaluation to steps that can be sent and shown.
 fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> {
     let Some(org) = trace.org else { return Vec::new() };
+
     let mut steps = vec![Step::Org {
         org: org.org.org.clone(),
         name: org.org.name.as_str().into(),
         active: org.org.active,
     }];
+
     steps.extend(trace.principal.and_then(|principal| subject(principal, reason)));
     steps.extend(trace.path.map(|path| Step::Path {
         segments: path.segments().map(|segment| segment.decoded().into()).collect(),
@@ -104,6 +109,7 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
             routed: !found.is_unmapped(org),
         });
     }
+
     steps.extend((reason == Reason::ForbiddenToApplications).then_some(Step::Forbidden {}));
     steps.extend(trace.store.map(|store| {
         Step::Store {
@@ -121,6 +127,7 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
     }));
     steps
         .extend(trace.till.map(|till| Step::Till { till: till.code.clone(), active: till.active }));
+
     if let Some((group, via)) = trace.group {
         let observe = trace.store.is_some_and(|store| org.observes(store));
         steps.push(Step::Group {
@@ -144,11 +151,13 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
             });
         }
     }
+
     steps.extend(trace.place.as_ref().map(|place| {
         let closed = place.as_ref().err().copied();
         let closed_by = closed.and_then(|_| remedy::closing(org, request, trace));
         Step::Place { place: request.context.place.unwrap_or_default().into(), closed, closed_by }
     }));
+
     steps.extend(trace.outcomes.as_ref().map(|outcomes| Step::Ways {
         ways: outcomes.attempts.iter().map(|attempt| way::describe(org, attempt)).collect(),
         otherwise: outcomes.otherwise,

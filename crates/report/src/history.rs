@@ -40,11 +40,13 @@ pub fn in_effect(
         };
         org.is_none() || owner == org
     };
+
     let due_by = |time: Tick| state.flipping(time).filter(concerns_org).count();
     let due = due_by(time);
     if due == 0 {
         return InEffect { revision: state.revision, is_exact: true };
     }
+
     match next {
         Some(row) if advances_clock(row).is_some_and(|to| due_by(to) == due) => {
             InEffect { revision: row.revision, is_exact: true }
@@ -106,10 +108,12 @@ pub fn sees_denial(
 /// admin also the changes to their own users and stores. `None` if that is nothing.
 pub fn audit_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
     row.changes.retain(|change| !change.is_internal());
+
     let Some(rights) = viewer.admin_rights(state).filter(|it| it.is_admin() && !it.reads_all())
     else {
         return visible_part(viewer, state, row);
     };
+
     let audited = visible_part(viewer, state, row.clone());
     let admin = Admin { viewer, rights, former_staff: FormerStaff::new(&rights, &row) };
     let owned: BTreeSet<ObjectId> = row
@@ -119,10 +123,12 @@ pub fn audit_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<A
         .filter(|(id, _)| matches!(id, ObjectId::Store(..) | ObjectId::User(..)))
         .filter_map(|(id, change)| admin.owns(change, &BTreeSet::new()).then_some(id))
         .collect();
+
     let mut granted = audited.iter().flat_map(|part| &part.changes).peekable();
     let (seen, hidden): (Vec<Delta>, Vec<Delta>) = row.changes.into_iter().partition(|change| {
         granted.next_if(|next| *next == change).is_some() || admin.owns(change, &owned)
     });
+
     // The reason may name any object of the entry.
     let reason = row.reason.filter(|_| hidden.iter().all(Delta::is_side_effect));
     (!seen.is_empty()).then_some(AuditRow { reason, changes: seen, ..row })
@@ -143,6 +149,7 @@ impl Admin<'_> {
         if change.org() != Some(&self.rights.org.org.org) || self.former_staff.hides(change) {
             return false;
         }
+
         if let Some((_, target)) = change.attachment_key() {
             let is_own = match state.get(&target) {
                 Some(Stored::User(user)) => self.had_user(&user),
@@ -151,6 +158,7 @@ impl Admin<'_> {
             };
             return owned.contains(&target) || (is_own && visible(self.viewer, state, &target));
         }
+
         let has_store = |code: &StoreCode| {
             owned.contains(&ObjectId::Store(self.rights.org.org.org.clone(), code.clone()))
         };
@@ -170,6 +178,7 @@ impl Admin<'_> {
             }
             _ => false,
         };
+
         [&change.before, &change.after].into_iter().flatten().all(is_own)
     }
 

@@ -17,7 +17,7 @@ use bailiwick_model::codes;
 use bailiwick_model::ids::{EndpointId, ResourceId};
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::name::fold;
-use bailiwick_model::object::Endpoint;
+use bailiwick_model::object::{Endpoint, Group, GroupKind};
 use bailiwick_model::path::{self, TemplateNote};
 use bailiwick_model::place::Place;
 pub use bailiwick_model::report::lint::Finding;
@@ -270,6 +270,7 @@ pub struct CatalogueRow {
 pub fn rows(rows: &[CatalogueRow]) -> Vec<Finding> {
     let mut found: Vec<(u64, Finding)> = Vec::new();
     let mut seen: BTreeMap<EndpointId, Vec<&CatalogueRow>> = BTreeMap::new();
+
     for row in rows {
         let line = format!("line {}", row.line);
         let shown = format!("{} {}", row.method.trim().to_ascii_uppercase(), row.path.trim());
@@ -298,9 +299,11 @@ pub fn rows(rows: &[CatalogueRow]) -> Vec<Finding> {
             }
         }
     }
+
     for (id, rows) in &seen {
         found.extend(repeats(id, rows));
     }
+
     found.sort_by_key(|(line, _)| *line);
     let mut findings: Vec<Finding> = found.into_iter().map(|(_, finding)| finding).collect();
     findings.extend(alike(rows.iter().filter_map(|row| row.resource.as_deref())));
@@ -470,11 +473,15 @@ fn catalogue_and_places(org: &OrgState) -> Vec<Finding> {
                  granted",
             )),
             Some(resource) if !org.resources.contains_key(resource) => {
-                found.push(finding(LintCode::EndpointResourceUnknown, place, format!("the endpoint refers to resource `{resource}`, which is not in the catalogue")));
+                let text = format!(
+                    "the endpoint refers to resource `{resource}`, which is not in the catalogue"
+                );
+                found.push(finding(LintCode::EndpointResourceUnknown, place, text));
             }
             Some(_) => {}
         }
     }
+
     found.extend(alike(org.resources.keys().map(ResourceId::as_str)));
     for resource in org.resources.keys() {
         if !org.resource_endpoints.contains_key(resource) {
@@ -485,6 +492,13 @@ fn catalogue_and_places(org: &OrgState) -> Vec<Finding> {
             ));
         }
     }
+
+    found.extend(suspended_places(org));
+    found
+}
+
+fn suspended_places(org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
     let zones =
         org.zones.values().filter(|zone| zone.suspended).map(|zone| Place::Zone(zone.code.clone()));
     let concepts = org
@@ -513,6 +527,7 @@ fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
             format!("the endpoint's method is invalid: {why}"),
         ));
     }
+
     if !endpoint.matchable {
         let why = today
             .notes
@@ -525,6 +540,7 @@ fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
             format!("the path template matches no request: {}", why.text()),
         ));
     }
+
     let (_method, read) = endpoint.id.as_str().split_once(' ')?;
     (today.canonical != read || !today.matchable).then(|| {
         let text = format!(
@@ -542,53 +558,16 @@ fn groups(org: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
         if unused.contains(HeadingKind::AccessGroup, group.id.as_str()) {
             continue;
         }
-        let place = format!("access-group:{}", group.id);
-        let custom = group.kind == bailiwick_model::object::GroupKind::Custom;
-        let inert = group
-            .grants
-            .iter()
-            .filter(|cell| !org.resources.contains_key(&cell.resource))
-            .map(|cell| cell.resource.as_str());
-        if let Some(shown) = listed(inert) {
-            found.push(finding(
-                LintCode::GrantInert,
-                place.clone(),
-                format!("the group has grants on resources that are not in the catalogue: {shown}"),
-            ));
-        }
-        for cell in group.grants.iter() {
-            let has = |id: &EndpointId| {
-                org.endpoints.get(id).is_some_and(|endpoint| endpoint.is_of(cell))
-            };
-            let gone = cell
-                .narrow
-                .as_ref()
-                .map_or(0, |narrow| narrow.endpoints().iter().filter(|id| !has(id)).count());
-            if gone > 0 {
-                let text = format!(
-                    "{} ({}) is limited by a list that includes {} outside this cell",
-                    cell.resource,
-                    cell.class,
-                    counted(gone as u64, "endpoint")
-                );
-                found.push(finding(LintCode::NarrowInert, place.clone(), text));
-            }
-        }
-        if custom && group.grants.is_empty() {
-            found.push(finding(
-                LintCode::GroupEmpty,
-                place.clone(),
-                "the group grants nothing, so all requests of its stores are denied",
-            ));
-        }
-        if custom && group.active && unallocated(org, group).is_ok() {
-            found.push(finding(
-                LintCode::GroupUnused,
-                place,
-                "the group is not allocated to any store: allocate or deactivate it",
-            ));
-        }
+        found.extend(of_group(org, group));
     }
+
+    found.extend(of_allocations(org));
+    found
+}
+
+/// Reports stores in observe mode, and a default group that is missing or grants everything.
+fn of_allocations(org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
     let observing: u64 = org
         .members
         .iter()
@@ -606,6 +585,7 @@ fn groups(org: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
             ),
         ));
     }
+
     match org.org.default_group.as_ref().and_then(|id| org.groups.get(id)) {
         Some(default) if default.wildcard => {
             found.push(finding(
@@ -625,11 +605,65 @@ fn groups(org: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
         }
         None => {}
     }
+
     if org.org.default_observe {
         found.push(finding(
             LintCode::Observing,
             place,
             "the default group is in observe mode: requests that it would deny are permitted",
+        ));
+    }
+    found
+}
+
+/// Reports an access group's ineffective grants, and whether it is empty or unused.
+fn of_group(org: &OrgState, group: &Group) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let place = format!("access-group:{}", group.id);
+    let custom = group.kind == GroupKind::Custom;
+    let inert = group
+        .grants
+        .iter()
+        .filter(|cell| !org.resources.contains_key(&cell.resource))
+        .map(|cell| cell.resource.as_str());
+    if let Some(shown) = listed(inert) {
+        found.push(finding(
+            LintCode::GrantInert,
+            place.clone(),
+            format!("the group has grants on resources that are not in the catalogue: {shown}"),
+        ));
+    }
+
+    for cell in group.grants.iter() {
+        let has =
+            |id: &EndpointId| org.endpoints.get(id).is_some_and(|endpoint| endpoint.is_of(cell));
+        let gone = cell
+            .narrow
+            .as_ref()
+            .map_or(0, |narrow| narrow.endpoints().iter().filter(|id| !has(id)).count());
+        if gone > 0 {
+            let text = format!(
+                "{} ({}) is limited by a list that includes {} outside this cell",
+                cell.resource,
+                cell.class,
+                counted(gone as u64, "endpoint")
+            );
+            found.push(finding(LintCode::NarrowInert, place.clone(), text));
+        }
+    }
+
+    if custom && group.grants.is_empty() {
+        found.push(finding(
+            LintCode::GroupEmpty,
+            place.clone(),
+            "the group grants nothing, so all requests of its stores are denied",
+        ));
+    }
+    if custom && group.active && unallocated(org, group).is_ok() {
+        found.push(finding(
+            LintCode::GroupUnused,
+            place,
+            "the group is not allocated to any store: allocate or deactivate it",
         ));
     }
     found

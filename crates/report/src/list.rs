@@ -31,9 +31,11 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
     if !visible(viewer, state, id) {
         return None;
     }
+
     let sight = Sight::new(state, viewer);
     let state = &*sight.state;
     let org = || id.org().and_then(|org| state.orgs.get(org));
+
     // The platform has predefined objects of these kinds, which aren't objects of the org.
     match id {
         ObjectId::Scope(_, id) => return people::scope(state, org()?, id),
@@ -45,6 +47,7 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
         ObjectId::Application(_, id) => return people::application(state, org()?, id),
         _own_alone => {}
     }
+
     match state.get(id)? {
         Stored::Override(over) => Some(Item::Override { over }),
         Stored::Settings(settings) => Some(Item::Settings { settings }),

@@ -142,14 +142,17 @@ fn with_grid<T>(
     read: impl FnOnce(&Grid<'_>) -> T,
 ) -> Result<T, MatrixError> {
     validate(org, query, current, earlier)?;
+
     let current_sight = Sight::new(current.state, current.viewer);
     let earlier = earlier.map(|earlier| (earlier, Sight::new(earlier.state, earlier.viewer)));
     let stores = selected_stores(org, query, current)?;
     let stores = stores.as_deref();
+
     let current_scene = Scene::new(current, &current_sight, org, query, stores, users);
     let earlier_scene = earlier
         .as_ref()
         .map(|(earlier, sight)| Scene::new(*earlier, sight, org, query, stores, users));
+
     let grid = Grid::new(
         variants::sheet(current_scene.as_ref(), query.kind),
         earlier_scene.as_ref().map(|scene| variants::sheet(scene.as_ref(), query.kind)),
@@ -205,15 +208,18 @@ fn validate(
             return Err(MatrixError::FilterTooLong(axis));
         }
     }
+
     if query.folding.toggled.len() > MATRIX_TOGGLED_ROWS_MAX {
         return Err(MatrixError::TooManyToggledRows);
     }
+
     if let Some(earlier) = earlier
         && earlier.state.revision > current.state.revision
     {
         let (compared, shown) = (earlier.state.revision, current.state.revision);
         return Err(MatrixError::NotEarlier { compared, shown });
     }
+
     if let Some(place) = &query.place {
         let knows = |Viewpoint { state, viewer }: Viewpoint<'_>| {
             viewer.sees_org(org.as_str())

@@ -41,11 +41,14 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
     if !visible(viewer, state, &ObjectId::Org(code.clone())) {
         return None;
     }
+
     let sight = Sight::new(state, viewer);
     let names = Names::new(&sight, code)?;
     // `shown` lacks the hidden kinds of objects, but still has all stores and users.
-    let (org, shown) = (state.orgs.get(code)?, names.org);
+    let org = state.orgs.get(code)?;
+    let shown = names.org;
     let (stores, by_group) = count_stores(&sight, org);
+
     Some(Overview {
         stores,
         users: count_users(&sight, org),

@@ -74,6 +74,7 @@ impl<'a> Projector<'a> {
             [ObjectId::Cluster, ObjectId::Platform].iter().filter_map(|id| state.get(id)),
         );
         self.push(&mut all, Stored::Org(org.org.clone()));
+
         if let Some(mut settings) = org.settings.clone() {
             for issuer in &mut Arc::make_mut(&mut settings).issuers {
                 if let KeySource::Url(url) = &issuer.keys {
@@ -82,6 +83,7 @@ impl<'a> Projector<'a> {
             }
             self.push(&mut all, Stored::Settings(settings));
         }
+
         all.extend(org.resources.values().cloned().map(Stored::Resource));
         all.extend(org.endpoints.values().cloned().map(Stored::Endpoint));
         all.extend(org.groups.values().cloned().map(Stored::Group));
@@ -90,6 +92,7 @@ impl<'a> Projector<'a> {
         all.extend(org.controls.values().cloned().map(Stored::Control));
         all.extend(org.sets.values().cloned().map(Stored::Set));
         all.extend(org.roles.values().cloned().map(Stored::Role));
+
         for it in org.applications.values() {
             if org.attachments.directory(&it.org, &it.id).is_none() {
                 self.push(&mut all, Stored::Application(it.clone()));
@@ -163,11 +166,13 @@ impl<'a> Projector<'a> {
             Place::Concept(code) => (BTreeSet::new(), org.concepts_below(code)),
             Place::Store(_) => Default::default(),
         };
+
         let stores = org.stores_in(&follower.place);
         for store in stores.iter().filter_map(|code| org.stores.get(code)) {
             zones.extend(store.zone.clone());
             concepts.extend(store.concept.clone());
         }
+
         let zones = zones.iter().flat_map(|it| org.zones_above(Some(it))).cloned().map(Place::Zone);
         let concepts = concepts
             .iter()

@@ -51,6 +51,7 @@ pub fn review_page(
     max: usize,
 ) -> Option<ReviewPage> {
     let reader = Reader::new(state, viewer, org, id)?;
+
     let mut page = ReviewPage::default();
     if after.is_none() {
         let counts = reader.counts();
@@ -62,7 +63,9 @@ pub fn review_page(
             }
         }
     }
-    let (matcher, mut places) = (query::Matcher::new(filter), 0);
+
+    let matcher = query::Matcher::new(filter);
+    let mut places = 0;
     for user in reader.users(after.map(|after| &after.user)).filter(|user| matcher.has_user(user)) {
         cancel::checkpoint();
         for item in reader.items(user) {

@@ -48,6 +48,7 @@ pub fn rights(
     if !viewer.sees_org(org) || !viewer.may_check(state, org, subject, None) {
         return None;
     }
+
     let whole = state.orgs.get(org)?;
     let sight = Sight::new(state, viewer);
     let mut builder = Builder {
@@ -62,9 +63,11 @@ pub fn rights(
             ..Rights::default()
         },
     };
+
     let mut can = what_can(state, index, org, subject, Context::default());
     builder.rights.closed = can.closed;
     builder.rights.omitted = truncate(&mut can.scopes) + truncate(&mut can.endpoints);
+
     match subject {
         Subject::User(id) => {
             let user = whole.users.get(id)?;
@@ -142,6 +145,7 @@ impl Builder<'_> {
             .flat_map(|platform| self.org.modules(platform))
             .map(|module| (module.id.clone(), Vec::new()))
             .collect();
+
         let mut granted = permissions(self.state, self.org, user);
         granted.retain(|_| self.rights.closed.is_none());
         for (permission, group) in granted {
@@ -158,6 +162,7 @@ impl Builder<'_> {
                 .or_default()
                 .push((permission.actions, source));
         }
+
         self.rights.modules =
             modules.into_iter().map(|(module, grants)| ModuleRights { module, grants }).collect();
     }
@@ -225,11 +230,13 @@ impl Builder<'_> {
             let name = self.user_group_name(&membership.group);
             (name, "user group", held_places(held), membership.bounds)
         });
+
         let scheduled: Vec<_> = sets
             .chain(roles)
             .chain(groups)
             .filter(|(.., bounds)| bounds.not_before.is_some_and(|from| from > self.state.clock))
             .collect();
+
         for (name, kind, places, bounds) in scheduled {
             let sources = vec![self.source(kind.to_owned(), places, bounds)];
             self.rights.scheduled.push(Right { name, note: String::new(), sources });
@@ -315,14 +322,17 @@ impl Builder<'_> {
         let name = group.name.to_string();
         let source = self.source(name.clone(), places, Bounds { not_before: None, not_after });
         self.rights.group = Some(AppliedGroup { name, basis, observes, source });
+
         if self.rights.closed.is_some() || !self.seen_org.groups.contains_key(&group.id) {
             return;
         }
+
         // Without the catalogue, a viewer still knows the resources that the group names.
         let mut resources: BTreeSet<&ResourceId> = self.seen_org.resources.keys().collect();
         if resources.is_empty() && !self.org.resources.is_empty() {
             resources.extend(group.grants.iter().map(|grant| &grant.resource));
         }
+
         let row = |resource: &ResourceId| ResourceRights {
             resource: resource.clone(),
             cells: Class::ALL.map(|class| ResourceCell {

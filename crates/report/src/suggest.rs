@@ -74,12 +74,14 @@ fn note(
         Ok(reached) => reached,
         Err(why) => return Some(why),
     };
+
     if reached.routes().is_some_and(|routes| routes.open) {
         return None;
     }
     let Some((endpoint, resource)) = reached.mapped(org) else {
         return Some(Reason::EndpointUnmapped);
     };
+
     cells
         .entry((resource.clone(), endpoint.class))
         .or_default()
@@ -96,6 +98,7 @@ fn grant(
     narrow: bool,
 ) -> Grant {
     let levels = called.levels();
+
     let opened: BTreeSet<&EndpointId> = org
         .resource_endpoints
         .get(&resource)
@@ -107,6 +110,7 @@ fn grant(
                 .is_some_and(|e| e.class == class && levels.intersects(e.needed()))
         })
         .collect();
+
     let only = narrow && called.0.len() < opened.len() && called.0.len() <= NARROW_ENDPOINTS_MAX;
     let narrow = only.then(|| Narrow::Only(called.0.keys().cloned().collect()));
     Grant { resource, class, levels, narrow }

@@ -3,7 +3,7 @@
 //! Endpoints and navigation nodes are checked with the index one by one, so the results are those
 //! of real checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_decide::decide;
 use bailiwick_decide::evaluate::MatchedEndpoint;
@@ -38,20 +38,12 @@ pub fn what_can(
     let by_token =
         context.by_token || state.orgs.get(org).is_some_and(|org| org.tokens_name_applications());
     let context = Context { by_token, ..context };
-    let held = || {
-        let of = state.orgs.get(org).ok_or(Reason::OrgUnknown)?;
-        if !of.org.active {
-            return Err(Reason::OrgSuspended);
-        }
-        let principal = Principal::find(of, subject)?;
-        principal.check_active(state, by_token)?;
-        let place = context.place.map(|text| named_place(of, text, true)).transpose()?;
-        Ok((of, principal, place))
-    };
-    let (of, principal, place) = match held() {
+
+    let (of, principal, place) = match resolve(state, org, subject, context) {
         Ok(found) => found,
         Err(reason) => return WhatCan { closed: Some(reason), ..WhatCan::default() },
     };
+
     let mut can = WhatCan::default();
     match principal {
         Principal::Place => {}
@@ -66,6 +58,7 @@ pub fn what_can(
             can.privileges = privileges(state, of, &application.roles);
         }
     }
+
     if let Some(place) = place {
         can.permissions.retain(|row| Reach::of_grant(&row.places).covers(of, &place));
         can.scopes.retain(|held| Reach::of_grant(&held.places).covers(of, &place));
@@ -75,42 +68,80 @@ pub fn what_can(
             can.scopes.clear();
         }
     }
-    let me = subject.to_string();
+
     can.endpoints = endpoints(state, of, |method, path| {
-        let ask = |context| {
-            decide(index, &Request { org, subject, ask: Ask::Endpoint { method, path }, context })
-        };
-        let decision = ask(context);
-        match decision.reason {
-            Reason::NotOwner => {
-                let own = ask(Context { created_by: Some(&me), ..context });
-                (Decision { obligations: own.obligations | Obligations::OWN_ONLY, ..own }, false)
-            }
-            Reason::ForbiddenToApplications => {
-                (ask(Context { body_type: Some("extension"), ..context }), true)
-            }
-            _other => (decision, false),
-        }
+        decide_endpoint(
+            index,
+            &Request { org, subject, ask: Ask::Endpoint { method, path }, context },
+        )
     });
-    let custom = of.entities.keys().map(EntityId::as_str);
-    let mut nodes: Vec<&str> =
-        state.platform.domains.iter().map(|domain| domain.id.as_str()).chain(custom).collect();
-    nodes.sort_unstable();
-    nodes.dedup();
-    can.nodes = nodes
-        .into_iter()
-        .filter_map(|node| {
-            let ask = Ask::Entity { entity: node, action: EntityAction::View };
-            let decision = decide(index, &Request { org, subject, ask, context });
-            let has = |obligation| decision.obligations.contains(obligation);
-            (decision.verdict() == Verdict::Permit).then(|| NodeCan {
-                node: node.into(),
-                full: !has(Obligations::EMPTY),
-                limited: has(Obligations::PLACES),
-            })
-        })
-        .collect();
+    can.nodes = navigation(state, of, index, subject, context);
     can
+}
+
+/// Finds the organisation, the subject and the context's place, or the reason why every request of
+/// the subject is denied.
+fn resolve<'a>(
+    state: &'a State,
+    org: &str,
+    subject: Subject<'_>,
+    context: Context<'_>,
+) -> Result<(&'a OrgState, Principal<'a>, Option<Place>), Reason> {
+    let org = state.orgs.get(org).ok_or(Reason::OrgUnknown)?;
+    if !org.org.active {
+        return Err(Reason::OrgSuspended);
+    }
+
+    let principal = Principal::find(org, subject)?;
+    principal.check_active(state, context.by_token)?;
+
+    let place = context.place.map(|text| named_place(org, text, true)).transpose()?;
+    Ok((org, principal, place))
+}
+
+/// Decides a call in the context that favours its subject most. Also returns whether the decision
+/// holds only for extensions.
+fn decide_endpoint(index: &Index, request: &Request<'_>) -> (Decision, bool) {
+    let decision = decide(index, request);
+    match decision.reason {
+        Reason::NotOwner => {
+            let creator = request.subject.to_string();
+            let context = Context { created_by: Some(&creator), ..request.context };
+            let own = decide(index, &Request { context, ..*request });
+            (Decision { obligations: own.obligations | Obligations::OWN_ONLY, ..own }, false)
+        }
+        Reason::ForbiddenToApplications => {
+            let context = Context { body_type: Some("extension"), ..request.context };
+            (decide(index, &Request { context, ..*request }), true)
+        }
+        _other => (decision, false),
+    }
+}
+
+/// Returns the items of the back office's menu that the subject sees.
+fn navigation(
+    state: &State,
+    org: &OrgState,
+    index: &Index,
+    subject: Subject<'_>,
+    context: Context<'_>,
+) -> Vec<NodeCan> {
+    let domains = state.platform.domains.iter().map(|domain| domain.id.as_str());
+    let nodes: BTreeSet<&str> = domains.chain(org.entities.keys().map(EntityId::as_str)).collect();
+
+    let mut visible = Vec::new();
+    for node in nodes {
+        let ask = Ask::Entity { entity: node, action: EntityAction::View };
+        let decision = decide(index, &Request { org: org.org.org.as_str(), subject, ask, context });
+        if decision.verdict() == Verdict::Permit {
+            visible.push(NodeCan {
+                node: node.into(),
+                full: !decision.obligations.contains(Obligations::EMPTY),
+                limited: decision.obligations.contains(Obligations::PLACES),
+            });
+        }
+    }
+    visible
 }
 
 fn privileges(state: &State, org: &OrgState, roles: &[RoleGrant]) -> Vec<PrivilegeCan> {
@@ -133,6 +164,7 @@ pub(super) fn permissions<'a>(
     user: &'a User,
 ) -> Vec<(PermissionCan, Option<&'a UserGroupId>)> {
     let modules = org.modules(&state.platform);
+
     if user.user_type == UserType::Owner {
         let everywhere = |module: &bailiwick_model::platform::Module| PermissionCan {
             module: module.id.clone(),
@@ -143,8 +175,10 @@ pub(super) fn permissions<'a>(
         };
         return modules.iter().map(|module| (everywhere(module), None)).collect();
     }
+
     let offered: BTreeMap<&ModuleId, Actions> =
         modules.iter().map(|module| (&module.id, module.offered)).collect();
+
     let mut met = BTreeMap::new();
     let mut all = Vec::new();
     for set in org.sets_in_force(user, state.clock) {
@@ -166,6 +200,7 @@ pub(super) fn permissions<'a>(
             }
         }
     }
+
     all.sort();
     all
 }
@@ -188,6 +223,7 @@ fn endpoints(
         .filter(|endpoint| !org.endpoints.contains_key(&endpoint.id));
     let all: Vec<_> =
         own.chain(beneath.map(|endpoint| (&endpoint.id, &endpoint.template))).collect();
+
     let unknown = unheard_of(all.iter().map(|(id, _)| id.as_str()));
     let mut open: Vec<EndpointCan> = all
         .into_iter()
@@ -208,6 +244,7 @@ fn endpoints(
             (decision.verdict() == Verdict::Permit).then(can)
         })
         .collect();
+
     open.sort_by(|left, right| left.endpoint.cmp(&right.endpoint));
     open
 }

@@ -105,6 +105,7 @@ pub fn who_can(
     let by_token = deed.context.by_token || org.tokens_name_applications();
     let deed = &SubjectlessRequest { context: Context { by_token, ..deed.context }, ..*deed };
     let after = page.after.as_deref().map(Cursor::parse).transpose()?;
+
     // Suspended stores can be named too, since they can still be administered.
     let named = |text| {
         named_place(org, text, true).map_err(|why| {
@@ -112,6 +113,7 @@ pub fn who_can(
         })
     };
     let place = deed.context.place.map(named).transpose()?;
+
     if let Ask::Module { module, .. } = deed.ask
         && org.offered(&state.platform, module).is_none()
     {
@@ -120,16 +122,19 @@ pub fn who_can(
             Reason::ModuleUnknown
         ));
     }
+
     let there = place.filter(|place| *place != Place::Org).map(|place| stores_in(org, &place));
     let search = Search { org, index, deed, classes: Classes::new(state, org, deed), there };
     let wanted = page.rows.clamp(1, PAGE_ROWS_MAX);
     let kinds =
         SubjectKind::ALL.into_iter().filter(|kind| page.kind.is_none_or(|only| only == *kind));
+
     let totals = if after.is_none() {
         kinds.clone().map(|kind| (kind, search.total(kind))).collect()
     } else {
         Vec::new()
     };
+
     let mut rows = Vec::new();
     for kind in kinds {
         let from = match &after {
@@ -149,6 +154,7 @@ pub fn who_can(
             break;
         }
     }
+
     let more = rows.len() > wanted;
     rows.truncate(wanted);
     let next = if more { rows.last().map(|last| last.subject.clone()) } else { None };
@@ -259,6 +265,7 @@ impl Search<'_> {
     fn open_stores<'s>(&'s self, after: Bound<&'s str>) -> Rows<'s, (&'s Arc<Store>, Decision)> {
         let range = (after, Bound::Unbounded);
         let judged = |store: &'s Arc<Store>| Some((store, self.judge(store)?));
+
         let sets: Vec<&OrdSet<StoreCode>> = match (&self.classes, &self.there) {
             (Classes::None, _) => return Box::new(std::iter::empty()),
             (_, Some(there)) => there.iter().collect(),
@@ -278,6 +285,7 @@ impl Search<'_> {
                 );
             }
         };
+
         // All sets are sorted, and merging them keeps the order.
         let mut sets: Vec<_> =
             sets.into_iter().map(|set| set.range::<_, str>(range).peekable()).collect();
@@ -300,10 +308,12 @@ impl Search<'_> {
         let passed = move |till: &Till| {
             after.is_none_or(|last| (till.store.as_str(), till.code.as_str()) > last)
         };
+
         let able = |till: &Till, decision| Able {
             subject: format!("till:{}/{}", till.store, till.code).into(),
             decision,
         };
+
         let to_all = matches!(self.classes, Classes::All);
         if to_all && self.there.is_none() {
             let from =
@@ -316,9 +326,11 @@ impl Search<'_> {
                 .filter(move |(_, till)| passed(till));
             return Box::new(tills.map(move |(_, till)| able(till, Reason::PermitOpen.into())));
         }
+
         if self.there.is_none() && self.total(SubjectKind::Till) == 0 {
             return Box::new(std::iter::empty());
         }
+
         let bound = after.map_or(Bound::Unbounded, |(store, _)| Bound::Included(store));
         Box::new(self.open_stores(bound).flat_map(move |(store, decision)| {
             let tills = self

@@ -139,6 +139,7 @@ fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, user: &User) -> Op
     if places.is_empty() {
         return None;
     }
+
     let platform = &state.platform;
     let (name, origin, all) = match (org.sets.get(&grant.set), platform.set(grant.set.as_str())) {
         (Some(own), _) => (Some(own.name.clone()), Origin::Custom, own.grants.as_slice()),
@@ -147,6 +148,7 @@ fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, user: &User) -> Op
         }
         (None, None) => (None, Origin::Gone, [].as_slice()),
     };
+
     // A standard set may grant actions that custom sets may not. Neither can grant anything on a
     // sub-module that the catalogue no longer has.
     let counts =
@@ -161,6 +163,7 @@ fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, user: &User) -> Op
             .map(|granted| ModuleGrant { module: granted.module.clone(), actions: of(granted) });
         grants.filter(|granted| !granted.actions.is_empty()).collect()
     };
+
     Some(HeldSet {
         set: grant.set.clone(),
         name,

@@ -62,6 +62,7 @@ impl<'a> Difference<'a> {
         if self.named.insert(id.clone(), self.named.len()).is_some() {
             return Err(bad(id.to_string(), "defined twice in the file"));
         }
+
         let before = self.before.get(&id);
         if let Some(before) = &before {
             object.meta_mut().clone_from(before.meta());
@@ -69,9 +70,11 @@ impl<'a> Difference<'a> {
         if before.as_ref() == Some(&object) {
             return Ok(());
         }
+
         if let Some(org) = self.after.orgs.get(&self.code) {
             in_order(org, &mut object);
         }
+
         // Settings that all have their defaults aren't stored.
         let after = Some(object)
             .filter(|object| !matches!(object, Stored::Settings(settings) if settings.is_blank()));
@@ -274,6 +277,7 @@ pub(super) fn endpoint(
     let (method, path) = key.split_once(' ').ok_or_else(|| {
         bad(at(), "expected a method, a space and a path template, such as `GET /orders`")
     })?;
+
     let method: Arc<str> = method.to_ascii_uppercase().into();
     let (id, template, matchable) = match present {
         Some(present) => (present.id.clone(), present.template.clone(), present.matchable),
@@ -281,6 +285,7 @@ pub(super) fn endpoint(
             .map(|(id, template)| (id, template.shown.into(), template.matchable))
             .map_err(|(_, why)| bad(at(), why))?,
     };
+
     let permissions = part.permissions.iter().map(|text| {
         text.parse::<Permission>().map_err(|why| bad(format!("{}.permissions", at()), why))
     });
@@ -292,6 +297,7 @@ pub(super) fn endpoint(
         permissions: permissions.collect::<Result<_, _>>()?,
         instance: part.instance.unwrap_or(by_template.instance),
     };
+
     Ok(Endpoint {
         org: org.clone(),
         id,
@@ -418,6 +424,7 @@ pub(super) fn controls(
     {
         return Err(bad(format!("{at}.{}", nowhere.id), AT_IS_EMPTY));
     }
+
     let is_whole = |places: &[Place]| places.is_empty() || places.contains(&Place::Org);
     let grant = |control: ControlId, one: &AssignedPart| {
         let had = present
@@ -542,6 +549,7 @@ pub(super) fn user(org: &OrgCode, id: &UserId, part: &UserPart) -> Result<User, 
         })?,
         profile: part.profile.clone(),
     };
+
     let (name, active) = (part.name.clone(), !part.suspended);
     let blank = User {
         org: org.clone(),

@@ -53,6 +53,7 @@ pub(super) fn put_options(
             "no issuer has this ID: add it to `org.issuers`, or remove its options",
         ));
     }
+
     let version = to.before.cluster_version;
     let options = |issuer: &Issuer| {
         let kept = IssuerOptions::after_put(org, issuer, version);
@@ -65,7 +66,9 @@ pub(super) fn put_options(
         };
         (issuer.id.clone(), options)
     };
-    let (code, all) = (&org.org.org, part.issuers.iter().map(options).collect());
+
+    let code = &org.org.org;
+    let all = part.issuers.iter().map(options).collect();
     match Attachment::of_issuer_options(code, all, Meta::default()) {
         Some(attachment) => to.put_object(attachment.into())?,
         None => {

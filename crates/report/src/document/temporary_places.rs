@@ -19,11 +19,13 @@ pub(super) fn put_user(
     let Some(old) = org.users.get(&user.id).filter(|_| !had.is_empty()) else {
         return to.put(Stored::User, user);
     };
+
     let mut more = user.more().clone();
     let mut temporary = had.to_vec();
     temporary.retain(|it| !more.places.contains(&it.place));
     let in_force = temporary.iter().filter(|it| old.more().places.contains(&it.place));
     more.places.extend(in_force.map(|it| it.place.clone()));
+
     // This comes first: a change of the user in an earlier batch could alter the attachment.
     if temporary.len() < had.len() {
         match to_stored(&user, temporary, Meta::default()) {

@@ -201,6 +201,7 @@ fn set(
         places: vec![at.clone()],
         bounds: Bounds::ALWAYS,
     };
+
     let own = org.sets.values().map(|set| (set.grants.len(), &set.id, &set.name));
     let standard = state
         .platform
@@ -208,6 +209,7 @@ fn set(
         .iter()
         .filter(|set| !org.sets.contains_key(&set.id))
         .map(|set| (set.grants.len(), &set.id, &set.name));
+
     // Assigned once more, a set that is held there for a while would be held for ever.
     let ended = |bounds: Bounds| bounds.not_after.is_some_and(|until| until <= state.clock);
     let limits = |held: &SetGrant| {
@@ -215,11 +217,13 @@ fn set(
     };
     let is_limited =
         |id: &SetId| user.more().sets.iter().any(|held| held.set == *id && limits(held));
+
     let mut sets: Vec<_> = own
         .chain(standard)
         .filter(|(_, id, _)| !is_limited(id) && set_grants(state, org, &grant(id), permission))
         .collect();
     sets.sort_by(|a, b| (a.0, a.1).cmp(&(b.0, b.1)));
+
     let fix = |(_, id, name): (usize, &SetId, &bailiwick_model::name::Name)| Fix {
         text: format!("assign permission set `{name}` to `user:{}` at {at}", user.id),
         command: Command::AssignSets {
@@ -262,15 +266,18 @@ fn join(
     let is_member = |group: &UserGroup| {
         user.more().groups.iter().any(|membership| membership.group == group.id)
     };
+
     let groups = org
         .user_groups
         .values()
         .filter(|group| group.audience == user.audience() && !is_member(group));
+
     let reaches =
         |grant: &ControlGrant| *at == Place::Org || Reach::of_grant(&grant.places).covers(org, at);
     let gives = |grant: &ControlGrant| {
         givers.contains(&grant.control) && grant.bounds.hold(state.clock) && reaches(grant)
     };
+
     let mut groups: Vec<_> = groups.filter(|group| group.controls.iter().any(gives)).collect();
     groups.sort_by_key(|group| (group.controls.len(), group.id.clone()));
     groups.into_iter().take(OFFERED_MAX).map(|group| membership(user, group)).collect()
@@ -304,6 +311,7 @@ fn control(
     else {
         return Vec::new();
     };
+
     let givers = givers(state, org, wanted);
     let own =
         org.controls.values().map(|control| (&control.id, control.audience, control.scopes.len()));
@@ -311,16 +319,19 @@ fn control(
         state.platform.controls.iter().filter(|control| !org.controls.contains_key(&control.id));
     let predefined =
         predefined.map(|control| (&control.id, control.audience, control.scopes.len()));
+
     let fits =
         |audience: Option<Audience>| audience.is_none_or(|audience| audience == group.audience);
     let stays = |grant: &ControlGrant| grant.bounds.is_always() && *at != Place::Org;
     let is_new =
         |id: &ControlId| group.controls.iter().all(|grant| grant.control != *id || stays(grant));
+
     let mut controls: Vec<_> = own
         .chain(predefined)
         .filter(|(id, audience, _)| fits(*audience) && givers.contains(id) && is_new(id))
         .collect();
     controls.sort_by_key(|(id, _, scopes)| (*scopes, (*id).clone()));
+
     let members = org.members_of(&group.id).len() as u64;
     let fix = |(id, _, _): (&ControlId, Option<Audience>, usize)| Fix {
         text: format!(

@@ -460,9 +460,11 @@ fn edit_cell(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
 /// Gives the store a copy of its group that also grants the request, and as little else as a cell
 /// can.
 fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
-    let (store, endpoint) = (store_of(org, request)?, endpoint(org, request)?);
+    let store = store_of(org, request)?;
+    let endpoint = endpoint(org, request)?;
     let (resource, class, needed) = cell(org, request)?;
     let (present, _via) = org.effective_group(store)?;
+
     let least = if needed.contains(Levels::R) { Levels::R } else { Levels::W };
     let cell = match present.cell(&resource, class).filter(|cell| !cell.levels.is_empty()) {
         Some(cell) => Grant { levels: cell.levels | least, ..cell.clone() },
@@ -475,6 +477,7 @@ fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     };
     let others =
         present.grants.iter().filter(|it| (&it.resource, it.class) != (&cell.resource, cell.class));
+
     let name: Name = format!("{} with {}", present.name, cell.resource).parse().ok()?;
     let added = if cell.narrow.is_some() {
         format!("`{}`", endpoint.id)
@@ -485,6 +488,7 @@ fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
         "create group `{name}` as a copy of `{}` with {added}, and allocate it to store `{}`",
         present.name, store.code
     );
+
     let code = &store.org;
     let commands = vec![
         Command::CreateGroup {
@@ -512,6 +516,7 @@ fn admit(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     let endpoint = endpoint(org, request)?;
     let (resource, class, _) = cell(org, request)?;
     let group = editable(org, request)?;
+
     let mut grant = group.cell(&resource, class)?.clone();
     let mut widen = Vec::new();
     grant.narrow = match grant.narrow {
@@ -525,6 +530,7 @@ fn admit(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
         }
         None => None,
     };
+
     if grant.narrow.is_none() {
         widen.push((resource, class));
     }

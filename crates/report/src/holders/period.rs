@@ -126,6 +126,7 @@ impl<'a> PeriodSearch<'a> {
         if affected.is_everyone {
             subjects.extend(self.tenures.keys().cloned());
         }
+
         subjects.retain(|key| {
             let is_open = || {
                 self.tenures.get(key).is_some_and(|all| all.iter().any(|it| it.granted.is_none()))
@@ -134,10 +135,12 @@ impl<'a> PeriodSearch<'a> {
         });
         subjects.sort_unstable();
         subjects.dedup();
+
         self.work += subjects.len();
         if subjects.is_empty() {
             return;
         }
+
         let (state, index) = (self.state.clone(), self.index.clone());
         let target = self.request.target(&state);
         let search = TargetSearch::new(&state, &index, None, self.request.org, &target);
@@ -166,9 +169,11 @@ impl<'a> PeriodSearch<'a> {
                 self.unexplained -= 1;
             }
         }
+
         if held.is_empty() || !is_in_period {
             return;
         }
+
         self.rows += held.len();
         self.unexplained += held.len();
         let ended = held.into_iter().map(|mut tenure| {
@@ -176,6 +181,8 @@ impl<'a> PeriodSearch<'a> {
             tenure
         });
         self.tenures.entry(key).or_default().extend(ended);
+
+        // Keep the page within its size, by leaving its last subjects to the next one.
         while self.rows > self.rows_max
             && self.tenures.len() > 1
             && let Some((last, dropped)) = self.tenures.pop_last()

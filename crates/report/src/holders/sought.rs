@@ -160,22 +160,28 @@ impl Sought<'_> {
             let code = DecisionReason::ActionUnknown.as_str();
             return Err(format!("{code}: the entity has no such action"));
         };
+
+        // A search for one row validates the cursor, the place and the sub-module.
         let request = SubjectlessRequest { org: self.org, ask, context: target.context() };
         let probe =
             PageOf { kind: Some(SubjectKind::Application), rows: 1, after: page.after.clone() };
         who_can(&view.state, &view.index, &request, &probe)?;
+
         if let Asked::Action(action) = &self.asked
             && let Some(org) = view.state.orgs.get(self.org)
         {
             check_properties(org, action)?;
         }
+
         let local_time = |time| {
             let (store, _) = codes(store_or_till(request.context.place?)?)?;
             view.state.orgs.get(self.org)?.local_time(store, time)
         };
         if self.time().is_some_and(|time| local_time(time).is_none()) {
-            return Err("opening hours are local: with a time, the place must be a store that has a time zone".to_owned());
+            let message = "opening hours are local: with a time, the place must be a store that has a time zone";
+            return Err(message.to_owned());
         }
+
         Ok(page.after.as_deref().and_then(parse_cursor))
     }
 }

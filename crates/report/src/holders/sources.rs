@@ -138,6 +138,7 @@ impl<'a> Describer<'a> {
     ) -> Vec<HeldGrant> {
         let request = self.request.by(subject);
         let held = principal.scopes(self.state, self.org, |id| self.relevance.has_control(id));
+
         let mut grants: Vec<(Terms, Vec<Place>)> = Vec::new();
         for (place, decision) in permits {
             let found = if decision.reason == Reason::PermitOpen {
@@ -155,6 +156,7 @@ impl<'a> Describer<'a> {
                 let permitting = tried.attempts.iter().filter(|attempt| attempt.permits());
                 permitting.map(|attempt| self.terms(attempt, tried.always)).collect()
             };
+
             for terms in found {
                 match grants.iter_mut().find(|(known, _)| *known == terms) {
                     Some((_, places)) => places.push(place.clone()),
@@ -162,6 +164,7 @@ impl<'a> Describer<'a> {
                 }
             }
         }
+
         grants
             .into_iter()
             .map(|(terms, places)| self.grant(terms, &Reach::At(places).places(self.org)))

@@ -12,27 +12,42 @@ use crate::cancel;
 /// Everything odd about the roles and applications of an org.
 pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
-    for endpoint in
-        state.platform.endpoints.iter().filter(|endpoint| org.endpoints.contains_key(&endpoint.id))
-    {
-        if let Some(named) = listed(
-            endpoint
-                .endpoint_privilege
-                .iter()
-                .chain(&endpoint.privileges)
-                .map(|right| right.as_str()),
-        ) {
+    found.extend(overridden_endpoints(state, org));
+    found.extend(custom_roles(state, org));
+
+    org.applications
+        .values()
+        .filter(|it| org.attachments.directory(&it.org, &it.id).is_none())
+        .for_each(|application| of_application(state, org, application, &mut found));
+
+    found.extend(removed_user_roles(state, org));
+    found
+}
+
+/// Reports users' roles that the catalogue no longer has.
+fn removed_user_roles(state: &State, org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for user in org.users.values() {
+        cancel::checkpoint();
+        let gone = user
+            .more()
+            .roles
+            .iter()
+            .map(|grant| &grant.role)
+            .filter(|role| state.platform.role(role.as_str()).is_none());
+        if let Some(named) = listed(gone.map(RoleId::as_str)) {
             let text = format!(
-                "the endpoint overrides a platform endpoint, so these privileges do not apply \
-                 to it: {named}"
+                "these assigned roles were removed from the catalogue and have no effect: {named}"
             );
-            found.push(finding(
-                LintCode::EndpointReplaces,
-                format!("endpoint:{}", endpoint.id),
-                text,
-            ));
+            found.push(finding(LintCode::RoleTombstone, format!("user:{}", user.id), text));
         }
     }
+    found
+}
+
+/// Reports the organisation's roles that are unused, or refer to removed privileges.
+fn custom_roles(state: &State, org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
     for role in org.roles.values() {
         let place = format!("role:{}", role.id);
         if !org.role_applications.contains_key(&role.id) {
@@ -55,23 +70,31 @@ pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
             ));
         }
     }
-    org.applications
-        .values()
-        .filter(|it| org.attachments.directory(&it.org, &it.id).is_none())
-        .for_each(|application| of_application(state, org, application, &mut found));
-    for user in org.users.values() {
-        cancel::checkpoint();
-        let gone = user
-            .more()
-            .roles
-            .iter()
-            .map(|grant| &grant.role)
-            .filter(|role| state.platform.role(role.as_str()).is_none());
-        if let Some(named) = listed(gone.map(RoleId::as_str)) {
+    found
+}
+
+/// Reports endpoints that replace the platform's, and so escape its privileges.
+fn overridden_endpoints(state: &State, org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for endpoint in
+        state.platform.endpoints.iter().filter(|endpoint| org.endpoints.contains_key(&endpoint.id))
+    {
+        if let Some(named) = listed(
+            endpoint
+                .endpoint_privilege
+                .iter()
+                .chain(&endpoint.privileges)
+                .map(|right| right.as_str()),
+        ) {
             let text = format!(
-                "these assigned roles were removed from the catalogue and have no effect: {named}"
+                "the endpoint overrides a platform endpoint, so these privileges do not apply \
+                 to it: {named}"
             );
-            found.push(finding(LintCode::RoleTombstone, format!("user:{}", user.id), text));
+            found.push(finding(
+                LintCode::EndpointReplaces,
+                format!("endpoint:{}", endpoint.id),
+                text,
+            ));
         }
     }
     found
@@ -85,6 +108,7 @@ fn of_application(
 ) {
     let place = format!("application:{}", application.id);
     let mut note = |code: LintCode, text: String| found.push(finding(code, place.clone(), text));
+
     let known = |role: &RoleId| {
         org.roles.contains_key(role) || state.platform.role(role.as_str()).is_some()
     };
@@ -95,6 +119,7 @@ fn of_application(
             format!("these assigned roles no longer exist and have no effect: {named}"),
         );
     }
+
     if let Some(default) =
         state.platform.default_role.as_ref().filter(|default| roles().any(|role| role == *default))
         && let Some(named) =
@@ -108,6 +133,7 @@ fn of_application(
             ),
         );
     }
+
     if let Some(named) = listed(application.inert_roles.iter().map(RoleId::as_str)) {
         note(
             LintCode::RoleInert,
@@ -117,6 +143,7 @@ fn of_application(
             ),
         );
     }
+
     if application.roles.is_empty() && application.scopes.is_empty() && application.group.is_none()
     {
         note(
@@ -126,6 +153,7 @@ fn of_application(
                 .to_owned(),
         );
     }
+
     // One that never had a key is known by an identity provider or a gateway.
     if state.is_locked_out(application) && !org.tokens_name_applications() {
         note(

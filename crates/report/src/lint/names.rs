@@ -18,6 +18,7 @@ pub fn names(org: &OrgState) -> Vec<Finding> {
             "the name has no visible characters: rename the object",
         )
     });
+
     let entries: Vec<&NameEntry> = org.names.iter().collect();
     // Names are sorted by their lookup keys, so names that look alike are next to each other.
     let mut alike: Vec<Finding> = entries
@@ -38,6 +39,7 @@ pub fn names(org: &OrgState) -> Vec<Finding> {
             _others => None,
         })
         .collect();
+
     alike.sort_by(|one, two| one.place.cmp(&two.place));
     alike.dedup();
     blank.chain(alike).collect()

@@ -35,6 +35,7 @@ const EDITING: &[&str] = &["edit", "editor"];
 pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found: Vec<Finding> =
         org.sets.values().flat_map(|set| of_set(state, org, set)).collect();
+
     for user in org.users.values() {
         cancel::checkpoint();
         let sets = user.more().sets.iter().map(|grant| &grant.set);
@@ -46,6 +47,7 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
             dropped(&gone, "permission sets")
                 .map(|text| finding(LintCode::SetTombstone, format!("user:{}", user.id), text)),
         );
+
         let inactive = inactive_sets(org, user, state.clock).into_iter();
         let inactive: Vec<String> = inactive.map(|(set, at)| format!("`{set}` at {at}")).collect();
         if !inactive.is_empty() {
@@ -57,6 +59,7 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
             found.push(NewerLintCode::SetInactive.at(format!("user:{}", user.id), text));
         }
     }
+
     found.extend(unmakeable(state, org));
     for (group, sets) in org.attachments.all_group_sets() {
         found.extend(of_group_sets(state, org, group, sets));
@@ -98,11 +101,13 @@ fn of_group_sets(
     sets: &[SetGrant],
 ) -> Vec<Finding> {
     let place = || format!("user-group:{group}");
-    let (mut found, mut gone) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut gone = Vec::new();
     for set in sets.iter().map(|grant| &grant.set).collect::<BTreeSet<_>>() {
         if !org.sets.contains_key(set) && state.platform.set(set.as_str()).is_none() {
             gone.push(set.as_str());
         }
+
         if let Some(reserved) = reserved(grants_of_set(state, org, set)) {
             let text = format!(
                 "permission set `{set}` includes `{reserved}`, which cannot be assigned to a user \
@@ -111,6 +116,7 @@ fn of_group_sets(
             found.push(finding(LintCode::GrantUnmakeable, place(), text));
         }
     }
+
     found.extend(
         dropped(&gone, "permission sets")
             .map(|text| finding(LintCode::SetTombstone, place(), text)),
@@ -124,6 +130,7 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
     if let Some(text) = lie(set.name.as_str(), &set.grants, CHANGING) {
         found.push(finding(LintCode::NameLies, place(), text));
     }
+
     let offered =
         |module: &bailiwick_model::ids::ModuleId| org.offered(&state.platform, module.as_str());
     let blind = set
@@ -142,6 +149,7 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
             ),
         ));
     }
+
     for grant in set.grants.iter() {
         let dropped = grant.actions - offered(&grant.module).unwrap_or_default();
         if !dropped.is_empty() {
@@ -153,6 +161,7 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
             found.push(finding(LintCode::SetTombstone, place(), text));
         }
     }
+
     if set.grants.is_empty() {
         found.push(finding(
             LintCode::SetEmpty,
@@ -207,12 +216,14 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     let words: Vec<&str> = folded.split(|c: char| !c.is_alphanumeric()).collect();
     let says = |all: &[&str]| words.iter().any(|word| all.contains(word));
     let all = grants.iter().fold(Actions::empty(), |all, grant| all | grant.actions);
+
     let where_it_grants = |actions: Actions| {
         let named = grants.iter().filter(|grant| grant.actions.intersects(actions));
         first_of(
             named.map(|grant| format!("{} {}", grant.module, grant.actions & actions)).collect(),
         )
     };
+
     let beyond = all - Actions::V;
     if says(LOOKING) && !says(CHANGING) && !beyond.is_empty() {
         return Some(format!(
@@ -221,6 +232,7 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
             where_it_grants(beyond)
         ));
     }
+
     if says(MOVING) && !says(CHANGING) && all.has(Action::Approval) {
         return Some(format!(
             "the name suggests data import or export, but the set grants Approval on {}: \
@@ -228,6 +240,7 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
             where_it_grants(Actions::A)
         ));
     }
+
     if says(editing) && !all.is_empty() && !all.has(Action::Edit) {
         return Some(format!("the name suggests Edit, but the set grants only {all}"));
     }

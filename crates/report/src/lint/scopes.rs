@@ -176,6 +176,7 @@ fn of_routes(
     place: &str,
 ) -> Vec<Finding> {
     let mut found = Vec::new();
+
     let reading: Vec<&ScopeId> =
         routes.scopes.iter().filter(|scope| reads(state, org, scope)).collect();
     let enough =
@@ -190,6 +191,7 @@ fn of_routes(
         );
         found.push(finding(LintCode::EndpointWritesByRead, place, text));
     }
+
     found.extend(
         tombstones(state, org, &routes.scopes)
             .map(|text| finding(LintCode::ScopeTombstone, place, text)),

@@ -206,9 +206,11 @@ pub(super) fn set(sight: &Sight<'_>, org: &OrgState, id: &SetId) -> Option<Item>
 
 /// A role, the org's own or a predefined one.
 pub(super) fn role(sight: &Sight<'_>, org: &OrgState, id: &RoleId) -> Option<Item> {
-    let (state, users) = (&*sight.state, sight.users(org.role_users.get(id)));
+    let state = &*sight.state;
+    let users = sight.users(org.role_users.get(id));
     let applications =
         org.role_applications.get(id).map_or(0, |applications| applications.len() as u64);
+
     if let Some(role) = org.roles.get(id) {
         return Some(Item::Role {
             role: role.clone(),
@@ -218,6 +220,7 @@ pub(super) fn role(sight: &Sight<'_>, org: &OrgState, id: &RoleId) -> Option<Ite
             applications,
         });
     }
+
     let predefined = state.platform.role(id.as_str())?;
     let role = Arc::new(Role {
         org: org.org.org.clone(),

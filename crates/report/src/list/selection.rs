@@ -18,20 +18,24 @@ pub fn try_list(
     let Some((inner, text)) = query.list.as_selection() else {
         return Ok(list(state, viewer, query));
     };
+
     let sight = Sight::new(state, viewer);
     let code = query.org.as_ref().or(viewer.org()).filter(|org| viewer.sees_org(org.as_str()));
     let org = code.and_then(|code| sight.state.orgs.get(code));
     let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
+
     if *inner == List::Users {
         let selector: UserSelector = text.parse()?;
         let Some(org) = org else { return Ok(Window::default()) };
         let matcher = UserMatcher::new(&sight, org, &selector);
         return Ok(list_users(&sight, org, query, limit, |user| matcher.matches(user)));
     }
+
     let selector: Selector = text.parse()?;
     let (Some(org), List::Stores { .. } | List::Tills { .. }) = (org, inner) else {
         return Ok(Window::default());
     };
+
     let matcher = Matcher::new(&sight, org, &selector)?;
     let matches = |item: &Item| match item {
         Item::Store { store, .. } => matcher.matches(store, None),

@@ -43,10 +43,12 @@ where
             Anchor::Before(key) => (Bound::Beyond(key.clone()), true),
             Anchor::End => (Bound::Open, true),
         };
+
         let mut rows: Vec<T> =
             (self.walk)(from, back).filter(|row| keep(row)).take(limit + 1).collect();
         let more_ahead = rows.len() > limit;
         rows.truncate(limit);
+
         let first = rows.first().map(&self.key);
         let more_behind = match (&query.anchor, first) {
             (Anchor::Start | Anchor::End, _) => false,
@@ -55,6 +57,7 @@ where
                 (self.walk)(Bound::At(key.clone()), !back).any(|row| keep(&row))
             }
         };
+
         if back {
             rows.reverse();
         }
@@ -103,6 +106,7 @@ pub(super) fn walk_tills(org: &OrgState, from: Bound, back: bool) -> Walk<'_, Ar
         let (store, till) = key.split_once('/')?;
         Some((store.parse::<StoreCode>().ok()?, till.parse::<TillCode>().ok()?))
     };
+
     let edge = match &from {
         Bound::Open => None,
         Bound::Beyond(key) => parse(key).map(Excluded),
@@ -113,6 +117,7 @@ pub(super) fn walk_tills(org: &OrgState, from: Bound, back: bool) -> Walk<'_, Ar
         (Some(edge), false) => (edge, Unbounded),
         (Some(edge), true) => (Unbounded, edge),
     };
+
     // A key that no till can have, such as a store's code alone, is compared with each row.
     let rows = org.tills.range(range).map(|(_, till)| till);
     if back {

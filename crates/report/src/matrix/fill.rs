@@ -113,6 +113,7 @@ fn cell(
         Some((scene, _)) => grants.value(scene, line.row, complete),
         None => CellValue::default(),
     };
+
     let has_changed =
         |&row: &usize| grants.current.fingerprint(row) != grants.earlier.fingerprint(row);
     let earlier = match &grid.earlier {
@@ -121,6 +122,7 @@ fn cell(
         }
         Some(_) | None => None,
     };
+
     MatrixCell {
         value: value(&grid.current, &grants.current),
         earlier,

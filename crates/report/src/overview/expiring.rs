@@ -41,9 +41,11 @@ pub(super) fn within_period(
 ) -> Listed<Expiry> {
     let end = Tick(now.0.saturating_add(EXPIRY_DAYS * DAY_MS));
     let code = &names.org.org.org;
+
     // A credential's ID does not name its org.
     let candidates: BTreeSet<&ObjectId> =
         state.flipping(end).filter(|id| id.org().is_none_or(|org| org == code)).collect();
+
     let mut found = Vec::new();
     for id in candidates.into_iter().filter(|id| visible(viewer, state, id)) {
         let object = state.get(id).filter(|object| object.org() == Some(code));
@@ -58,6 +60,7 @@ pub(super) fn within_period(
             }
         }
     }
+
     found.sort_by_key(|expiry| expiry.until);
     found.into()
 }

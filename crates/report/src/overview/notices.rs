@@ -36,8 +36,10 @@ pub fn notices(
 ) -> Vec<Notice> {
     let operator = Viewer { principal: Principal::Operator, ..caller.clone() };
     let sight = Sight::new(state, &operator);
+
     let flipping: BTreeSet<&ObjectId> = state.flipping(horizon).collect();
     let limited: Vec<Stored> = flipping.into_iter().filter_map(|id| state.get(id)).collect();
+
     let mut all = Vec::new();
     for (code, org) in state.orgs.iter().filter(|(code, _)| only.is_none_or(|it| it == *code)) {
         let Some(names) = Names::new(&sight, code) else { continue };
@@ -48,6 +50,7 @@ pub fn notices(
         finder.suspensions();
         finder.expiries(limited.iter().filter(|object| object.org() == Some(code)), &names);
     }
+
     for object in limited.iter().filter(|_| only.is_none()) {
         if let Stored::Credential(credential) = object
             && credential.kind.org().is_none_or(|org| !state.orgs.contains_key(org))
@@ -55,6 +58,7 @@ pub fn notices(
             all.extend(expiring_key(state, credential, "the platform", now, horizon));
         }
     }
+
     all.sort_by_cached_key(Notice::key);
     all.dedup_by_key(|notice| notice.key());
     all
@@ -187,7 +191,9 @@ impl<'a> Finder<'a> {
         if objects.peek().is_none() {
             return;
         }
-        let (org, owners) = (self.org, self.owners());
+
+        let org = self.org;
+        let owners = self.owners();
         let managers = Managers::new(self.state, org, |rights| rights.user.more().email.is_some());
         for object in objects {
             let Some((holder, _)) = self.expiring(object, names) else { continue };
@@ -198,6 +204,7 @@ impl<'a> Finder<'a> {
             if user.is_some_and(|user| !user.active) {
                 continue;
             }
+
             let admins = user.map(|user| managers.of(user)).unwrap_or_default();
             let mut people: Vec<&User> =
                 admins.into_iter().filter_map(|id| org.users.get(id)).map(|it| &**it).collect();
@@ -234,11 +241,13 @@ impl<'a> Finder<'a> {
             let notice = expiring_key(self.state, credential, &name, self.now, self.horizon)?;
             return Some((holder, vec![notice]));
         }
+
         let (holder, name, things) = held(object, names)?;
         // Grants that end together are one matter, so that a renamed set is not reported again.
         let ends = things.iter().filter_map(|(bounds, _)| bounds.not_after);
         let ends: BTreeSet<Tick> =
             ends.filter(|end| self.now < *end && *end <= self.horizon).collect();
+
         let notices = ends.into_iter().map(|end| {
             let ending = things.iter().filter(|(bounds, _)| bounds.not_after == Some(end));
             let details = ending.map(|(_, what)| format!("Expires: {what}")).collect();

@@ -34,8 +34,10 @@ pub fn summarize_change(
 ) -> Option<ChangeSummary> {
     let mut row = audit_part(viewer, state, row)?;
     row.changes = written_changes(&row.changes).into_owned();
+
     let sight = Sight::new(state, viewer);
     let names = Names::new(&sight, org)?;
+
     let changes = main_changes(&row);
     let action = match undoes(&row) {
         Some(revision) => format!("undid revision {revision}"),
@@ -49,6 +51,7 @@ pub fn summarize_change(
             .or_else(|| describe_changes(&changes, row.at, &names))
             .unwrap_or_else(|| format!("ran `{}`", row.command)),
     };
+
     Some(ChangeSummary {
         revision: row.revision,
         at: row.at,
@@ -66,6 +69,8 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
     let is_main_attachment = |change: &Delta| {
         change.attachment_key().is_some_and(|(_, target)| !changed.contains(&target))
     };
+
+    // Only the changes with the lowest rank are described.
     let is_removal = row.changes.iter().any(removes_group_or_place);
     let rank = |change: &Delta| match change.object() {
         Some(Stored::Rule(_) | Stored::Hours(_)) if is_removal => 2,
@@ -87,6 +92,7 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
         | None => 4,
         Some(_) => 1,
     };
+
     let main = row.changes.iter().map(rank).min();
     row.changes.iter().filter(|change| Some(rank(change)) == main).collect()
 }
@@ -165,6 +171,7 @@ fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
     if let Some((before, after)) = describe_change(change) {
         return Phrase(before.to_owned(), after.to_owned());
     }
+
     let specific = match (&change.before, &change.after) {
         (_, Some(Stored::Override(running))) => {
             let group = names.access_group(running.group.as_str());
@@ -189,6 +196,7 @@ fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
         }
         _ => None,
     };
+
     match (change.before.as_ref().and_then(is_active), change.after.as_ref().and_then(is_active)) {
         (Some(true), Some(false)) => Phrase::verb("suspended"),
         (Some(false), Some(true)) => Phrase::verb("resumed"),

@@ -55,6 +55,7 @@ impl<'a> ObjectHistory<'a> {
         let Some(org) = history.object.org().and_then(|org| state.orgs.get(org)) else {
             return Ok(history);
         };
+
         if let ObjectId::Set(code, set) = history.object.clone() {
             for row in group_rows {
                 history.add_past_carriers(&row?);
@@ -68,6 +69,7 @@ impl<'a> ObjectHistory<'a> {
             let reads_all = viewer.reads_all(state, code.as_str());
             history.carriers.retain(|group, _| reads_all || visible(viewer, state, group));
         }
+
         history.find_expired(org);
         Ok(history)
     }
@@ -88,10 +90,12 @@ impl<'a> ObjectHistory<'a> {
         let is_wanted = |it: &&Relation| self.is_target(&it.target);
         let removed: Vec<&Relation> = before.difference(&after).filter(is_wanted).collect();
         let added: Vec<&Relation> = after.difference(&before).filter(is_wanted).collect();
+
         if removed.is_empty() && added.is_empty() {
             return Vec::new();
         }
         let Some(holder) = Holder::from_change(self.state, change) else { return Vec::new() };
+
         let mut replaced: BTreeMap<_, Vec<&Relation>> = BTreeMap::new();
         for relation in removed {
             replaced.entry((&relation.target, &relation.place)).or_default().push(relation);
@@ -102,6 +106,7 @@ impl<'a> ObjectHistory<'a> {
             found.push((old.map_or(Action::Added, |old| Action::Changed(old.terms)), relation));
         }
         found.extend(replaced.into_values().flatten().map(|relation| (Action::Removed, relation)));
+
         // A store has one zone, concept and access group, so any other is where it came from or
         // went.
         let alternative = before
@@ -122,6 +127,7 @@ impl<'a> ObjectHistory<'a> {
             Some(Stored::Clock(clock)) => Some(clock.tick),
             _other => None,
         });
+
         let mut events = Vec::new();
         let due = self.expired.range(..=to).rev().take_while(|(end, _)| Some(**end) > from);
         for (end, holders) in due {
@@ -161,6 +167,7 @@ impl<'a> ObjectHistory<'a> {
             let places = grouped.entry((action, &relation.target, relation.terms)).or_default();
             places.extend(relation.place.as_ref());
         }
+
         let mut events = Vec::new();
         for ((action, target, terms), places) in grouped {
             let carrier = self.carriers.get(target);
@@ -171,10 +178,12 @@ impl<'a> ObjectHistory<'a> {
                 Action::Removed => (row.revision, row.at),
                 Action::Expired => (row.revision, terms.bounds.not_after.unwrap_or(row.at)),
             };
+
             let is_member = matches!(holder.id, ObjectId::User(..));
             if carrier.is_some_and(|carrier| !is_member || !carrier.has_set(revision, at)) {
                 continue;
             }
+
             let through = carrier.map(|_| target);
             let object = &self.object;
             let difference = Difference { object, action, places, terms, through, alternative };

@@ -157,16 +157,19 @@ fn of_assignment(holder: &Holder, difference: &Difference<'_>, at: Tick) -> Stri
         ObjectId::Control(..) => Some("the access control"),
         _ => None,
     };
+
     let places: Vec<String> = places.iter().map(ToString::to_string).collect();
     let mut scope = through.map(|group| format!(" through {group}")).unwrap_or_default();
     if !places.is_empty() {
         scope = format!("{scope} at {}", places.join(", "));
     }
+
     let [gained, has, lost] = match noun {
         Some(noun) => ["got", "now has", "lost"].map(|verb| format!("{verb} {noun}{scope}")),
         None => ["joined", "is now a member", "left"].map(|verb| format!("{verb}{scope}")),
     };
     let lost = if holder.is_deleted { format!("was removed, and {lost}") } else { lost };
+
     match (action, terms.bounds.not_after) {
         (Action::Added, _) if terms.bounds.is_always() => gained,
         (Action::Added, _) => format!("{gained} {}", period(terms.bounds)),

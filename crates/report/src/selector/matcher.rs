@@ -160,6 +160,7 @@ impl<'a> Matcher<'a> {
         if labels().any(|labels| labels.contains_key(key)) {
             return Ok(());
         }
+
         let keys: BTreeSet<&LabelKey> = labels().flat_map(|labels| labels.keys()).collect();
         let written = |key: &LabelKey| match key.as_str() {
             field if FIELD_KEYS.contains(&field) => format!("{LABEL_PREFIX}{field}"),
@@ -167,6 +168,7 @@ impl<'a> Matcher<'a> {
         };
         let fields = FIELD_KEYS.map(str::to_owned);
         let known: Vec<String> = keys.into_iter().map(written).chain(fields).collect();
+
         let remedy = match closest(key.as_str(), known.iter().map(String::as_str)) {
             Some(meant) => format!("did you mean `{meant}`?"),
             None if self.sight.state.cluster_version < ClusterVersion::V2 => {

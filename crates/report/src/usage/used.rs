@@ -26,9 +26,11 @@ pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
     let Some(org) = trace.org.filter(|_| decision.verdict() == Verdict::Permit) else {
         return used;
     };
+
     if decision.reason == Reason::PermitOpen {
         used.extend(trace.endpoint.map(|endpoint| Used::Open(endpoint.id().clone())));
     }
+
     if let Some((group, via)) = trace.group {
         // If the group only observes, and its cell wouldn't permit the call, only the group's
         // allocation counts as used (AG-33).
@@ -38,12 +40,14 @@ pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
             Via::Default => Used::Default(group.id.clone()),
         }));
     }
+
     let collector = Collector { state, org, request, trace: &trace };
     trace
         .outcomes
         .iter()
         .flat_map(|outcomes| &outcomes.attempts)
         .for_each(|attempt| collector.attempt(attempt, &mut used));
+
     // A user or an application is used whenever anything of theirs is.
     match trace.principal {
         Some(Principal::User(user)) => used.insert(Used::User(user.id.clone())),
@@ -221,6 +225,7 @@ impl Collector<'_> {
         let Some(group) = held.group.as_ref().and_then(|id| self.org.user_groups.get(id)) else {
             return;
         };
+
         used.insert(Used::Membership(user.id.clone(), group.id.clone()));
         let listed = |id: &ControlId| scopes::of_control(&self.state.platform, self.org, id);
         let Some(named) = &held.control else {
@@ -232,6 +237,7 @@ impl Collector<'_> {
             );
             return;
         };
+
         used.insert(Used::Control(group.id.clone(), named.clone()));
         // With any control, a custom entity's node opens empty. No scope is used for that (AC-14).
         if !opens_empty {
@@ -268,6 +274,7 @@ impl Collector<'_> {
         let open =
             |reach: Reach| if administers(self.request.ask) { reach } else { reach.open(self.org) };
         let limit = open(Reach::of_member(user, held.member_at));
+
         let counts = |place: &&Place| match at {
             Some(at) => place.covers(self.org, at),
             None if permission.action == Action::View => {

@@ -33,6 +33,7 @@ fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
         audience: control.audience,
         scopes: &control.scopes,
     });
+
     let predefined = scene.platform.controls.iter();
     let predefined = predefined.filter(|control| !org.controls.contains_key(&control.id));
     let predefined = predefined.map(|control| Control {
@@ -46,6 +47,7 @@ fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
         audience: control.audience,
         scopes: &control.scopes,
     });
+
     custom.chain(predefined).collect()
 }
 
@@ -113,11 +115,13 @@ impl<'a> Cells<'a> for ScopeCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
         let Some(control) = self.controls.get(column) else { return };
         let (platform, org) = (self.scene.platform, self.scene.org);
+
         for scope in control.scopes {
             if let Some(&row) = self.index.get(scopes::canonical(org, scope).as_str()) {
                 grants.add(row, Access::Held, None);
             }
         }
+
         let mut imply = |row: usize, by: &ScopeId| {
             let origin =
                 grants.origin(Origin::new(HeadingKind::Scope, by.to_string(), by.to_string()));
@@ -132,6 +136,7 @@ impl<'a> Cells<'a> for ScopeCells<'a> {
                 imply(row, by);
             }
         }
+
         for (row, wider) in &self.own_scopes {
             if let Some(by) = wider.iter().find(|scope| closure.contains_key(*scope))
                 && !covered.contains(row)

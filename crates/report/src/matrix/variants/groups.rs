@@ -110,12 +110,14 @@ fn count_stores<'a>(scene: &Scene<'a>) -> Map<&'a GroupId, (u64, u64)> {
             *count = (count.0 + stores, count.1 + tills);
         }
     };
+
     let candidates = match (scene.place, scene.stores) {
         (Some(place), _) => Some(stores_in(org, place)),
         (None, Some(selected)) => Some(vec![selected.iter().cloned().collect()]),
         (None, None) => scene.sight.store_sets(),
     };
     let is_selected = |code: &_| scene.stores.is_none_or(|all| all.binary_search(code).is_ok());
+
     match candidates {
         None => {
             for (class, members) in &org.members {

@@ -34,6 +34,7 @@ fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
         internal: false,
         rights: &role.rights,
     });
+
     let predefined = scene.platform.roles.iter().filter(|role| !org.roles.contains_key(&role.id));
     let predefined = predefined.map(|role| Role {
         id: &role.id,
@@ -49,6 +50,7 @@ fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
         internal: role.internal,
         rights: &role.rights,
     });
+
     custom.chain(predefined).collect()
 }
 
@@ -71,7 +73,9 @@ fn role_columns<'a>(scene: &Scene<'a>, roles: &[Role<'a>]) -> Vec<Entry<'a>> {
 
 pub(super) fn by_privilege<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let roles = all_roles(scene);
-    let (mut rows, mut internal_rows) = (Rows::default(), Vec::new());
+
+    let mut rows = Rows::default();
+    let mut internal_rows = Vec::new();
     for privilege in &scene.platform.privileges {
         let (section, name) = match privilege.kind {
             PrivilegeKind::Application => ("application", "Application privileges"),
@@ -88,6 +92,7 @@ pub(super) fn by_privilege<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
             internal_rows.push(row);
         }
     }
+
     let (rows, index) = rows.finish();
     let columns = role_columns(scene, &roles);
     Sheet::new(scene, columns, rows, PrivilegeCells { roles, index, internal_rows })
@@ -121,8 +126,10 @@ impl<'a> Cells<'a> for PrivilegeCells<'a> {
 pub(super) fn by_endpoint<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let roles = all_roles(scene);
     let platform = if scene.sees_platform { &*scene.full_state.platform } else { scene.platform };
+
     let mut rows_by_privilege: Map<&str, Vec<usize>> =
         platform.privileges.iter().map(|privilege| (privilege.id.as_str(), Vec::new())).collect();
+
     let mut rows = Vec::new();
     for matched in endpoints(platform, scene.org) {
         let MatchedEndpoint::Platform(endpoint) = matched else { continue };
@@ -142,6 +149,7 @@ pub(super) fn by_endpoint<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
             ..Entry::new(HeadingKind::Endpoint, endpoint.id.as_str(), name)
         });
     }
+
     let columns = role_columns(scene, &roles);
     Sheet::new(scene, columns, rows, EndpointCells { roles, rows_by_privilege })
 }
@@ -205,6 +213,7 @@ impl<'a> Cells<'a> for RoleCells<'a> {
         });
         let inert = application.inert_roles.iter();
         let inert = inert.map(|role| (role, Bounds::ALWAYS, Some(InactiveReason::Inert)));
+
         for (role, bounds, inactive) in assigned.chain(inert) {
             let id = role.as_str();
             let Some(&row) = self.index.get(id) else { continue };
