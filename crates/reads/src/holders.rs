@@ -3,7 +3,7 @@
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::normalize_action;
 use bailiwick_policy::decide::selection::Asked;
-use bailiwick_policy::report::holders::Sought;
+use bailiwick_policy::report::holders::RequestedAccess;
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use bailiwick_rpc::api::{HoldersReply, HoldersRequest, WhoCanReply, WhoCanRequest};
 use bailiwick_rpc::call::HiddenHoldersRequest;
@@ -49,7 +49,7 @@ fn count_hidden(snapshot: &Snapshot, request: HoldersRequest) -> Result<u64, Err
         return Ok(0);
     }
 
-    let query = Sought { org: org.as_str(), asked, context: request.context.read() };
+    let query = RequestedAccess { org: org.as_str(), asked, context: request.context.read() };
     Ok(query.hidden_users(&snapshot.read.view, &snapshot.viewer()?))
 }
 
@@ -64,7 +64,7 @@ fn page(snapshot: &Snapshot, request: HoldersRequest) -> Result<HoldersReply, Er
     let view = &snapshot.access();
     let viewer = snapshot.viewer()?;
     let org = snapshot.caller.resolve_org(request.org.clone())?;
-    let query = Sought { org: org.as_str(), asked, context: request.context.read() };
+    let query = RequestedAccess { org: org.as_str(), asked, context: request.context.read() };
     let after = cursor.map(|cursor| cursor.after.into());
     let page = PageOf { kind, after, rows: page_size(request.max) };
     let found = query.holders(view, &viewer, &page).map_err(Error::BadRequest)?;

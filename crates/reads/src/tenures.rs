@@ -4,7 +4,7 @@ use bailiwick_pdp::Error;
 use bailiwick_pdp::check::normalize_action;
 use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
-use bailiwick_policy::report::holders::Sought;
+use bailiwick_policy::report::holders::RequestedAccess;
 use bailiwick_policy::report::holders::period::PeriodSearch;
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use bailiwick_rpc::api::{At, HoldersRequest, RevisionAtRequest};
@@ -66,7 +66,7 @@ fn page(
         after: cursor.map(|cursor| cursor.after.into()),
         rows: if request.max == 0 { PAGE_ROWS } else { request.max.min(PAGE_ROWS) },
     };
-    let query = Sought { org: org.as_str(), asked, context: request.context.read() };
+    let query = RequestedAccess { org: org.as_str(), asked, context: request.context.read() };
     let mut search = PeriodSearch::new(&end.read.view, &query, &page).map_err(Error::BadRequest)?;
 
     let entries = AuditPage { from: end.revision(), order: Order::Down, max: WORK_MAX };

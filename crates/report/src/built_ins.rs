@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_decide::authority::visibility::Visibility;
 use bailiwick_model::ids::{OrgCode, RoleId, ScopeId, SetId};
 use bailiwick_model::object::GroupKind;
 use bailiwick_model::platform::Platform;
@@ -26,13 +26,13 @@ impl UnusedBuiltIns {
         let mut unused = Self::all(&current.state.platform, org);
 
         for Viewpoint { state, viewer } in std::iter::once(current).chain(earlier) {
-            let sight = Sight::new(state, viewer);
-            let Some(org) = sight.state.orgs.get(code) else { continue };
+            let visibility = Visibility::new(state, viewer);
+            let Some(org) = visibility.state.orgs.get(code) else { continue };
 
-            unused.mark_access_groups(&sight, org);
-            unused.mark_sets(&sight, &state.platform, org);
+            unused.mark_access_groups(&visibility, org);
+            unused.mark_sets(&visibility, &state.platform, org);
             unused.mark_controls(&state.platform, org);
-            unused.mark_roles(&sight, &state.platform, org);
+            unused.mark_roles(&visibility, &state.platform, org);
         }
         unused
     }
@@ -80,9 +80,9 @@ impl UnusedBuiltIns {
         }
     }
 
-    fn mark_access_groups(&mut self, sight: &Sight<'_>, org: &OrgState) {
+    fn mark_access_groups(&mut self, visibility: &Visibility<'_>, org: &OrgState) {
         let of_applications = org.applications.values().filter_map(|it| it.group.as_ref());
-        let running = org.overrides.values().filter(|it| sight.sees_store(&it.store));
+        let running = org.overrides.values().filter(|it| visibility.sees_store(&it.store));
         let restored_later = running.filter_map(|it| it.before.as_ref()).map(|(group, _)| group);
         let named = of_applications.chain(restored_later).chain(&org.org.default_group);
         self.mark(Kind::AccessGroup, named.map(|id| id.as_str()));
@@ -90,7 +90,7 @@ impl UnusedBuiltIns {
         for group in org.groups.values() {
             let mut stores = org.allocated.get(&group.id).into_iter().flatten();
             if !self.contains(Kind::AccessGroup, group.id.as_str())
-                || stores.any(|store| sight.sees_store(store))
+                || stores.any(|store| visibility.sees_store(store))
             {
                 self.mark(Kind::AccessGroup, [group.id.as_str()]);
                 self.mark(Kind::Resource, group.grants.iter().map(|it| it.resource.as_str()));
@@ -99,8 +99,8 @@ impl UnusedBuiltIns {
         self.mark(Kind::Resource, org.resources.keys().map(|id| id.as_str()));
     }
 
-    fn mark_sets(&mut self, sight: &Sight<'_>, platform: &Platform, org: &OrgState) {
-        let standard = platform.sets.iter().filter(|set| is_set_assigned(sight, org, &set.id));
+    fn mark_sets(&mut self, visibility: &Visibility<'_>, platform: &Platform, org: &OrgState) {
+        let standard = platform.sets.iter().filter(|set| is_set_assigned(visibility, org, &set.id));
         let standard = standard.map(|set| (&set.id, set.grants.as_slice()));
         let custom = org.sets.values().map(|set| (&set.id, set.grants.as_slice()));
         for (id, grants) in standard.chain(custom) {
@@ -128,8 +128,9 @@ impl UnusedBuiltIns {
         self.mark(Kind::Scope, scopes::closure(platform, org, named).keys().map(ScopeId::as_str));
     }
 
-    fn mark_roles(&mut self, sight: &Sight<'_>, platform: &Platform, org: &OrgState) {
-        let predefined = platform.roles.iter().filter(|it| is_role_assigned(sight, org, &it.id));
+    fn mark_roles(&mut self, visibility: &Visibility<'_>, platform: &Platform, org: &OrgState) {
+        let predefined =
+            platform.roles.iter().filter(|it| is_role_assigned(visibility, org, &it.id));
         let predefined = predefined.map(|role| (&role.id, role.rights.as_slice()));
         let custom = org.roles.values().map(|role| (&role.id, role.rights.as_slice()));
 
@@ -140,15 +141,15 @@ impl UnusedBuiltIns {
     }
 }
 
-fn is_set_assigned(sight: &Sight<'_>, org: &OrgState, set: &SetId) -> bool {
+fn is_set_assigned(visibility: &Visibility<'_>, org: &OrgState, set: &SetId) -> bool {
     let mut groups = org.attachments.groups_with_set(set.as_str());
 
     groups.any(|group| org.user_groups.contains_key(group))
-        || org.set_holders(set).iter().any(|user| sight.sees_user(user))
+        || org.set_holders(set).iter().any(|user| visibility.sees_user(user))
 }
 
-fn is_role_assigned(sight: &Sight<'_>, org: &OrgState, role: &RoleId) -> bool {
+fn is_role_assigned(visibility: &Visibility<'_>, org: &OrgState, role: &RoleId) -> bool {
     org.role_applications.contains_key(role)
         || org.applications.values().any(|application| application.inert_roles.contains(role))
-        || org.role_users.get(role).into_iter().flatten().any(|user| sight.sees_user(user))
+        || org.role_users.get(role).into_iter().flatten().any(|user| visibility.sees_user(user))
 }

@@ -143,7 +143,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
 
     for row in permissions {
         for action in row.actions.each() {
-            held(
+            add_right(
                 &mut all,
                 Kind::Permission,
                 format!("{}:{action}", row.module),
@@ -155,7 +155,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
 
     for row in scopes {
         let everywhere = [Place::Org];
-        held(
+        add_right(
             &mut all,
             Kind::Scope,
             row.scope.to_string(),
@@ -175,11 +175,11 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
     }
 
     for row in privileges {
-        held(&mut all, Kind::Privilege, row.privilege.to_string(), &[], row.bounds);
+        add_right(&mut all, Kind::Privilege, row.privilege.to_string(), &[], row.bounds);
     }
 
     for right in actions.iter().filter(|right| right.rule.is_some() || right.assigns.is_some()) {
-        held(&mut all, Kind::Action, right.to_string(), &right.places, right.bounds);
+        add_right(&mut all, Kind::Action, right.to_string(), &right.places, right.bounds);
     }
 
     all
@@ -187,7 +187,7 @@ fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
 
 /// Adds an access at places. Places with the same time limits form one set, and the whole org
 /// replaces all others in it.
-fn held(all: &mut Rights, kind: Kind, name: String, places: &[Place], bounds: Bounds) {
+fn add_right(all: &mut Rights, kind: Kind, name: String, places: &[Place], bounds: Bounds) {
     let ways = all.entry((kind, name.into())).or_default();
     let mut terms = ways
         .iter()

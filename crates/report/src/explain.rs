@@ -154,7 +154,7 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
 
     steps.extend(trace.place.as_ref().map(|place| {
         let closed = place.as_ref().err().copied();
-        let closed_by = closed.and_then(|_| remedy::closing(org, request, trace));
+        let closed_by = closed.and_then(|_| remedy::closing_place(org, request, trace));
         Step::Place { place: request.context.place.unwrap_or_default().into(), closed, closed_by }
     }));
 

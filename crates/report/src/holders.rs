@@ -11,8 +11,8 @@ pub mod filter;
 #[doc(hidden)]
 pub mod period;
 mod relevance;
+mod requested;
 mod rules;
-mod sought;
 mod sources;
 mod users;
 
@@ -31,10 +31,10 @@ use bailiwick_model::state::{OrgState, State};
 
 use self::sources::Describer;
 use self::users::{UserSearch, candidates_after};
-use super::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+use super::who_can::{PageOf, PermittedSubject, SubjectKind, SubjectlessRequest, who_can};
 
 #[doc(hidden)]
-pub use self::sought::Sought;
+pub use self::requested::RequestedAccess;
 #[doc(hidden)]
 pub use self::users::candidate_users;
 
@@ -148,7 +148,7 @@ pub fn holders(
 
 enum Found<'a> {
     User(&'a Arc<User>),
-    Other(Able),
+    Other(PermittedSubject),
 }
 
 struct Search<'a> {
@@ -202,14 +202,15 @@ impl<'a> Search<'a> {
         kind: SubjectKind,
         after: Option<&str>,
         limit: usize,
-    ) -> Result<Vec<Able>, String> {
+    ) -> Result<Vec<PermittedSubject>, String> {
         let rows = if self.reads_all { limit } else { PAGE_ROWS_MAX };
         let (mut found, mut after) = (Vec::new(), after.map(Arc::from));
         loop {
             let page = PageOf { kind: Some(kind), after, rows };
             let page = who_can(self.state, self.index, &self.request, &page)?;
-            let is_visible =
-                |able: &Able| Subject::parse(&able.subject).is_ok_and(|subject| self.sees(subject));
+            let is_visible = |able: &PermittedSubject| {
+                Subject::parse(&able.subject).is_ok_and(|subject| self.sees(subject))
+            };
             found.extend(page.rows.into_iter().filter(is_visible));
             after = page.next;
             if found.len() >= limit || after.is_none() {

@@ -306,7 +306,7 @@ pub fn rows(rows: &[CatalogueRow]) -> Vec<Finding> {
 
     found.sort_by_key(|(line, _)| *line);
     let mut findings: Vec<Finding> = found.into_iter().map(|(_, finding)| finding).collect();
-    findings.extend(alike(rows.iter().filter_map(|row| row.resource.as_deref())));
+    findings.extend(similar_names(rows.iter().filter_map(|row| row.resource.as_deref())));
     findings
 }
 
@@ -380,7 +380,7 @@ fn code_of(note: TemplateNote) -> LintCode {
 }
 
 /// Returns findings about names that differ only by case, blanks or a plural.
-fn alike<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Finding> {
+fn similar_names<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Finding> {
     let mut by_stem: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for name in names {
         let all = by_stem.entry(stem(name)).or_default();
@@ -482,7 +482,7 @@ fn catalogue_and_places(org: &OrgState) -> Vec<Finding> {
         }
     }
 
-    found.extend(alike(org.resources.keys().map(ResourceId::as_str)));
+    found.extend(similar_names(org.resources.keys().map(ResourceId::as_str)));
     for resource in org.resources.keys() {
         if !org.resource_endpoints.contains_key(resource) {
             found.push(finding(

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::access::Class;
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::PAGE_ROWS_MAX;
@@ -32,18 +32,18 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
         return None;
     }
 
-    let sight = Sight::new(state, viewer);
-    let state = &*sight.state;
+    let visibility = Visibility::new(state, viewer);
+    let state = &*visibility.state;
     let org = || id.org().and_then(|org| state.orgs.get(org));
 
     // The platform has predefined objects of these kinds, which aren't objects of the org.
     match id {
         ObjectId::Scope(_, id) => return people::scope(state, org()?, id),
         ObjectId::Control(_, id) => return people::control(state, org()?, id),
-        ObjectId::Set(_, id) => return people::set(&sight, org()?, id),
-        ObjectId::Role(_, id) => return people::role(&sight, org()?, id),
+        ObjectId::Set(_, id) => return people::set(&visibility, org()?, id),
+        ObjectId::Role(_, id) => return people::role(&visibility, org()?, id),
         ObjectId::Entity(_, id) => return people::entity(org()?, id),
-        ObjectId::UserGroup(_, id) => return people::user_group(&sight, org()?, id),
+        ObjectId::UserGroup(_, id) => return people::user_group(&visibility, org()?, id),
         ObjectId::Application(_, id) => return people::application(state, org()?, id),
         _own_alone => {}
     }
@@ -59,14 +59,14 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
             }
             Some(Item::Platform { platform })
         }
-        Stored::Org(_) => org().map(|org| org_item(&sight, org)),
-        Stored::Zone(o) => org().map(|org| zone_item(&sight, org, &o)),
-        Stored::Concept(o) => org().map(|org| concept_item(&sight, org, &o)),
-        Stored::Store(o) => org().map(|org| store_item(&sight, org, &o)),
-        Stored::Till(o) => org().map(|org| till_item(&sight, org, &o)),
+        Stored::Org(_) => org().map(|org| org_item(&visibility, org)),
+        Stored::Zone(o) => org().map(|org| zone_item(&visibility, org, &o)),
+        Stored::Concept(o) => org().map(|org| concept_item(&visibility, org, &o)),
+        Stored::Store(o) => org().map(|org| store_item(&visibility, org, &o)),
+        Stored::Till(o) => org().map(|org| till_item(&visibility, org, &o)),
         Stored::Resource(o) => org().map(|org| resource_item(org, &o)),
         Stored::Endpoint(endpoint) => Some(Item::Endpoint { endpoint }),
-        Stored::Group(o) => org().map(|org| group_item(&sight, org, &o)),
+        Stored::Group(o) => org().map(|org| group_item(&visibility, org, &o)),
         Stored::User(user) => Some(Item::User { user }),
         Stored::Credential(credential) => Some(credential_item(&credential)),
         // These objects are handled above, or are never listed.
@@ -83,8 +83,8 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
 
     // From here on, `state` lacks the kinds of objects that the viewer doesn't see.
     let whole = state;
-    let sight = Sight::new(state, viewer);
-    let state = &*sight.state;
+    let visibility = Visibility::new(state, viewer);
+    let state = &*visibility.state;
 
     let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
     let text = search_form(&query.text);
@@ -101,7 +101,7 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
                 visible(viewer, whole, &ObjectId::Org(o.org.org.clone()))
                     && (hit(&text, o.org.org.as_str()) || hit(&text, o.org.name.as_str()))
             };
-            rows.window(query, limit, keep, |org| org_item(&sight, org), None)
+            rows.window(query, limit, keep, |org| org_item(&visibility, org), None)
         }
         List::Credentials => {
             let rows = Rows {
@@ -117,16 +117,18 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
         }
         // `Only` can't be nested: each level would walk the whole list again.
         List::Only { list, .. } if matches!(**list, List::Only { .. }) => Window::default(),
-        List::Only { list, active, kind } => only(whole, viewer, query, limit, list, |item| {
-            active.is_none_or(|active| item.is_active() == Some(active))
-                && kind.as_deref().is_none_or(|kind| {
-                    let kind = fold(kind);
-                    item.is_of_kind(&kind) || (kind == "directory" && is_directory(whole, item))
-                })
-        }),
+        List::Only { list, active, kind } => {
+            filtered_window(whole, viewer, query, limit, list, |item| {
+                active.is_none_or(|active| item.is_active() == Some(active))
+                    && kind.as_deref().is_none_or(|kind| {
+                        let kind = fold(kind);
+                        item.is_of_kind(&kind) || (kind == "directory" && is_directory(whole, item))
+                    })
+            })
+        }
         _of_org => org.map_or_else(Window::default, |org| {
-            people::list(&sight, org, query, &text, limit)
-                .unwrap_or_else(|| list_of_org(&sight, org, query, &text, limit))
+            people::list(&visibility, org, query, &text, limit)
+                .unwrap_or_else(|| list_of_org(&visibility, org, query, &text, limit))
         }),
     }
 }
@@ -140,7 +142,7 @@ pub fn list_without(
     unused: &UnusedBuiltIns,
 ) -> Window {
     let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
-    only(state, viewer, query, limit, &query.list, |item| !unused.contains_item(item))
+    filtered_window(state, viewer, query, limit, &query.list, |item| !unused.contains_item(item))
 }
 
 /// Whether a row is an application that is a directory.
@@ -150,7 +152,7 @@ fn is_directory(state: &State, item: &Item) -> bool {
 }
 
 /// Returns a window of the rows of another list that meet a condition.
-fn only(
+fn filtered_window(
     state: &State,
     viewer: &Viewer,
     query: &ListQuery,
@@ -203,13 +205,13 @@ fn only(
 }
 
 fn list_of_org(
-    sight: &Sight<'_>,
+    visibility: &Visibility<'_>,
     org: &OrgState,
     query: &ListQuery,
     text: &str,
     limit: usize,
 ) -> Window {
-    let listing = Listing { sight, org, query, text, limit };
+    let listing = Listing { visibility, org, query, text, limit };
     match &query.list {
         List::Zones => listing.zones(),
         List::Concepts => listing.concepts(),
@@ -227,8 +229,8 @@ fn list_of_org(
         List::Endpoints { resource, class } => listing.endpoints(resource.as_ref(), *class),
         List::Groups { active } => listing.groups(*active),
         List::Users => Window {
-            total: listing.total(org.users.len()).filter(|_| sight.sees_all()),
-            ..list_users(sight, org, query, limit, |_| true)
+            total: listing.total(org.users.len()).filter(|_| visibility.sees_all()),
+            ..list_users(visibility, org, query, limit, |_| true)
         },
         _listed_before => Window::default(),
     }
@@ -237,7 +239,7 @@ fn list_of_org(
 /// A query for one of an org's lists, with what the viewer sees.
 #[derive(Clone, Copy)]
 struct Listing<'a> {
-    sight: &'a Sight<'a>,
+    visibility: &'a Visibility<'a>,
     org: &'a OrgState,
     query: &'a ListQuery,
     /// The query's text in its search form.
@@ -252,7 +254,7 @@ impl Listing<'_> {
     }
 
     fn zones(self) -> Window {
-        let Self { sight, org, query, text, limit } = self;
+        let Self { visibility, org, query, text, limit } = self;
         let rows = Rows {
             walk: |from, back| walk(&org.zones, from, back),
             key: |z: &Arc<Zone>| z.code.to_string(),
@@ -260,11 +262,11 @@ impl Listing<'_> {
         let keep = |z: &Arc<Zone>| hit(text, z.code.as_str()) || hit(text, z.name.as_str());
 
         let total = self.total(org.zones.len());
-        rows.window(query, limit, keep, |z| zone_item(sight, org, z), total)
+        rows.window(query, limit, keep, |z| zone_item(visibility, org, z), total)
     }
 
     fn concepts(self) -> Window {
-        let Self { sight, org, query, text, limit } = self;
+        let Self { visibility, org, query, text, limit } = self;
         let rows = Rows {
             walk: |from, back| walk(&org.concepts, from, back),
             key: |c: &Arc<Concept>| c.code.to_string(),
@@ -272,26 +274,26 @@ impl Listing<'_> {
         let keep = |c: &Arc<Concept>| hit(text, c.code.as_str()) || hit(text, c.name.as_str());
 
         let total = self.total(org.concepts.len());
-        rows.window(query, limit, keep, |c| concept_item(sight, org, c), total)
+        rows.window(query, limit, keep, |c| concept_item(visibility, org, c), total)
     }
 
     fn stores(self, places: &Places, group: Option<&GroupFilter>, active: Option<bool>) -> Window {
-        let Self { sight, org, query, text, limit } = self;
+        let Self { visibility, org, query, text, limit } = self;
         let keep = |store: &Arc<Store>| {
-            sight.sees_store(&store.code)
+            visibility.sees_store(&store.code)
                 && is_in_places(store, places)
-                && active.is_none_or(|active| sight.closed_by(org, store).is_none() == active)
+                && active.is_none_or(|active| visibility.closed_by(org, store).is_none() == active)
                 && group.is_none_or(|filter| has_group(org, store, filter))
                 && (hit(text, store.code.as_str()) || hit(text, store.name.as_str()))
         };
         let key = |store: &Arc<Store>| store.code.to_string();
-        let shown = |store: &Arc<Store>| store_item(sight, org, store);
+        let shown = |store: &Arc<Store>| store_item(visibility, org, store);
 
         // The org's counts ignore text and status, and include stores that the viewer may not see.
         let is_unfiltered = text.is_empty() && active.is_none();
-        let counts_apply = is_unfiltered && sight.store_sets().is_none();
+        let counts_apply = is_unfiltered && visibility.store_sets().is_none();
 
-        let Some(sets) = candidate_stores(sight, org, places, group) else {
+        let Some(sets) = candidate_stores(visibility, org, places, group) else {
             let total = if counts_apply { store_count(org, group) } else { None };
             let rows = Rows { walk: |from, back| walk(&org.stores, from, back), key };
             return rows.window(query, limit, keep, shown, total);
@@ -302,7 +304,7 @@ impl Listing<'_> {
             + usize::from(places.concepts.is_some())
             + usize::from(group.is_some());
         let total = match conditions {
-            0 if is_unfiltered => sight.store_total(),
+            0 if is_unfiltered => visibility.store_total(),
             1 if counts_apply => Some(sets.iter().map(|set| set.len() as u64).sum()),
             _not_known => None,
         };
@@ -314,8 +316,8 @@ impl Listing<'_> {
     }
 
     fn tills_of(self, store: &StoreCode) -> Window {
-        let Self { sight, org, query, text, limit } = self;
-        let is_visible = sight.sees_store(store);
+        let Self { visibility, org, query, text, limit } = self;
+        let is_visible = visibility.sees_store(store);
         let tills: Vec<Arc<Till>> = org
             .tills_of(store)
             .filter(|till| is_visible && till_hit(text, till))
@@ -324,15 +326,15 @@ impl Listing<'_> {
 
         let rows = Rows { walk: |from, back| walk_vec(&tills, from, back), key: till_key };
         let total = Some(tills.len() as u64);
-        rows.window(query, limit, |_| true, |till| till_item(sight, org, till), total)
+        rows.window(query, limit, |_| true, |till| till_item(visibility, org, till), total)
     }
 
     fn all_tills(self) -> Window {
-        let Self { sight, org, query, text, limit } = self;
+        let Self { visibility, org, query, text, limit } = self;
         let keep = |till: &Arc<Till>| till_hit(text, till);
-        let shown = |till: &Arc<Till>| till_item(sight, org, till);
+        let shown = |till: &Arc<Till>| till_item(visibility, org, till);
 
-        let Some(store_sets) = sight.store_sets() else {
+        let Some(store_sets) = visibility.store_sets() else {
             let rows = Rows { walk: |from, back| walk_tills(org, from, back), key: till_key };
             return rows.window(query, limit, keep, shown, self.total(org.tills.len()));
         };
@@ -343,7 +345,7 @@ impl Listing<'_> {
                 walk_vec(&org.tills_of(&store).cloned().collect::<Vec<_>>(), Bound::Open, back)
             };
             let tills = merged(&store_sets, from.of_store(), back)
-                .filter(|store| sight.sees_store(store))
+                .filter(|store| visibility.sees_store(store))
                 .flat_map(tills_of);
             Box::new(tills.filter(move |till| from.admits(till, back)))
         };
@@ -384,7 +386,7 @@ impl Listing<'_> {
     }
 
     fn groups(self, active: Option<bool>) -> Window {
-        let Self { sight, org, query, text, limit } = self;
+        let Self { visibility, org, query, text, limit } = self;
         let rows = Rows {
             walk: |from, back| walk(&org.groups, from, back),
             key: |g: &Arc<Group>| g.id.to_string(),
@@ -395,13 +397,13 @@ impl Listing<'_> {
         };
 
         let total = self.total(org.groups.len()).filter(|_| active.is_none());
-        rows.window(query, limit, keep, |g| group_item(sight, org, g), total)
+        rows.window(query, limit, keep, |g| group_item(visibility, org, g), total)
     }
 }
 
 /// Lists the visible users who have the query's text and meet a condition.
 fn list_users(
-    sight: &Sight<'_>,
+    visibility: &Visibility<'_>,
     org: &OrgState,
     query: &ListQuery,
     limit: usize,
@@ -415,7 +417,8 @@ fn list_users(
             || hit(&text, user.name.as_str())
             || user.more().email.as_deref().is_some_and(|email| hit(&text, email))
     };
-    let keep = |user: &Arc<User>| has_text(user) && is_wanted(user) && sight.sees_user(&user.id);
+    let keep =
+        |user: &Arc<User>| has_text(user) && is_wanted(user) && visibility.sees_user(&user.id);
 
     let rows = Rows {
         walk: |from, back| walk(&org.users, from, back),
@@ -427,7 +430,7 @@ fn list_users(
 /// The smallest sorted sets that contain all the stores of a list; `None` if there are no such
 /// sets, so that every store must be tested.
 fn candidate_stores(
-    sight: &Sight<'_>,
+    visibility: &Visibility<'_>,
     org: &OrgState,
     places: &Places,
     group: Option<&GroupFilter>,
@@ -442,7 +445,7 @@ fn candidate_stores(
             Some(org.allocated.get(id).cloned().into_iter().collect())
         }
         (None, None, Some(GroupFilter::Inheriting | GroupFilter::Effective(_)) | None) => {
-            sight.store_sets()
+            visibility.store_sets()
         }
     }
 }

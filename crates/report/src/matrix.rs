@@ -13,11 +13,11 @@
 //! users there, and a [`UserLayout`] lets all windows of one query share their layout.
 
 mod axis;
+mod context;
 mod fill;
 mod filter;
 mod grants;
 mod layout;
-mod scene;
 mod sheet;
 mod user_layout;
 mod variants;
@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_model::ids::{OrgCode, Revision, StoreCode};
 use bailiwick_model::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS_MAX};
 use bailiwick_model::place::Place;
@@ -39,8 +39,8 @@ pub use window::*;
 use crate::built_ins::UnusedBuiltIns;
 use crate::selector::select_stores;
 use axis::Grid;
+use context::MatrixContext;
 use layout::Layout;
-use scene::Scene;
 pub use user_layout::UserLayout;
 
 /// A state, and the viewer whose rights filter it. For a past state, see [`Viewer::at`].
@@ -143,19 +143,20 @@ fn with_grid<T>(
 ) -> Result<T, MatrixError> {
     validate(org, query, current, earlier)?;
 
-    let current_sight = Sight::new(current.state, current.viewer);
-    let earlier = earlier.map(|earlier| (earlier, Sight::new(earlier.state, earlier.viewer)));
+    let current_visibility = Visibility::new(current.state, current.viewer);
+    let earlier = earlier.map(|earlier| (earlier, Visibility::new(earlier.state, earlier.viewer)));
     let stores = selected_stores(org, query, current)?;
     let stores = stores.as_deref();
 
-    let current_scene = Scene::new(current, &current_sight, org, query, stores, users);
-    let earlier_scene = earlier
-        .as_ref()
-        .map(|(earlier, sight)| Scene::new(*earlier, sight, org, query, stores, users));
+    let current_context =
+        MatrixContext::new(current, &current_visibility, org, query, stores, users);
+    let earlier_context = earlier.as_ref().map(|(earlier, visibility)| {
+        MatrixContext::new(*earlier, visibility, org, query, stores, users)
+    });
 
     let grid = Grid::new(
-        variants::sheet(current_scene.as_ref(), query.kind),
-        earlier_scene.as_ref().map(|scene| variants::sheet(scene.as_ref(), query.kind)),
+        variants::sheet(current_context.as_ref(), query.kind),
+        earlier_context.as_ref().map(|context| variants::sheet(context.as_ref(), query.kind)),
     );
     Ok(read(&grid))
 }

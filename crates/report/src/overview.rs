@@ -13,7 +13,7 @@ mod suspensions;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, StoreCode, Tick};
 use bailiwick_model::object::{Store, UserType};
 use bailiwick_model::place::Place;
@@ -42,20 +42,20 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
         return None;
     }
 
-    let sight = Sight::new(state, viewer);
-    let names = Names::new(&sight, code)?;
+    let visibility = Visibility::new(state, viewer);
+    let names = Names::new(&visibility, code)?;
     // `shown` lacks the hidden kinds of objects, but still has all stores and users.
     let org = state.orgs.get(code)?;
     let shown = names.org;
-    let (stores, by_group) = count_stores(&sight, org);
+    let (stores, by_group) = count_stores(&visibility, org);
 
     Some(Overview {
         stores,
-        users: count_users(&sight, org),
+        users: count_users(&visibility, org),
         applications: count_applications(state, viewer, org),
         groups: group_shares(shown, &by_group),
-        suspended_places: suspended_places(&sight, org, shown),
-        break_glass: expiring::break_glass(&sight, &names),
+        suspended_places: suspended_places(&visibility, org, shown),
+        break_glass: expiring::break_glass(&visibility, &names),
         expiring: expiring::within_period(state, viewer, &names, now),
         proposals: proposals(&names),
         reviews: open_reviews(state, viewer, org).into(),
@@ -66,11 +66,14 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
 /// The number of stores by explicit access group. Stores that inherit the default are under `None`.
 type StoresByGroup<'a> = BTreeMap<Option<&'a GroupId>, u64>;
 
-fn count_stores<'a>(sight: &Sight<'_>, org: &'a OrgState) -> (StoreCounts, StoresByGroup<'a>) {
-    let Some(sets) = sight.store_sets() else { return count_all_stores(org) };
+fn count_stores<'a>(
+    visibility: &Visibility<'_>,
+    org: &'a OrgState,
+) -> (StoreCounts, StoresByGroup<'a>) {
+    let Some(sets) = visibility.store_sets() else { return count_all_stores(org) };
     // A store can be in both a zone's and a concept's set.
     let codes: BTreeSet<&StoreCode> = sets.iter().flatten().collect();
-    let seen = codes.into_iter().filter(|code| sight.sees_store(code));
+    let seen = codes.into_iter().filter(|code| visibility.sees_store(code));
     let (mut counts, mut by_group) = (StoreCounts::default(), StoresByGroup::new());
     for store in seen.filter_map(|code| org.stores.get(code)) {
         add_store(&mut counts, org, store);
@@ -112,9 +115,9 @@ fn count_all_stores(org: &OrgState) -> (StoreCounts, StoresByGroup<'_>) {
     (counts, by_group)
 }
 
-fn count_users(sight: &Sight<'_>, org: &OrgState) -> UserCounts {
+fn count_users(visibility: &Visibility<'_>, org: &OrgState) -> UserCounts {
     let mut counts = UserCounts::default();
-    for user in org.users.values().filter(|user| sight.sees_user(&user.id)) {
+    for user in org.users.values().filter(|user| visibility.sees_user(&user.id)) {
         match user.user_type {
             UserType::Owner => counts.owners += 1,
             UserType::Admin => counts.admins += 1,
@@ -157,7 +160,11 @@ fn group_shares(shown: &OrgState, by_group: &StoresByGroup<'_>) -> Listed<GroupS
     shares.into()
 }
 
-fn suspended_places(sight: &Sight<'_>, org: &OrgState, shown: &OrgState) -> Listed<(Place, u64)> {
+fn suspended_places(
+    visibility: &Visibility<'_>,
+    org: &OrgState,
+    shown: &OrgState,
+) -> Listed<(Place, u64)> {
     let zones = shown.zones.values().filter(|zone| zone.suspended);
     let concepts = shown.concepts.values().filter(|concept| concept.suspended);
     let places: Vec<Place> = zones
@@ -167,7 +174,7 @@ fn suspended_places(sight: &Sight<'_>, org: &OrgState, shown: &OrgState) -> List
     let Listed { items, total } = Listed::from(places);
     let with_stores = |place: Place| {
         let sets = stores_in(org, &place);
-        (place, sets.iter().map(|stores| sight.stores(Some(stores))).sum())
+        (place, sets.iter().map(|stores| visibility.stores(Some(stores))).sum())
     };
     Listed { items: items.into_iter().map(with_stores).collect(), total }
 }

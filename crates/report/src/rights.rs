@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_decide::index::Index;
 use bailiwick_model::access::Class;
 use bailiwick_model::ids::{ControlId, ModuleId, ResourceId, UserGroupId};
@@ -50,12 +50,12 @@ pub fn rights(
     }
 
     let whole = state.orgs.get(org)?;
-    let sight = Sight::new(state, viewer);
+    let visibility = Visibility::new(state, viewer);
     let mut builder = Builder {
         state,
         org: whole,
-        seen_org: sight.state.orgs.get(org)?,
-        seen_platform: &sight.state.platform,
+        seen_org: visibility.state.orgs.get(org)?,
+        seen_platform: &visibility.state.platform,
         positions: BTreeMap::new(),
         rights: Rights {
             subject: subject.to_string(),

@@ -52,7 +52,7 @@ pub fn suggest<'a>(
         let key = (Arc::from(method.to_ascii_uppercase()), Arc::from(path));
         let reason = *known
             .entry(key)
-            .or_insert_with_key(|(method, path)| note(org, &mut cells, method, path));
+            .or_insert_with_key(|(method, path)| record_call(org, &mut cells, method, path));
         left.push(reason);
     }
     let grants = cells
@@ -63,7 +63,7 @@ pub fn suggest<'a>(
 }
 
 /// Adds what a call needs to the cells. Returns the reason if no group could permit the call.
-fn note(
+fn record_call(
     org: &OrgState,
     cells: &mut BTreeMap<(ResourceId, Class), Called>,
     method: &str,

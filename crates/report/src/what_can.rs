@@ -224,7 +224,7 @@ fn endpoints(
     let all: Vec<_> =
         own.chain(beneath.map(|endpoint| (&endpoint.id, &endpoint.template))).collect();
 
-    let unknown = unheard_of(all.iter().map(|(id, _)| id.as_str()));
+    let unknown = unused_segment(all.iter().map(|(id, _)| id.as_str()));
     let mut open: Vec<EndpointCan> = all
         .into_iter()
         .filter_map(|(id, template)| {
@@ -265,7 +265,7 @@ fn tail_example(state: &State, org: &OrgState, id: &EndpointId, filling: &str) -
 
 /// A segment that no template has as a literal. It is a plain ID, since applications are denied
 /// calls about a registration with any other ID (APP-4).
-fn unheard_of<'a>(templates: impl Iterator<Item = &'a str>) -> String {
+fn unused_segment<'a>(templates: impl Iterator<Item = &'a str>) -> String {
     let only = |literal: &str| literal.bytes().all(|byte| byte == b'_');
     let longest =
         templates.flat_map(|id| id.split('/')).filter(|literal| only(literal)).map(str::len).max();

@@ -73,7 +73,7 @@ pub struct PageOf {
 
 /// A subject that may do what is asked.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Able {
+pub struct PermittedSubject {
     /// The subject, as `type:id`.
     pub subject: Arc<str>,
     /// The decision, with its reason and obligations.
@@ -84,7 +84,7 @@ pub struct Able {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct WhoCan {
     /// The subjects, by kind and then by id.
-    pub rows: Vec<Able>,
+    pub rows: Vec<PermittedSubject>,
     /// The value of `after` for the next page; `None` if this is the last one.
     pub next: Option<Arc<str>>,
     /// Number of subjects of each requested kind, on all pages. Only given on the first page, since
@@ -98,23 +98,24 @@ pub struct WhoCan {
 pub fn who_can(
     state: &State,
     index: &Index,
-    deed: &SubjectlessRequest<'_>,
+    request: &SubjectlessRequest<'_>,
     page: &PageOf,
 ) -> Result<WhoCan, String> {
-    let Some(org) = state.orgs.get(deed.org) else { return Ok(WhoCan::default()) };
-    let by_token = deed.context.by_token || org.tokens_name_applications();
-    let deed = &SubjectlessRequest { context: Context { by_token, ..deed.context }, ..*deed };
+    let Some(org) = state.orgs.get(request.org) else { return Ok(WhoCan::default()) };
+    let by_token = request.context.by_token || org.tokens_name_applications();
+    let request =
+        &SubjectlessRequest { context: Context { by_token, ..request.context }, ..*request };
     let after = page.after.as_deref().map(Cursor::parse).transpose()?;
 
     // Suspended stores can be named too, since they can still be administered.
     let named = |text| {
         named_place(org, text, true).map_err(|why| {
-            format!("{why}: place `{text}` not found in organisation `{}`", deed.org)
+            format!("{why}: place `{text}` not found in organisation `{}`", request.org)
         })
     };
-    let place = deed.context.place.map(named).transpose()?;
+    let place = request.context.place.map(named).transpose()?;
 
-    if let Ask::Module { module, .. } = deed.ask
+    if let Ask::Module { module, .. } = request.ask
         && org.offered(&state.platform, module).is_none()
     {
         return Err(format!(
@@ -124,7 +125,7 @@ pub fn who_can(
     }
 
     let there = place.filter(|place| *place != Place::Org).map(|place| stores_in(org, &place));
-    let search = Search { org, index, deed, classes: Classes::new(state, org, deed), there };
+    let search = Search { org, index, request, classes: Classes::new(state, org, request), there };
     let wanted = page.rows.clamp(1, PAGE_ROWS_MAX);
     let kinds =
         SubjectKind::ALL.into_iter().filter(|kind| page.kind.is_none_or(|only| only == *kind));
@@ -197,15 +198,15 @@ enum Classes<'a> {
 }
 
 impl<'a> Classes<'a> {
-    fn new(state: &State, org: &'a OrgState, deed: &SubjectlessRequest<'_>) -> Self {
+    fn new(state: &State, org: &'a OrgState, request: &SubjectlessRequest<'_>) -> Self {
         // No store has this code, so the evaluation stops where it first needs the store.
-        let (decision, trace) = evaluate(state, &deed.by(Subject::Store("")));
+        let (decision, trace) = evaluate(state, &request.by(Subject::Store("")));
         let endpoint = match (decision.reason, trace.endpoint) {
             (Reason::PermitOpen, _) => return Self::All,
             (Reason::StoreUnknown, Some(endpoint)) => endpoint,
             (_closed, _) => return Self::None,
         };
-        let judged = org.members.keys().filter_map(|class| {
+        let permitted = org.members.keys().filter_map(|class| {
             let (id, via, observes) = match class {
                 Some((group, observes)) => (group, Via::Explicit, *observes),
                 None => (org.org.default_group.as_ref()?, Via::Default, org.org.default_observe),
@@ -214,7 +215,7 @@ impl<'a> Classes<'a> {
             (decision.verdict() == Verdict::Permit)
                 .then_some((class.as_ref().map(|(group, observes)| (group, *observes)), decision))
         });
-        let classes: BTreeMap<_, _> = judged.collect();
+        let classes: BTreeMap<_, _> = permitted.collect();
         if classes.is_empty() { Self::None } else { Self::Some(classes) }
     }
 }
@@ -222,7 +223,7 @@ impl<'a> Classes<'a> {
 struct Search<'a> {
     org: &'a OrgState,
     index: &'a Index,
-    deed: &'a SubjectlessRequest<'a>,
+    request: &'a SubjectlessRequest<'a>,
     classes: Classes<'a>,
     /// The stores of the requested place, as disjoint sets; `None` for the whole org.
     there: Option<Vec<OrdSet<StoreCode>>>,
@@ -231,26 +232,26 @@ struct Search<'a> {
 type Rows<'a, T> = Box<dyn Iterator<Item = T> + 'a>;
 
 impl Search<'_> {
-    fn able(&self, subject: Subject<'_>) -> Option<Able> {
+    fn able(&self, subject: Subject<'_>) -> Option<PermittedSubject> {
         cancel::checkpoint();
-        let decision = decide(self.index, &SubjectlessRequest { ..*self.deed }.by(subject));
+        let decision = decide(self.index, &SubjectlessRequest { ..*self.request }.by(subject));
         (decision.verdict() == Verdict::Permit)
-            .then(|| Able { subject: subject.to_string().into(), decision })
+            .then(|| PermittedSubject { subject: subject.to_string().into(), decision })
     }
 
-    fn users(&self, from: Option<&Cursor>) -> impl Iterator<Item = Able> {
+    fn users(&self, from: Option<&Cursor>) -> impl Iterator<Item = PermittedSubject> {
         let users = self.org.users.range::<_, str>((Cursor::bound(from), Bound::Unbounded));
         users.filter_map(|(id, _)| self.able(Subject::User(id.as_str())))
     }
 
-    fn applications(&self, from: Option<&Cursor>) -> impl Iterator<Item = Able> {
+    fn applications(&self, from: Option<&Cursor>) -> impl Iterator<Item = PermittedSubject> {
         let applications =
             self.org.applications.range::<_, str>((Cursor::bound(from), Bound::Unbounded));
         applications.filter_map(|(id, _)| self.able(Subject::Application(id.as_str())))
     }
 
     /// Returns the decision for a store and its tills, if it is a permit.
-    fn judge(&self, store: &Store) -> Option<Decision> {
+    fn permit_of(&self, store: &Store) -> Option<Decision> {
         match &self.classes {
             Classes::None => None,
             Classes::All => Some(Reason::PermitOpen.into()),
@@ -264,7 +265,7 @@ impl Search<'_> {
     /// Returns the stores that may do what is asked, from a code on, with the decisions.
     fn open_stores<'s>(&'s self, after: Bound<&'s str>) -> Rows<'s, (&'s Arc<Store>, Decision)> {
         let range = (after, Bound::Unbounded);
-        let judged = |store: &'s Arc<Store>| Some((store, self.judge(store)?));
+        let permitted = |store: &'s Arc<Store>| Some((store, self.permit_of(store)?));
 
         let sets: Vec<&OrdSet<StoreCode>> = match (&self.classes, &self.there) {
             (Classes::None, _) => return Box::new(std::iter::empty()),
@@ -281,7 +282,7 @@ impl Search<'_> {
                     self.org
                         .stores
                         .range::<_, str>(range)
-                        .filter_map(move |(_, store)| judged(store)),
+                        .filter_map(move |(_, store)| permitted(store)),
                 );
             }
         };
@@ -293,23 +294,26 @@ impl Search<'_> {
             let first = sets.iter_mut().filter_map(|set| set.peek().copied()).min()?;
             sets.iter_mut().find_map(|set| set.next_if_eq(&first))
         });
-        Box::new(merged.filter_map(|code| self.org.stores.get(code)).filter_map(judged))
+        Box::new(merged.filter_map(|code| self.org.stores.get(code)).filter_map(permitted))
     }
 
-    fn stores<'s>(&'s self, from: Option<&'s Cursor>) -> impl Iterator<Item = Able> + 's {
-        self.open_stores(Cursor::bound(from)).map(|(store, decision)| Able {
+    fn stores<'s>(
+        &'s self,
+        from: Option<&'s Cursor>,
+    ) -> impl Iterator<Item = PermittedSubject> + 's {
+        self.open_stores(Cursor::bound(from)).map(|(store, decision)| PermittedSubject {
             subject: format!("store:{}", store.code).into(),
             decision,
         })
     }
 
-    fn tills<'s>(&'s self, from: Option<&'s Cursor>) -> Rows<'s, Able> {
+    fn tills<'s>(&'s self, from: Option<&'s Cursor>) -> Rows<'s, PermittedSubject> {
         let after = from.and_then(|cursor| cursor.id.rsplit_once('/'));
         let passed = move |till: &Till| {
             after.is_none_or(|last| (till.store.as_str(), till.code.as_str()) > last)
         };
 
-        let able = |till: &Till, decision| Able {
+        let able = |till: &Till, decision| PermittedSubject {
             subject: format!("till:{}/{}", till.store, till.code).into(),
             decision,
         };

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, ZoneCode};
 pub use bailiwick_model::report::zone_groups::{GroupColumn, ZoneGroups, ZoneRow};
 use bailiwick_model::state::State;
 
 pub fn zone_groups(state: &State, viewer: &Viewer, code: &OrgCode) -> ZoneGroups {
     let Some(org) = state.orgs.get(code) else { return ZoneGroups::default() };
-    let sight = Sight::new(state, viewer);
+    let visibility = Visibility::new(state, viewer);
     let mut direct: BTreeMap<_, u64> = BTreeMap::new();
-    for store in org.stores.values().filter(|store| sight.sees_store(&store.code)) {
+    for store in org.stores.values().filter(|store| visibility.sees_store(&store.code)) {
         let group = store.group.as_ref().or(org.org.default_group.as_ref());
         *direct.entry((store.zone.as_ref(), group)).or_default() += 1;
     }

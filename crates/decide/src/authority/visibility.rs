@@ -461,8 +461,8 @@ fn views_at_all_places(rights: &AdminRights<'_>, sub_module: AdminModule, user: 
 /// the viewer sees everything. The copy takes time for each object, so it is meant for checking
 /// whole files, not for pages of a list.
 pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
-    let sight = Sight::new(state, viewer);
-    let Cow::Owned(shown) = &sight.state else { return None };
+    let visibility = Visibility::new(state, viewer);
+    let Cow::Owned(shown) = &visibility.state else { return None };
 
     let mut seen = State {
         revision: state.revision,
@@ -472,13 +472,13 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
         clock: state.clock,
         ..State::default()
     };
-    let Some(rights) = &sight.rights else { return Some(seen) };
+    let Some(rights) = &visibility.rights else { return Some(seen) };
     seen.platform = shown.platform.clone();
 
     let is_visible = |object: &Stored| match object {
         Stored::Org(_) => true,
-        Stored::Store(store) => sight.sees_store(&store.code),
-        Stored::Till(till) => sight.sees_store(&till.store),
+        Stored::Store(store) => visibility.sees_store(&store.code),
+        Stored::Till(till) => visibility.sees_store(&till.store),
         Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_) => false,
         other => sees(rights, &other.id()),
     };
@@ -490,7 +490,7 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
 /// completely or not at all are shared or left out as a whole. Stores and users are filtered row by
 /// row. So the cost of a page depends only on what it shows.
 #[doc(hidden)]
-pub struct Sight<'a> {
+pub struct Visibility<'a> {
     /// The state without the objects that are left out as a whole.
     pub state: Cow<'a, State>,
     /// The rights of the viewer; `None` if the viewer sees everything or nothing.
@@ -499,7 +499,7 @@ pub struct Sight<'a> {
     stores: [Reach; 2],
 }
 
-impl<'a> Sight<'a> {
+impl<'a> Visibility<'a> {
     /// Prepares what a viewer sees. A viewer who is not a user is not filtered here, so the caller
     /// must have checked that it may read the org.
     pub fn new(state: &'a State, viewer: &Viewer) -> Self {

@@ -10,7 +10,9 @@ use bailiwick_policy::decide::request::{
 };
 use bailiwick_policy::index::Index;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+use bailiwick_policy::report::who_can::{
+    PageOf, PermittedSubject, SubjectKind, SubjectlessRequest, who_can,
+};
 use bailiwick_policy::state::State;
 use proptest::option;
 use proptest::prelude::*;
@@ -44,7 +46,7 @@ fn brute_force(
     state: &State,
     deed: &SubjectlessRequest<'_>,
     only: Option<SubjectKind>,
-) -> Vec<(SubjectKind, Able)> {
+) -> Vec<(SubjectKind, PermittedSubject)> {
     let asked = everybody(state, deed.org)
         .into_iter()
         .filter(|(kind, _)| only.is_none_or(|only| only == *kind));
@@ -59,7 +61,7 @@ fn brute_force(
             };
             let decision: Decision = evaluate::decide(state, &request);
             (decision.verdict() == Verdict::Permit)
-                .then(|| (kind, Able { subject: subject.as_str().into(), decision }))
+                .then(|| (kind, PermittedSubject { subject: subject.as_str().into(), decision }))
         })
         .collect()
 }
@@ -89,7 +91,7 @@ proptest! {
                 continue;
             }
             let expected = brute_force(&state, &deed, kind);
-            let (mut all, mut after, mut first): (Vec<Able>, Option<Arc<str>>, _) = (Vec::new(), None, true);
+            let (mut all, mut after, mut first): (Vec<PermittedSubject>, Option<Arc<str>>, _) = (Vec::new(), None, true);
             loop {
                 let page = who_can(&state, &index, &deed, &PageOf { kind, after, rows }).unwrap();
                 if first && state.orgs.contains_key(request.org) {
@@ -107,7 +109,7 @@ proptest! {
                     break;
                 }
             }
-            let expected: Vec<Able> = expected.into_iter().map(|(_, able)| able).collect();
+            let expected: Vec<PermittedSubject> = expected.into_iter().map(|(_, able)| able).collect();
             prop_assert_eq!(all, expected, "{:?}", deed);
         }
     }

@@ -24,7 +24,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::holders::filter::{FilterClause, FilterTest};
-use bailiwick_policy::report::holders::{Sought, filter};
+use bailiwick_policy::report::holders::{RequestedAccess, filter};
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -257,9 +257,9 @@ proptest! {
     fn who_can_equals_the_single_checks(file in shop(), user in select(&USERS)) {
         let (world, view) = build(file);
         let holder = |asked| {
-            let sought = Sought { org: "acme", asked, context: Context::default() };
+            let requested = RequestedAccess { org: "acme", asked, context: Context::default() };
             let page = PageOf { kind: None, after: None, rows: 10 };
-            let rows = sought.holders(&view, &world.viewer("acme-ann"), &page).unwrap().rows;
+            let rows = requested.holders(&view, &world.viewer("acme-ann"), &page).unwrap().rows;
             rows.into_iter().find(|row| row.subject == format!("user:{user}"))
         };
         let grants = holder(any_request()).unwrap_or_default().grants;
@@ -281,17 +281,17 @@ proptest! {
         let (world, view) = build(file);
         let viewer = world.viewer("acme-ann");
         let case = Case { store, amount: Some(50), creator: Some("u0"), assignee: None, time: TIMES[1] };
-        let sought = Sought { org: "acme", asked: case.asked(), context: Context::default() };
+        let requested = RequestedAccess { org: "acme", asked: case.asked(), context: Context::default() };
         let permitted = USERS.into_iter().filter(|user| case.is_permitted(&view, user));
         let expected: Vec<String> = permitted.map(|user| format!("user:{user}")).collect();
 
         let mut page = PageOf { kind: Some(SubjectKind::User), after: None, rows: 1 };
-        let totals = sought.holders(&view, &viewer, &page).unwrap().totals;
+        let totals = requested.holders(&view, &viewer, &page).unwrap().totals;
         prop_assert_eq!(totals, vec![(SubjectKind::User, expected.len() as u64)]);
 
         let mut listed = Vec::new();
         loop {
-            let found = sought.holders(&view, &viewer, &page).unwrap();
+            let found = requested.holders(&view, &viewer, &page).unwrap();
             prop_assert!(page.after.is_none() || found.rows.len() == 1);
             listed.extend(found.rows.into_iter().map(|row| row.subject));
             page.after = found.next;

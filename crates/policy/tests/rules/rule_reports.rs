@@ -13,7 +13,7 @@ use bailiwick_policy::decide::request::Context;
 use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::preview::{Preview, preview};
-use bailiwick_policy::report::holders::{Holder, Sought};
+use bailiwick_policy::report::holders::{Holder, RequestedAccess};
 use bailiwick_policy::report::who_can::PageOf;
 
 /// The chain, whose cashiers have the rule `till` for `refund/issue`.
@@ -27,20 +27,20 @@ fn previewed(world: &World, command: Command) -> Preview {
     preview(&world.state, &operator(), &[command], Tick(world.now), true)
 }
 
-fn sought<'a>(resource: &'a str, place: Option<&'a str>) -> Sought<'a> {
+fn requested<'a>(resource: &'a str, place: Option<&'a str>) -> RequestedAccess<'a> {
     let context = Context { place, ..Context::default() };
-    Sought { org: "acme", asked: Asked::parse("", resource).expect("a resource"), context }
+    RequestedAccess { org: "acme", asked: Asked::parse("", resource).expect("a resource"), context }
 }
 
 /// Reads all holders in small pages, and checks their total.
-fn holders(world: &World, sought: &Sought<'_>) -> Result<Vec<Holder>, String> {
+fn holders(world: &World, requested: &RequestedAccess<'_>) -> Result<Vec<Holder>, String> {
     let view = PolicyView::new(world.state.clone());
     let mut page = PageOf { kind: None, after: None, rows: 2 };
 
     let mut rows = Vec::new();
     let mut total = 0;
     loop {
-        let found = sought.holders(&view, &world.viewer("acme-ann"), &page)?;
+        let found = requested.holders(&view, &world.viewer("acme-ann"), &page)?;
         total += found.totals.iter().map(|(_, count)| count).sum::<u64>();
         rows.extend(found.rows);
         page.after = found.next;

@@ -38,7 +38,7 @@ pub fn property_faults(
             // An integer can name a subject.
             Some((name, ..)) if names_a_subject(properties, name) => None,
             Some(_) => wrong_type(&property, value, &[PropertyType::Text]),
-            None => Some(unread(&property, &tested, creator, has_rules)),
+            None => Some(describe_unread_property(&property, &tested, creator, has_rules)),
         };
         faults.extend(fault.map(|fault| (property, fault)));
     }
@@ -76,7 +76,7 @@ fn wrong_type(property: &Property, value: &Value, expected: &[PropertyType]) -> 
     ))
 }
 
-fn unread(
+fn describe_unread_property(
     property: &Property,
     tested: &[(Property, PropertyType)],
     creator: Option<&str>,

@@ -139,7 +139,7 @@ macro_rules! parts {
             fn complete(in_file: Option<$file_type>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
                 let in_file = in_file.unwrap_or_default();
                 Ok(Self {
-                    $($needed: in_file.$needed.or_else(|| present.map(|part| part.$needed.clone())).ok_or_else(|| lacks(stringify!($needed)))?,)*
+                    $($needed: in_file.$needed.or_else(|| present.map(|part| part.$needed.clone())).ok_or_else(|| missing_field(stringify!($needed)))?,)*
                     $($field: in_file.$field.or_else(|| present.map(|part| part.$field.clone())).unwrap_or_default(),)*
                     $($record: match in_file.$record {
                         None => present.map(|part| part.$record.clone()).unwrap_or_default(),
@@ -173,7 +173,7 @@ pub(super) fn value_or_empty<'de, T: Deserialize<'de> + Default, D: Deserializer
     Ok(Some(Option::deserialize(from)?.unwrap_or_default()))
 }
 
-fn lacks(field: &str) -> BadDocument {
+fn missing_field(field: &str) -> BadDocument {
     let key = if field == "name" { field } else { "type" };
     bad("", format!("`{key}` is required to create this object"))
 }

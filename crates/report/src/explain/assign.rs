@@ -19,7 +19,7 @@ use bailiwick_model::request::{Ask, Reason, Request};
 use bailiwick_model::scopes;
 use bailiwick_model::state::{OrgState, State, Via};
 
-use super::remedy::{Fix, covers, instead_of};
+use super::remedy::{Fix, covers, describe_replacement};
 
 /// Number of remedies of one kind that are offered at most. The smallest come first.
 // limits.md: omitted
@@ -238,7 +238,11 @@ fn set(
 }
 
 /// Returns the controls that grant any of the scopes, directly or by inclusion.
-fn givers<'a>(state: &'a State, org: &'a OrgState, wanted: &[ScopeId]) -> BTreeSet<&'a ControlId> {
+fn granting_controls<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    wanted: &[ScopeId],
+) -> BTreeSet<&'a ControlId> {
     if wanted.is_empty() {
         return BTreeSet::new();
     }
@@ -262,7 +266,7 @@ fn join(
     wanted: &[ScopeId],
     at: &Place,
 ) -> Vec<Fix> {
-    let givers = givers(state, org, wanted);
+    let granting = granting_controls(state, org, wanted);
     let is_member = |group: &UserGroup| {
         user.more().groups.iter().any(|membership| membership.group == group.id)
     };
@@ -275,7 +279,7 @@ fn join(
     let reaches =
         |grant: &ControlGrant| *at == Place::Org || Reach::of_grant(&grant.places).covers(org, at);
     let gives = |grant: &ControlGrant| {
-        givers.contains(&grant.control) && grant.bounds.hold(state.clock) && reaches(grant)
+        granting.contains(&grant.control) && grant.bounds.hold(state.clock) && reaches(grant)
     };
 
     let mut groups: Vec<_> = groups.filter(|group| group.controls.iter().any(gives)).collect();
@@ -312,7 +316,7 @@ fn control(
         return Vec::new();
     };
 
-    let givers = givers(state, org, wanted);
+    let granting = granting_controls(state, org, wanted);
     let own =
         org.controls.values().map(|control| (&control.id, control.audience, control.scopes.len()));
     let predefined =
@@ -328,7 +332,7 @@ fn control(
 
     let mut controls: Vec<_> = own
         .chain(predefined)
-        .filter(|(id, audience, _)| fits(*audience) && givers.contains(id) && is_new(id))
+        .filter(|(id, audience, _)| fits(*audience) && granting.contains(id) && is_new(id))
         .collect();
     controls.sort_by_key(|(id, _, scopes)| (*scopes, (*id).clone()));
 
@@ -384,7 +388,7 @@ fn application_group(
             "assign access group `{}` to `application:{}`{}",
             group.name,
             application.id,
-            instead_of(group, present)
+            describe_replacement(group, present)
         ),
         command: edit(application, Field::To(group.id.clone().into()), None),
     }

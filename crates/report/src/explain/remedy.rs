@@ -34,7 +34,7 @@ const STEPS_MAX: usize = 5;
 
 /// Id of the credential with which remedies are tried. It only exists in the copy of the state, so
 /// it can't conflict with a real one.
-const TRIED_BY: &str = "explain..";
+const TRIAL_CREDENTIAL: &str = "explain..";
 
 /// A command, with a description.
 pub struct Fix {
@@ -72,7 +72,7 @@ pub fn as_request(state: &State, viewer: &Viewer, remedy: &Remedy) -> Option<Rem
     let command = Compound { org: org.clone(), commands, attachments: Vec::new() }.into_command();
     let proposal = Command::Propose { org, command: Box::new(command), lasts_ms: None };
     try_as(state, viewer.credential.clone(), &proposal)?;
-    let reads = try_as(&with_an_operator(state)?, TRIED_BY.parse().ok()?, &proposal)?.reads;
+    let reads = try_as(&with_an_operator(state)?, TRIAL_CREDENTIAL.parse().ok()?, &proposal)?.reads;
     let is_hidden = |id: &ObjectId| {
         !matches!(id, ObjectId::Platform | ObjectId::Org(_) | ObjectId::Settings(_))
             && state.get(id).is_some()
@@ -176,7 +176,7 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Rem
 
 /// Makes a change on a copy of the state. `None` if it would be refused.
 fn step(tried: &mut State, fix: &Fix) -> Option<Vec<Delta>> {
-    let plan = try_as(tried, TRIED_BY.parse().ok()?, &fix.command)?;
+    let plan = try_as(tried, TRIAL_CREDENTIAL.parse().ok()?, &fix.command)?;
     plan.changes.iter().for_each(|change| tried.apply(change));
     Some(plan.changes)
 }
@@ -232,7 +232,7 @@ pub fn without_approval(state: &State, org: &str) -> State {
 fn with_an_operator(state: &State) -> Option<State> {
     let mut tried = state.clone();
     if tried.cluster.is_none() {
-        let id = TRIED_BY.into();
+        let id = TRIAL_CREDENTIAL.into();
         tried.put(&Stored::Cluster(Arc::new(Cluster {
             id,
             incarnation: 1,
@@ -242,8 +242,8 @@ fn with_an_operator(state: &State) -> Option<State> {
         })));
     }
     tried.put(&Stored::Credential(Arc::new(Credential {
-        id: TRIED_BY.parse().ok()?,
-        label: TRIED_BY.parse().ok()?,
+        id: TRIAL_CREDENTIAL.parse().ok()?,
+        label: TRIAL_CREDENTIAL.parse().ok()?,
         kind: CredentialKind::Operator,
         secret: Secret::TokenHash([0; 32]),
         revoked: false,
@@ -261,9 +261,10 @@ fn fixes(state: &State, request: &Request<'_>) -> Vec<Fix> {
         // A suspended place must be resumed before any assignment can help.
         return match decision.reason {
             Reason::OrgSuspended => vec![resume_org(org)],
-            Reason::StoreInactive => {
-                closing(org, request, &trace).map(|place| reopen(org, &place)).into_iter().collect()
-            }
+            Reason::StoreInactive => closing_place(org, request, &trace)
+                .map(|place| reopen(org, &place))
+                .into_iter()
+                .collect(),
             _assignable => super::assign::fixes(state, org, request, &trace),
         };
     }
@@ -304,7 +305,11 @@ fn store_of<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a Arc<Stor
 /// Returns the suspended place that closes the one that a user's or an application's request names.
 /// If it names none, returns one that closes where a grant would permit the request: of these
 /// places, the one that the fewest suspended places close.
-pub(super) fn closing(org: &OrgState, request: &Request<'_>, trace: &Trace<'_>) -> Option<Place> {
+pub(super) fn closing_place(
+    org: &OrgState,
+    request: &Request<'_>,
+    trace: &Trace<'_>,
+) -> Option<Place> {
     let places: Vec<Place> = match request.context.place {
         Some(text) => named_place(org, text, true).into_iter().collect(),
         None => {
@@ -393,7 +398,7 @@ fn permitting<'a>(
 }
 
 /// Says which group is replaced, and whether something is lost by that.
-pub(super) fn instead_of(group: &Group, present: Option<&Group>) -> String {
+pub(super) fn describe_replacement(group: &Group, present: Option<&Group>) -> String {
     present.map_or_else(String::new, |present| {
         let loses = if covers(group, present) { "" } else { ", which removes some current grants" };
         format!(" instead of `{}`{loses}", present.name)
@@ -416,7 +421,7 @@ fn allocate(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     let store = store_of(org, request)?;
     let present = org.effective_group(store).map(|(present, _)| present);
     let group = permitting(org, request, present.map(|present| &**present))?;
-    let instead = instead_of(group, present.map(|present| &**present));
+    let instead = describe_replacement(group, present.map(|present| &**present));
     Some(Fix {
         command: Command::Allocate {
             org: store.org.clone(),

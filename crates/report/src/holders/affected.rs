@@ -16,7 +16,7 @@ use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Delta, Grants, Stored};
 
 use super::relevance::Relevance;
-use super::{Sought, candidate_users};
+use super::{RequestedAccess, candidate_users};
 use crate::who_can::SubjectKind;
 
 /// A subject's kind and ID.
@@ -42,7 +42,7 @@ impl Affected {
     pub fn from_changes(
         changes: &[Delta],
         [old, new]: [&State; 2],
-        request: &Sought<'_>,
+        request: &RequestedAccess<'_>,
         kind: Option<SubjectKind>,
     ) -> Self {
         let (Some(old_org), Some(new_org)) = (old.orgs.get(request.org), new.orgs.get(request.org))
@@ -210,7 +210,7 @@ impl Affected {
         }
     }
 
-    fn add_attached(&mut self, grants: Grants<'_>, org: &OrgState, request: &Sought<'_>) {
+    fn add_attached(&mut self, grants: Grants<'_>, org: &OrgState, request: &RequestedAccess<'_>) {
         match grants {
             // An external ID can name the creator.
             Grants::Actions(_) | Grants::Identity(_) => {
@@ -232,7 +232,7 @@ impl Affected {
         &self,
         state: &State,
         org: &OrgState,
-        request: &Sought<'_>,
+        request: &RequestedAccess<'_>,
         has_stores: bool,
     ) -> Vec<SubjectKey> {
         let user = |id: &UserId| (SubjectKind::User, id.to_string());
@@ -272,7 +272,7 @@ struct Entry<'a> {
     new: &'a State,
     old_org: &'a OrgState,
     new_org: &'a OrgState,
-    request: &'a Sought<'a>,
+    request: &'a RequestedAccess<'a>,
     /// The place that the request names.
     place: Option<&'a str>,
 }
@@ -361,7 +361,11 @@ impl Moves<'_> {
 }
 
 /// Whether a change can alter the answer for any subject of a kind.
-pub(super) fn is_relevant(change: &Delta, request: &Sought<'_>, kind: Option<SubjectKind>) -> bool {
+pub(super) fn is_relevant(
+    change: &Delta,
+    request: &RequestedAccess<'_>,
+    kind: Option<SubjectKind>,
+) -> bool {
     let Asked::Plain(ask) = request.asked else { return true };
     let has_people = kind.is_none_or(|kind| kind < SubjectKind::Store);
     let is_call = matches!(ask, Ask::Endpoint { .. });
@@ -380,7 +384,7 @@ pub(super) fn is_relevant(change: &Delta, request: &Sought<'_>, kind: Option<Sub
 }
 
 /// Whether a change adds, edits or removes a rule for the requested action.
-fn alters_action(change: &Delta, request: &Sought<'_>) -> bool {
+fn alters_action(change: &Delta, request: &RequestedAccess<'_>) -> bool {
     let Asked::Action(asked) = &request.asked else { return false };
     change.before.iter().chain(&change.after).any(|object| {
         let Stored::Rule(rule) = object else { return false };
@@ -398,7 +402,7 @@ fn alters_tree(change: &Delta) -> bool {
     change.before.is_none() || change.after.is_none() || gate(&change.before) != gate(&change.after)
 }
 
-/// The place within which holders are sought. `None` if it does not exist.
+/// The place within which holders are requested. `None` if it does not exist.
 fn requested_place(org: &OrgState, text: Option<&str>) -> Option<Place> {
     text.map_or(Some(Place::Org), |text| named_place(org, text, true).ok())
 }

@@ -17,7 +17,7 @@ use bailiwick_model::state::State;
 use bailiwick_model::stored::Delta;
 
 use super::affected::{Affected, SubjectKey, is_relevant};
-use super::sought::{Sought, TargetSearch};
+use super::requested::{RequestedAccess, TargetSearch};
 use crate::cancel;
 use crate::history::advances_clock;
 use crate::who_can::{PageOf, SubjectKind};
@@ -27,7 +27,7 @@ pub struct PeriodSearch<'a> {
     state: State,
     /// Valid only for the request, because it skips irrelevant changes.
     index: Index,
-    request: &'a Sought<'a>,
+    request: &'a RequestedAccess<'a>,
     kind: Option<SubjectKind>,
     /// The page has the subjects between these two, both excluded.
     after: Option<SubjectKey>,
@@ -43,7 +43,11 @@ pub struct PeriodSearch<'a> {
 impl<'a> PeriodSearch<'a> {
     /// Starts at the end of the period. Fails if the cursor is invalid, or if the place or the
     /// sub-module does not exist then.
-    pub fn new(end: &PolicyView, request: &'a Sought<'a>, page: &PageOf) -> Result<Self, String> {
+    pub fn new(
+        end: &PolicyView,
+        request: &'a RequestedAccess<'a>,
+        page: &PageOf,
+    ) -> Result<Self, String> {
         let after = request.validate(end, page)?;
         if request.time().is_some() {
             return Err("a period cannot be combined with a time".to_owned());

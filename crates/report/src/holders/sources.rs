@@ -17,7 +17,7 @@ use bailiwick_model::scopes::{self, HeldScope};
 use bailiwick_model::state::{OrgState, State, Via};
 
 use super::relevance::Relevance;
-use crate::who_can::{Able, SubjectlessRequest};
+use crate::who_can::{PermittedSubject, SubjectlessRequest};
 
 pub(super) struct Describer<'a> {
     state: &'a State,
@@ -78,7 +78,7 @@ impl<'a> Describer<'a> {
     }
 
     /// Describes an application, a store or a till.
-    pub fn other(&self, able: &Able) -> Holder {
+    pub fn other(&self, able: &PermittedSubject) -> Holder {
         let subject = Subject::parse(&able.subject).ok();
         let described = match subject {
             Some(Subject::Application(id)) => self.application(id, able.decision),

@@ -21,15 +21,15 @@ use super::{LintCode, NewerLintCode, dropped, finding, first_of};
 use crate::cancel;
 
 /// Words in a name that suggest that the set only lets its users view data.
-const LOOKING: &[&str] = &["view", "viewer", "explore", "explorer", "read", "reader"];
+const VIEWING_WORDS: &[&str] = &["view", "viewer", "explore", "explorer", "read", "reader"];
 /// Words in a name that suggest that the set lets its users move or count data, but not approve
 /// anything.
-const MOVING: &[&str] = &["import", "export", "report", "reports"];
+const TRANSFER_WORDS: &[&str] = &["import", "export", "report", "reports"];
 /// Words in a name that suggest that the set lets its users change data.
-const CHANGING: &[&str] = &["edit", "editor", "manage", "manager"];
-/// The words of `CHANGING` that are checked in standard sets. The vendors also call users managers
+const CHANGE_WORDS: &[&str] = &["edit", "editor", "manage", "manager"];
+/// The words of `CHANGE_WORDS` that are checked in standard sets. The vendors also call users managers
 /// who only create something.
-const EDITING: &[&str] = &["edit", "editor"];
+const EDIT_WORDS: &[&str] = &["edit", "editor"];
 
 /// Everything odd about the users and permission sets of an org.
 pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
@@ -60,7 +60,7 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
         }
     }
 
-    found.extend(unmakeable(state, org));
+    found.extend(disallowed_grants(state, org));
     for (group, sets) in org.attachments.all_group_sets() {
         found.extend(of_group_sets(state, org, group, sets));
     }
@@ -127,7 +127,7 @@ fn of_group_sets(
 fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
     let place = || format!("permission-set:{}", set.id);
     let mut found = Vec::new();
-    if let Some(text) = lie(set.name.as_str(), &set.grants, CHANGING) {
+    if let Some(text) = misleading_name(set.name.as_str(), &set.grants, CHANGE_WORDS) {
         found.push(finding(LintCode::NameLies, place(), text));
     }
 
@@ -185,7 +185,7 @@ pub fn standard_sets(platform: &Platform) -> Vec<Finding> {
 }
 
 pub(super) fn of_standard_set(set: &StandardSet) -> Option<Finding> {
-    let text = lie(set.name.as_str(), &set.grants, EDITING)?;
+    let text = misleading_name(set.name.as_str(), &set.grants, EDIT_WORDS)?;
     Some(finding(
         LintCode::NameLies,
         format!("permission-set:{}", set.id),
@@ -211,7 +211,7 @@ pub fn unknown_modules(platform: &Platform, set: &StandardSet) -> Option<Finding
 
 /// Returns how a set's name differs from what the set grants; `None` if they fit. `editing` are the
 /// words that suggest Edit.
-fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
+fn misleading_name(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     let folded = fold(name);
     let words: Vec<&str> = folded.split(|c: char| !c.is_alphanumeric()).collect();
     let says = |all: &[&str]| words.iter().any(|word| all.contains(word));
@@ -225,7 +225,7 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     };
 
     let beyond = all - Actions::V;
-    if says(LOOKING) && !says(CHANGING) && !beyond.is_empty() {
+    if says(VIEWING_WORDS) && !says(CHANGE_WORDS) && !beyond.is_empty() {
         return Some(format!(
             "the name suggests read-only access, but the set grants {}: rename the set or \
              remove these permissions",
@@ -233,7 +233,7 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
         ));
     }
 
-    if says(MOVING) && !says(CHANGING) && all.has(Action::Approval) {
+    if says(TRANSFER_WORDS) && !says(CHANGE_WORDS) && all.has(Action::Approval) {
         return Some(format!(
             "the name suggests data import or export, but the set grants Approval on {}: \
              rename the set or remove these permissions",
@@ -249,7 +249,7 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
 
 /// Returns findings about assignments that the last user who changed them, or anybody, couldn't
 /// make now.
-fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
+fn disallowed_grants(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
     for user in org.users.values() {
         cancel::checkpoint();

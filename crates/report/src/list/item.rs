@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_decide::authority::visibility::Visibility;
 use bailiwick_model::access::Class;
 use bailiwick_model::ids::*;
 use bailiwick_model::object::*;
@@ -11,43 +11,47 @@ use bailiwick_model::place::Place;
 pub use bailiwick_model::report::list::Item;
 use bailiwick_model::state::OrgState;
 
-pub(super) fn org_item(sight: &Sight<'_>, o: &OrgState) -> Item {
-    let (stores, tills) = match sight.store_sets() {
+pub(super) fn org_item(visibility: &Visibility<'_>, o: &OrgState) -> Item {
+    let (stores, tills) = match visibility.store_sets() {
         None => (o.stores.len(), o.tills.len()),
         Some(sets) => {
             let seen: BTreeSet<&StoreCode> =
-                sets.iter().flatten().filter(|code| sight.sees_store(code)).collect();
+                sets.iter().flatten().filter(|code| visibility.sees_store(code)).collect();
             (seen.len(), seen.iter().map(|code| o.tills_of(code).count()).sum())
         }
     };
     Item::Org { org: o.org.clone(), stores: stores as u64, tills: tills as u64 }
 }
 
-pub(super) fn zone_item(sight: &Sight<'_>, org: &OrgState, zone: &Arc<Zone>) -> Item {
+pub(super) fn zone_item(visibility: &Visibility<'_>, org: &OrgState, zone: &Arc<Zone>) -> Item {
     let below = OrgState::stores_of(&org.zones_below(&zone.code), &org.zone_stores);
-    let below = below.into_iter().map(|stores| sight.stores(Some(stores))).sum();
-    let closed_by = sight.place_closed_by(org, Place::Zone(zone.code.clone()));
+    let below = below.into_iter().map(|stores| visibility.stores(Some(stores))).sum();
+    let closed_by = visibility.place_closed_by(org, Place::Zone(zone.code.clone()));
     Item::Zone {
         zone: zone.clone(),
-        stores: sight.stores(org.zone_stores.get(&zone.code)),
+        stores: visibility.stores(org.zone_stores.get(&zone.code)),
         below,
         closed_by,
     }
 }
 
-pub(super) fn concept_item(sight: &Sight<'_>, org: &OrgState, concept: &Arc<Concept>) -> Item {
+pub(super) fn concept_item(
+    visibility: &Visibility<'_>,
+    org: &OrgState,
+    concept: &Arc<Concept>,
+) -> Item {
     let below = OrgState::stores_of(&org.concepts_below(&concept.code), &org.concept_stores);
-    let below = below.into_iter().map(|stores| sight.stores(Some(stores))).sum();
-    let closed_by = sight.place_closed_by(org, Place::Concept(concept.code.clone()));
+    let below = below.into_iter().map(|stores| visibility.stores(Some(stores))).sum();
+    let closed_by = visibility.place_closed_by(org, Place::Concept(concept.code.clone()));
     Item::Concept {
         concept: concept.clone(),
-        stores: sight.stores(org.concept_stores.get(&concept.code)),
+        stores: visibility.stores(org.concept_stores.get(&concept.code)),
         below,
         closed_by,
     }
 }
 
-pub(super) fn store_item(sight: &Sight<'_>, org: &OrgState, store: &Arc<Store>) -> Item {
+pub(super) fn store_item(visibility: &Visibility<'_>, org: &OrgState, store: &Arc<Store>) -> Item {
     let effective = org.effective_group(store);
     Item::Store {
         store: store.clone(),
@@ -55,14 +59,14 @@ pub(super) fn store_item(sight: &Sight<'_>, org: &OrgState, store: &Arc<Store>) 
         via: effective.map(|(_, via)| via),
         tills: org.tills_of(&store.code).count() as u64,
         over: org.overrides.get(&store.code).cloned(),
-        closed_by: sight.closed_by(org, store),
+        closed_by: visibility.closed_by(org, store),
     }
 }
 
-pub(super) fn till_item(sight: &Sight<'_>, org: &OrgState, till: &Arc<Till>) -> Item {
+pub(super) fn till_item(visibility: &Visibility<'_>, org: &OrgState, till: &Arc<Till>) -> Item {
     Item::Till {
         till: till.clone(),
-        closed_by: sight.place_closed_by(org, Place::Store(till.store.clone())),
+        closed_by: visibility.place_closed_by(org, Place::Store(till.store.clone())),
     }
 }
 
@@ -80,12 +84,13 @@ pub(super) fn resource_item(org: &OrgState, resource: &Arc<Resource>) -> Item {
     }
 }
 
-pub(super) fn group_item(sight: &Sight<'_>, org: &OrgState, group: &Arc<Group>) -> Item {
+pub(super) fn group_item(visibility: &Visibility<'_>, org: &OrgState, group: &Arc<Group>) -> Item {
     let default = org.org.default_group.as_ref() == Some(&group.id);
     let inherits = |code: &StoreCode| {
-        sight.sees_store(code) && org.stores.get(code).is_some_and(|store| store.group.is_none())
+        visibility.sees_store(code)
+            && org.stores.get(code).is_some_and(|store| store.group.is_none())
     };
-    let inherited = match sight.store_sets().filter(|_| default) {
+    let inherited = match visibility.store_sets().filter(|_| default) {
         Some(sets) => sets
             .iter()
             .flatten()
@@ -97,7 +102,7 @@ pub(super) fn group_item(sight: &Sight<'_>, org: &OrgState, group: &Arc<Group>) 
     };
     Item::Group {
         group: group.clone(),
-        explicit: sight.stores(org.allocated.get(&group.id)),
+        explicit: visibility.stores(org.allocated.get(&group.id)),
         inherited,
         default,
     }

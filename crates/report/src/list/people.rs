@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_decide::authority::visibility::Visibility;
 use bailiwick_model::ids::*;
 use bailiwick_model::object::*;
 use bailiwick_model::report::list::{Item, List, ListQuery, Window};
@@ -14,13 +14,13 @@ use super::{Bound, Rows, Walk, hit, walk};
 
 /// A window of one of these lists; none of any other.
 pub(super) fn list(
-    sight: &Sight<'_>,
+    visibility: &Visibility<'_>,
     org: &OrgState,
     query: &ListQuery,
     text: &str,
     limit: usize,
 ) -> Option<Window> {
-    let state = &*sight.state;
+    let state = &*visibility.state;
     let platform = &state.platform;
     let all: Vec<Item> = match &query.list {
         List::Scopes => {
@@ -39,21 +39,21 @@ pub(super) fn list(
             .map(|proposal| Item::Proposal { proposal: Arc::new(proposal.shown()) })
             .collect(),
         List::Overrides => {
-            let seen = org.overrides.values().filter(|over| sight.sees_store(&over.store));
+            let seen = org.overrides.values().filter(|over| visibility.sees_store(&over.store));
             seen.map(|over| Item::Override { over: over.clone() }).collect()
         }
         List::UserGroups => {
-            org.user_groups.values().map(|group| user_group_item(sight, org, group)).collect()
+            org.user_groups.values().map(|group| user_group_item(visibility, org, group)).collect()
         }
         List::Sets => {
             let standard = platform.sets.iter().filter(|set| !org.sets.contains_key(&set.id));
             let ids = org.sets.keys().chain(standard.map(|set| &set.id));
-            ids.filter_map(|id| set(sight, org, id)).collect()
+            ids.filter_map(|id| set(visibility, org, id)).collect()
         }
         List::Roles => {
             let predefined = platform.roles.iter().filter(|role| !org.roles.contains_key(&role.id));
             let ids = org.roles.keys().chain(predefined.map(|role| &role.id));
-            ids.filter_map(|id| role(sight, org, id)).collect()
+            ids.filter_map(|id| role(visibility, org, id)).collect()
         }
         // Whoever doesn't see the platform's sub-modules doesn't see the organisation's either.
         List::Modules if platform.modules.is_empty() => Vec::new(),
@@ -66,8 +66,12 @@ pub(super) fn list(
             .map(|privilege| Item::Privilege { privilege: privilege.clone() })
             .collect(),
         List::Members { group } => {
-            let members =
-                org.group_users.get(group).into_iter().flatten().filter(|id| sight.sees_user(id));
+            let members = org
+                .group_users
+                .get(group)
+                .into_iter()
+                .flatten()
+                .filter(|id| visibility.sees_user(id));
             members
                 .filter_map(|id| org.users.get(id))
                 .map(|user| Item::User { user: user.clone() })
@@ -177,18 +181,25 @@ pub fn control(state: &State, org: &OrgState, id: &ControlId) -> Option<Item> {
     Some(Item::Control { control, predefined: true, groups })
 }
 
-fn user_group_item(sight: &Sight<'_>, org: &OrgState, group: &Arc<UserGroup>) -> Item {
-    Item::UserGroup { group: group.clone(), members: sight.users(org.group_users.get(&group.id)) }
+fn user_group_item(visibility: &Visibility<'_>, org: &OrgState, group: &Arc<UserGroup>) -> Item {
+    Item::UserGroup {
+        group: group.clone(),
+        members: visibility.users(org.group_users.get(&group.id)),
+    }
 }
 
 /// A user group.
-pub(super) fn user_group(sight: &Sight<'_>, org: &OrgState, id: &UserGroupId) -> Option<Item> {
-    org.user_groups.get(id).map(|group| user_group_item(sight, org, group))
+pub(super) fn user_group(
+    visibility: &Visibility<'_>,
+    org: &OrgState,
+    id: &UserGroupId,
+) -> Option<Item> {
+    org.user_groups.get(id).map(|group| user_group_item(visibility, org, group))
 }
 
 /// A permission set, the org's own or a standard one (UM-15).
-pub(super) fn set(sight: &Sight<'_>, org: &OrgState, id: &SetId) -> Option<Item> {
-    let (state, users) = (&*sight.state, sight.users(Some(&org.set_holders(id))));
+pub(super) fn set(visibility: &Visibility<'_>, org: &OrgState, id: &SetId) -> Option<Item> {
+    let (state, users) = (&*visibility.state, visibility.users(Some(&org.set_holders(id))));
     if let Some(set) = org.sets.get(id) {
         return Some(Item::Set { set: set.clone(), standard: false, users });
     }
@@ -205,9 +216,9 @@ pub(super) fn set(sight: &Sight<'_>, org: &OrgState, id: &SetId) -> Option<Item>
 }
 
 /// A role, the org's own or a predefined one.
-pub(super) fn role(sight: &Sight<'_>, org: &OrgState, id: &RoleId) -> Option<Item> {
-    let state = &*sight.state;
-    let users = sight.users(org.role_users.get(id));
+pub(super) fn role(visibility: &Visibility<'_>, org: &OrgState, id: &RoleId) -> Option<Item> {
+    let state = &*visibility.state;
+    let users = visibility.users(org.role_users.get(id));
     let applications =
         org.role_applications.get(id).map_or(0, |applications| applications.len() as u64);
 

@@ -1,12 +1,12 @@
 //! Lists of stores, tills and users that a selector narrows.
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_model::limits::PAGE_ROWS_MAX;
 use bailiwick_model::report::list::{Item, List, ListQuery, Window};
 use bailiwick_model::selector::{Selector, SelectorError};
 use bailiwick_model::state::State;
 
-use super::{list, list_users, only};
+use super::{filtered_window, list, list_users};
 use crate::selector::{Matcher, UserMatcher, UserSelector};
 
 /// Like [`list`], but reports an invalid selector instead of listing nothing.
@@ -19,16 +19,16 @@ pub fn try_list(
         return Ok(list(state, viewer, query));
     };
 
-    let sight = Sight::new(state, viewer);
+    let visibility = Visibility::new(state, viewer);
     let code = query.org.as_ref().or(viewer.org()).filter(|org| viewer.sees_org(org.as_str()));
-    let org = code.and_then(|code| sight.state.orgs.get(code));
+    let org = code.and_then(|code| visibility.state.orgs.get(code));
     let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
 
     if *inner == List::Users {
         let selector: UserSelector = text.parse()?;
         let Some(org) = org else { return Ok(Window::default()) };
-        let matcher = UserMatcher::new(&sight, org, &selector);
-        return Ok(list_users(&sight, org, query, limit, |user| matcher.matches(user)));
+        let matcher = UserMatcher::new(&visibility, org, &selector);
+        return Ok(list_users(&visibility, org, query, limit, |user| matcher.matches(user)));
     }
 
     let selector: Selector = text.parse()?;
@@ -36,7 +36,7 @@ pub fn try_list(
         return Ok(Window::default());
     };
 
-    let matcher = Matcher::new(&sight, org, &selector)?;
+    let matcher = Matcher::new(&visibility, org, &selector)?;
     let matches = |item: &Item| match item {
         Item::Store { store, .. } => matcher.matches(store, None),
         Item::Till { till, .. } => {
@@ -44,5 +44,5 @@ pub fn try_list(
         }
         _other => false,
     };
-    Ok(only(state, viewer, query, limit, inner, matches))
+    Ok(filtered_window(state, viewer, query, limit, inner, matches))
 }

@@ -110,7 +110,7 @@ fn cell(
         grid.rows().entry(line.row).is_some_and(|row| row.kind == HeadingKind::Section);
     let value = |sheet: &Sheet<'_>, grants: &Grants<'_, '_>| match &sheet.content {
         Some(_) if is_section => summary(grants, line.children()),
-        Some((scene, _)) => grants.value(scene, line.row, complete),
+        Some((context, _)) => grants.value(context, line.row, complete),
         None => CellValue::default(),
     };
 

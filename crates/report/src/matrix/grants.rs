@@ -12,7 +12,7 @@ use bailiwick_model::report::matrix::window::{
     Access, CellValue, Fraction, HeadingKind, InactiveReason, Source,
 };
 
-use super::scene::{EVERYWHERE, Scene};
+use super::context::{EVERYWHERE, MatrixContext};
 
 /// What a column is granted in the rows that the caller asked for.
 pub(super) struct Grants<'a, 'w> {
@@ -143,7 +143,7 @@ impl<'a, 'w> Grants<'a, 'w> {
     }
 
     /// Builds a cell's value. Unless `complete` is set, long lists are truncated.
-    pub fn value(&self, scene: &Scene<'_>, row: usize, complete: bool) -> CellValue {
+    pub fn value(&self, context: &MatrixContext<'_>, row: usize, complete: bool) -> CellValue {
         let items = self.items_in(row);
         let mut value = CellValue { access: combine(items), ..CellValue::default() };
         let mut origins = Vec::new();
@@ -166,7 +166,7 @@ impl<'a, 'w> Grants<'a, 'w> {
             .map(|&(origin, access)| (origin, actions(access).unwrap_or(Actions::V)))
             .collect();
         value.limited |= is_limited_to_places(&in_force);
-        value.until = first_expiry(scene, &in_force);
+        value.until = first_expiry(context, &in_force);
 
         let listed = if complete { usize::MAX } else { MATRIX_CELL_ITEMS_MAX };
         value.more_sources = origins.len().saturating_sub(listed);
@@ -177,7 +177,7 @@ impl<'a, 'w> Grants<'a, 'w> {
                 id: origin.id.to_string(),
                 name: origin.name.to_string(),
                 actions: actions(access),
-                places: places.iter().take(listed).map(|place| scene.name_place(place)).collect(),
+                places: places.iter().take(listed).map(|place| context.name_place(place)).collect(),
                 more_places: places.len().saturating_sub(listed),
                 bounds: origin.bounds,
                 inactive: origin.inactive,
@@ -228,7 +228,7 @@ fn is_limited_to_places(in_force: &[(&Origin<'_>, Actions)]) -> bool {
 }
 
 /// The first time at which an action ends at a place, with no other origin to continue it.
-fn first_expiry(scene: &Scene<'_>, in_force: &[(&Origin<'_>, Actions)]) -> Option<Tick> {
+fn first_expiry(context: &MatrixContext<'_>, in_force: &[(&Origin<'_>, Actions)]) -> Option<Tick> {
     let mut ends: Vec<Tick> =
         in_force.iter().filter_map(|(origin, _)| origin.bounds.not_after).collect();
     ends.sort_unstable();
@@ -239,7 +239,7 @@ fn first_expiry(scene: &Scene<'_>, in_force: &[(&Origin<'_>, Actions)]) -> Optio
             let remaining = granting()
                 .filter(|(origin, _)| origin.bounds.not_after.is_none_or(|other| other > end))
                 .flat_map(|(origin, _)| origin.places.iter());
-            let remaining = PlaceSet::new(scene.full_org, remaining);
+            let remaining = PlaceSet::new(context.full_org, remaining);
             granting()
                 .filter(|(origin, _)| origin.bounds.not_after == Some(end))
                 .any(|(origin, _)| origin.places.iter().any(|place| !remaining.covers(place)))

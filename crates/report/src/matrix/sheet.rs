@@ -9,8 +9,8 @@ use bailiwick_model::permission::Actions;
 use bailiwick_model::report::matrix::window::{Editability, Heading, HeadingKind};
 use hashbrown::HashMap;
 
+use super::context::MatrixContext;
 use super::grants::Grants;
-use super::scene::Scene;
 
 /// A hash map with a fixed seed, since this crate uses no randomness.
 pub(super) type Map<K, V> = HashMap<K, V, foldhash::fast::FixedState>;
@@ -21,17 +21,17 @@ pub(super) struct Sheet<'a> {
     pub columns: Vec<Entry<'a>>,
     pub rows: Vec<Entry<'a>>,
     /// `None` for the empty sheet of an organisation that does not exist.
-    pub content: Option<(&'a Scene<'a>, Box<dyn Cells<'a> + 'a>)>,
+    pub content: Option<(&'a MatrixContext<'a>, Box<dyn Cells<'a> + 'a>)>,
 }
 
 impl<'a> Sheet<'a> {
     pub fn new(
-        scene: &'a Scene<'a>,
+        context: &'a MatrixContext<'a>,
         columns: Vec<Entry<'a>>,
         rows: Vec<Entry<'a>>,
         cells: impl Cells<'a> + 'a,
     ) -> Self {
-        Self { columns, rows, content: Some((scene, Box::new(cells))) }
+        Self { columns, rows, content: Some((context, Box::new(cells))) }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::ids::{ObjectId, Tick};
 use bailiwick_model::local_limits::{Derivation, LocalLimit};
 use bailiwick_model::object::{Credential, CredentialKind, User};
@@ -19,9 +19,11 @@ use super::{DAY_MS, EXPIRY_DAYS};
 /// An object's holder, the holder's name, and the things that it holds with their time limits.
 pub(super) type Held = (ObjectId, String, Vec<(Bounds, String)>);
 
-pub(super) fn break_glass(sight: &Sight<'_>, names: &Names<'_>) -> Listed<Expiry> {
+pub(super) fn break_glass(visibility: &Visibility<'_>, names: &Names<'_>) -> Listed<Expiry> {
     let mut found = Vec::new();
-    for running in names.org.overrides.values().filter(|running| sight.sees_store(&running.store)) {
+    for running in
+        names.org.overrides.values().filter(|running| visibility.sees_store(&running.store))
+    {
         found.push(Expiry {
             holder: ObjectId::Store(running.org.clone(), running.store.clone()),
             holder_name: names.store(&running.store),

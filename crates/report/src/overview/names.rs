@@ -1,7 +1,7 @@
 //! Display names of objects. An object that the viewer does not see is called by its ID.
 
 use bailiwick_decide::authority::rights::AdminRights;
-use bailiwick_decide::authority::visibility::{Sight, sees};
+use bailiwick_decide::authority::visibility::{Visibility, sees};
 use bailiwick_model::command::Command;
 use bailiwick_model::ids::*;
 use bailiwick_model::memberships::PlacedMembership;
@@ -12,7 +12,7 @@ use bailiwick_model::state::{OrgState, shown_name};
 use crate::sentence::{self, Vocabulary};
 
 pub(super) struct Names<'a> {
-    sight: &'a Sight<'a>,
+    visibility: &'a Visibility<'a>,
     /// The org without the kinds of objects that are hidden from the viewer.
     pub org: &'a OrgState,
     /// A user who knows fewer places than the viewer.
@@ -24,14 +24,14 @@ fn name_or(name: Option<&Name>, id: &str) -> String {
 }
 
 impl<'a> Names<'a> {
-    pub fn new(sight: &'a Sight<'a>, org: &OrgCode) -> Option<Self> {
-        Some(Self { sight, org: sight.state.orgs.get(org)?, reader: None })
+    pub fn new(visibility: &'a Visibility<'a>, org: &OrgCode) -> Option<Self> {
+        Some(Self { visibility, org: visibility.state.orgs.get(org)?, reader: None })
     }
 
     /// The same names, but [`Self::at`] names only the places that a user acts at or sees. Unlike a
-    /// `Sight`, this is cheap enough to make for every user.
+    /// `Visibility`, this is cheap enough to make for every user.
     pub fn for_reader(&self, reader: Option<AdminRights<'a>>) -> Self {
-        Self { sight: self.sight, org: self.org, reader }
+        Self { visibility: self.visibility, org: self.org, reader }
     }
 
     /// Describes a command as an instruction, such as `allocate Kiosk to 3 stores`.
@@ -40,12 +40,12 @@ impl<'a> Names<'a> {
     }
 
     pub fn user(&self, id: &UserId) -> String {
-        let user = self.org.users.get(id).filter(|_| self.sight.sees_user(id));
+        let user = self.org.users.get(id).filter(|_| self.visibility.sees_user(id));
         name_or(user.map(|user| &user.name), id.as_str())
     }
 
     pub fn store(&self, code: &StoreCode) -> String {
-        let store = self.org.stores.get(code).filter(|_| self.sight.sees_store(code));
+        let store = self.org.stores.get(code).filter(|_| self.visibility.sees_store(code));
         name_or(store.map(|store| &store.name), code.as_str())
     }
 
@@ -89,17 +89,20 @@ impl<'a> Names<'a> {
 
     pub fn set(&self, id: &str) -> String {
         let custom = self.org.sets.get(id).map(|set| &set.name);
-        name_or(custom.or(self.sight.state.platform.set(id).map(|set| &set.name)), id)
+        name_or(custom.or(self.visibility.state.platform.set(id).map(|set| &set.name)), id)
     }
 
     pub fn control(&self, id: &str) -> String {
         let custom = self.org.controls.get(id).map(|control| &control.name);
-        name_or(custom.or(self.sight.state.platform.control(id).map(|control| &control.name)), id)
+        name_or(
+            custom.or(self.visibility.state.platform.control(id).map(|control| &control.name)),
+            id,
+        )
     }
 
     pub fn role(&self, id: &str) -> String {
         let custom = self.org.roles.get(id).map(|role| &role.name);
-        name_or(custom.or(self.sight.state.platform.role(id).map(|role| &role.name)), id)
+        name_or(custom.or(self.visibility.state.platform.role(id).map(|role| &role.name)), id)
     }
 
     /// A permission set or access control with its places: `Shop floor at Leeds Briggate`.
@@ -146,13 +149,13 @@ impl Vocabulary for Names<'_> {
             | ObjectId::Group(..)
             | ObjectId::Entity(..)
             | ObjectId::UserGroup(..)
-            | ObjectId::Application(..) => shown_name(&self.sight.state.get(id)?)?.to_string(),
+            | ObjectId::Application(..) => shown_name(&self.visibility.state.get(id)?)?.to_string(),
             _other => return None,
         })
     }
 
     fn now(&self) -> Tick {
-        self.sight.state.tick
+        self.visibility.state.tick
     }
 
     fn is_directory(&self, id: &ObjectId) -> bool {

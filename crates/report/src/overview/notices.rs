@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use bailiwick_decide::authority::rights::{AdminRights, can_administer};
-use bailiwick_decide::authority::visibility::{Sight, Viewer, sees};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility, sees};
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_model::moment::moment;
@@ -35,14 +35,14 @@ pub fn notices(
     horizon: Tick,
 ) -> Vec<Notice> {
     let operator = Viewer { principal: Principal::Operator, ..caller.clone() };
-    let sight = Sight::new(state, &operator);
+    let visibility = Visibility::new(state, &operator);
 
     let flipping: BTreeSet<&ObjectId> = state.flipping(horizon).collect();
     let limited: Vec<Stored> = flipping.into_iter().filter_map(|id| state.get(id)).collect();
 
     let mut all = Vec::new();
     for (code, org) in state.orgs.iter().filter(|(code, _)| only.is_none_or(|it| it == *code)) {
-        let Some(names) = Names::new(&sight, code) else { continue };
+        let Some(names) = Names::new(&visibility, code) else { continue };
         let mut finder = Finder { state, org, operator: &operator, now, horizon, found: &mut all };
         finder.proposals();
         finder.reviews();
@@ -92,7 +92,7 @@ impl<'a> Finder<'a> {
                     && sees(&rights, &ObjectId::Proposal(code.clone(), id))
                     && could_decide(state, proposal, user, now)
             });
-            self.tell_each(approvers, |names| {
+            self.notify_each(approvers, |names| {
                 let proposer = match &proposal.user {
                     Some(user) => names.user(user),
                     None => proposal.meta.created_by.to_string(),
@@ -144,7 +144,7 @@ impl<'a> Finder<'a> {
                 }
             }
             if for_owners > 0 {
-                self.tell(self.owners(), &describe(for_owners));
+                self.notify(self.owners(), &describe(for_owners));
             }
         }
     }
@@ -160,7 +160,7 @@ impl<'a> Finder<'a> {
             let summary = format!("User {name} is suspended");
             let notice =
                 notice(NoticeKind::UserSuspended, format!("suspension:{id}"), summary, details);
-            self.tell(owners.iter().copied(), &notice);
+            self.notify(owners.iter().copied(), &notice);
         }
     }
 
@@ -174,7 +174,7 @@ impl<'a> Finder<'a> {
                 (schedule.id, RecordId::Schedule(schedule.id).object_id(&org.org.org));
             let author = schedule.user.as_ref().and_then(|id| org.users.get(id));
             let author = author.filter(|user| sees(&AdminRights { state, org, user }, &object));
-            self.tell_each(self.owners().into_iter().chain(author.map(|it| &**it)), |names| {
+            self.notify_each(self.owners().into_iter().chain(author.map(|it| &**it)), |names| {
                 let change = names.describe(&schedule.command);
                 let mut details = vec![format!("It was due at {}.", moment(schedule.due))];
                 details.extend(schedule.failure.iter().map(|it| format!("Cause: {}", it.message)));
@@ -212,12 +212,12 @@ impl<'a> Finder<'a> {
                 people.clone_from(&owners);
             }
             people.extend(user);
-            self.tell_of_expiry(people, object, names);
+            self.notify_of_expiry(people, object, names);
         }
     }
 
     /// Words an object's expiries for each user, without the names of places that they do not know.
-    fn tell_of_expiry(&mut self, users: Vec<&User>, object: &Stored, names: &Names<'_>) {
+    fn notify_of_expiry(&mut self, users: Vec<&User>, object: &Stored, names: &Names<'_>) {
         let state = self.state;
         let org = self.org;
         for recipient in self.recipients(users) {
@@ -282,14 +282,14 @@ impl<'a> Finder<'a> {
         if reached.is_empty() { vec![None] } else { reached }
     }
 
-    fn tell<'u>(&mut self, users: impl IntoIterator<Item = &'u User>, notice: &Notice) {
+    fn notify<'u>(&mut self, users: impl IntoIterator<Item = &'u User>, notice: &Notice) {
         for recipient in self.recipients(users) {
             self.push(recipient, notice.clone());
         }
     }
 
     /// Words a notice for each user, with only the names that they may see.
-    fn tell_each(
+    fn notify_each(
         &mut self,
         users: impl IntoIterator<Item = &'a User>,
         describe: impl Fn(&Names<'_>) -> Notice,
@@ -299,8 +299,9 @@ impl<'a> Finder<'a> {
             let principal = recipient.as_ref().map_or(Principal::Operator, |recipient| {
                 Principal::User { org: code.clone(), user: recipient.user.clone() }
             });
-            let sight = Sight::new(self.state, &Viewer { principal, ..self.operator.clone() });
-            if let Some(names) = Names::new(&sight, code) {
+            let visibility =
+                Visibility::new(self.state, &Viewer { principal, ..self.operator.clone() });
+            if let Some(names) = Names::new(&visibility, code) {
                 self.push(recipient, describe(&names));
             }
         }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer, visible};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::ids::{OrgCode, Tick};
 use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::EntryKind;
@@ -27,8 +27,8 @@ pub fn schedules(
     if viewer.org().is_some_and(|own| own != org) {
         return None;
     }
-    let sight = Sight::new(state, viewer);
-    let names = Names::new(&sight, org)?;
+    let visibility = Visibility::new(state, viewer);
+    let names = Names::new(&visibility, org)?;
     let found = select(state, viewer, org, |schedule| id.is_none_or(|id| id == schedule.id));
     Some(found.into_iter().map(|(record, schedule)| summarize(record, schedule, &names)).collect())
 }

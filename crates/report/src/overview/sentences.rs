@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_model::codec::IdKind;
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
@@ -35,8 +35,8 @@ pub fn summarize_change(
     let mut row = audit_part(viewer, state, row)?;
     row.changes = written_changes(&row.changes).into_owned();
 
-    let sight = Sight::new(state, viewer);
-    let names = Names::new(&sight, org)?;
+    let visibility = Visibility::new(state, viewer);
+    let names = Names::new(&visibility, org)?;
 
     let changes = main_changes(&row);
     let action = match undoes(&row) {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_decide::authority::visibility::{Sight, Viewer};
+use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_model::ids::{ConceptCode, GroupId, OrgCode, StoreCode, ZoneCode};
 use bailiwick_model::labels::{LABEL_PREFIX, LabelKey};
 use bailiwick_model::limits::EXAMPLES_MAX;
@@ -23,18 +23,18 @@ pub fn select_stores(
     org: &OrgCode,
     selector: &Selector,
 ) -> Result<Vec<StoreCode>, SelectorError> {
-    let sight = Sight::new(state, viewer);
-    let Some(org) = sight.state.orgs.get(org).filter(|_| viewer.sees_org(org.as_str())) else {
+    let visibility = Visibility::new(state, viewer);
+    let Some(org) = visibility.state.orgs.get(org).filter(|_| viewer.sees_org(org.as_str())) else {
         return Ok(Vec::new());
     };
-    let matcher = Matcher::new(&sight, org, selector)?;
-    let stores = visible_stores(&sight, org).filter(|store| matcher.matches(store, None));
+    let matcher = Matcher::new(&visibility, org, selector)?;
+    let stores = visible_stores(&visibility, org).filter(|store| matcher.matches(store, None));
     Ok(stores.map(|store| store.code.clone()).collect())
 }
 
 /// A selector in one organisation.
 pub(crate) struct Matcher<'a> {
-    sight: &'a Sight<'a>,
+    visibility: &'a Visibility<'a>,
     org: &'a OrgState,
     /// Each test, and whether it is negated.
     tests: Vec<(Test<'a>, bool)>,
@@ -53,11 +53,11 @@ enum Test<'a> {
 impl<'a> Matcher<'a> {
     /// Fails if the selector names a label, a place or a group that the viewer does not know.
     pub fn new(
-        sight: &'a Sight<'a>,
+        visibility: &'a Visibility<'a>,
         org: &'a OrgState,
         selector: &'a Selector,
     ) -> Result<Self, SelectorError> {
-        let mut matcher = Self { sight, org, tests: Vec::new() };
+        let mut matcher = Self { visibility, org, tests: Vec::new() };
         for term in &selector.terms {
             let test = matcher.resolve(&term.condition).map_err(SelectorError)?;
             matcher.tests.push((test, term.is_negated));
@@ -101,7 +101,7 @@ impl<'a> Matcher<'a> {
                 store.concept.as_ref().is_some_and(|it| all.contains(it.as_str()))
             }
             Test::Status(all) => {
-                let is_open = self.sight.closed_by(self.org, store).is_none();
+                let is_open = self.visibility.closed_by(self.org, store).is_none();
                 all.contains(&(is_open && till.is_none_or(|till| till.active)))
             }
             Test::Groups(all) => all.iter().any(|filter| match filter {
@@ -117,7 +117,7 @@ impl<'a> Matcher<'a> {
     }
 
     fn resolve(&self, condition: &'a Condition) -> Result<Test<'a>, String> {
-        let (org, stores) = (self.org, || visible_stores(self.sight, self.org));
+        let (org, stores) = (self.org, || visible_stores(self.visibility, self.org));
         Ok(match condition {
             Condition::Text(text) => Test::Text(search_form(text)),
             Condition::Status(all) => Test::Status(all),
@@ -155,7 +155,7 @@ impl<'a> Matcher<'a> {
     fn check_key(&self, key: &LabelKey) -> Result<(), String> {
         let labels = || {
             let all = self.org.attachments.all_labels();
-            all.filter(|(store, _)| self.sight.sees_store(store)).map(|(_, labels)| labels)
+            all.filter(|(store, _)| self.visibility.sees_store(store)).map(|(_, labels)| labels)
         };
         if labels().any(|labels| labels.contains_key(key)) {
             return Ok(());
@@ -171,7 +171,7 @@ impl<'a> Matcher<'a> {
 
         let remedy = match closest(key.as_str(), known.iter().map(String::as_str)) {
             Some(meant) => format!("did you mean `{meant}`?"),
-            None if self.sight.state.cluster_version < ClusterVersion::V2 => {
+            None if self.visibility.state.cluster_version < ClusterVersion::V2 => {
                 "labels require cluster version 2: upgrade every node, then raise the cluster \
                  version"
                     .to_owned()
@@ -195,7 +195,7 @@ impl<'a> Matcher<'a> {
         let unreadable = all
             .filter_map(|(store, labels)| Some((store, labels.get(key)?.as_str())))
             .find(|(store, value)| {
-                range.cannot_read(&search_form(value)) && self.sight.sees_store(store)
+                range.cannot_read(&search_form(value)) && self.visibility.sees_store(store)
             });
         let Some((store, value)) = unreadable else { return Ok(()) };
         Err(format!(
@@ -210,7 +210,8 @@ impl<'a> Matcher<'a> {
         let find = |named: &GroupId| {
             let is_used = |store: &Store| self.group_of(store) == Some(named);
             let groups = &self.org.groups;
-            if groups.contains_key(named) || visible_stores(self.sight, self.org).any(is_used) {
+            if groups.contains_key(named) || visible_stores(self.visibility, self.org).any(is_used)
+            {
                 return Ok(named.clone());
             }
             let name = fold(named.as_str());
@@ -228,8 +229,14 @@ impl<'a> Matcher<'a> {
     }
 }
 
-fn visible_stores<'a>(sight: &'a Sight<'a>, org: &'a OrgState) -> impl Iterator<Item = &'a Store> {
-    org.stores.values().map(|store| &**store).filter(move |store| sight.sees_store(&store.code))
+fn visible_stores<'a>(
+    visibility: &'a Visibility<'a>,
+    org: &'a OrgState,
+) -> impl Iterator<Item = &'a Store> {
+    org.stores
+        .values()
+        .map(|store| &**store)
+        .filter(move |store| visibility.sees_store(&store.code))
 }
 
 /// The zones or concepts that match a pattern. A whole code must exist, in its exact spelling.

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bailiwick_decide::authority::out_of_reach::inactive_sets;
-use bailiwick_decide::authority::visibility::Sight;
+use bailiwick_decide::authority::visibility::Visibility;
 use bailiwick_model::codec::encode_selector;
 use bailiwick_model::ids::{SetId, UserGroupId, UserId};
 use bailiwick_model::name::{abbreviate, fold, has_words, search_form};
@@ -145,7 +145,7 @@ impl Grammar for Condition {
 pub(crate) struct UserMatcher<'a> {
     state: &'a State,
     org: &'a OrgState,
-    sight: &'a Sight<'a>,
+    visibility: &'a Visibility<'a>,
     terms: Vec<(&'a Term<Condition>, Resolved)>,
 }
 
@@ -167,8 +167,12 @@ struct Resolved {
 }
 
 impl<'a> UserMatcher<'a> {
-    pub fn new(sight: &'a Sight<'a>, org: &'a OrgState, selector: &'a UserSelector) -> Self {
-        let mut matcher = Self { state: &sight.state, org, sight, terms: Vec::new() };
+    pub fn new(
+        visibility: &'a Visibility<'a>,
+        org: &'a OrgState,
+        selector: &'a UserSelector,
+    ) -> Self {
+        let mut matcher = Self { state: &visibility.state, org, visibility, terms: Vec::new() };
 
         let resolved = selector.terms.iter().map(|term| (term, matcher.resolve(&term.condition)));
         matcher.terms = resolved.collect();
@@ -284,7 +288,7 @@ impl<'a> UserMatcher<'a> {
             Place::Zone(code) => org.zones.get(code).map(|it| &it.name),
             Place::Concept(code) => org.concepts.get(code).map(|it| &it.name),
             Place::Store(code) => {
-                org.stores.get(code).filter(|_| self.sight.sees_store(code)).map(|it| &it.name)
+                org.stores.get(code).filter(|_| self.visibility.sees_store(code)).map(|it| &it.name)
             }
         };
         let is_found =

@@ -178,7 +178,7 @@ impl Collector<'_> {
                 let profile = permission.module.as_str() == CUSTOMER_PROFILE
                     && matches!(permission.action, Action::View | Action::Edit);
                 if profile && !attempt.obligations.contains(Obligations::MASK) {
-                    self.unmasking(used);
+                    self.add_unmasking_grants(used);
                 }
             }
             (Basis::Privilege(rights, Some(role)), principal) => {
@@ -289,7 +289,7 @@ impl Collector<'_> {
 
     /// Adds the grants that unmask a customer's profile. Without them the decision would have
     /// another obligation (UM-21).
-    fn unmasking(&self, used: &mut BTreeSet<Used>) {
+    fn add_unmasking_grants(&self, used: &mut BTreeSet<Used>) {
         let ask = Ask::Module { module: CUSTOMER_PII, action: Action::View };
         used.extend(used_by(self.state, &Request { ask, ..*self.request }));
     }

@@ -23,7 +23,7 @@ use bailiwick_policy::object::Audience;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::holders::period::{PeriodSearch, Tenure};
-use bailiwick_policy::report::holders::{NamedPlace, Sought, Source, holders};
+use bailiwick_policy::report::holders::{NamedPlace, RequestedAccess, Source, holders};
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
 use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::random::SeededRng;
@@ -161,11 +161,11 @@ fn report(
     request: SubjectlessRequest<'_>,
     page_size: usize,
 ) -> Option<Vec<Tenure>> {
-    let sought = request.into();
+    let requested = request.into();
     let mut page = PageOf { kind: None, after: None, rows: page_size };
     let mut all = Vec::new();
     loop {
-        let mut search = PeriodSearch::new(end, &sought, &page).ok()?;
+        let mut search = PeriodSearch::new(end, &requested, &page).ok()?;
         for row in rows.iter().rev() {
             search.undo(row, row.revision > start);
         }
@@ -306,10 +306,10 @@ fn a_change_that_alters_no_grant_of_the_scope_checks_nobody() {
     let unrelated = unrelated.map(|command| world.ok_row(command));
 
     let ask = Ask::Scope { scope: "order.order_read" };
-    let sought = SubjectlessRequest { org: "acme", ask, context: Context::default() }.into();
+    let requested = SubjectlessRequest { org: "acme", ask, context: Context::default() }.into();
     let page = PageOf { kind: None, after: None, rows: 1_000 };
     let end = PolicyView::new(world.state);
-    let mut search = PeriodSearch::new(&end, &sought, &page).expect("a search");
+    let mut search = PeriodSearch::new(&end, &requested, &page).expect("a search");
     // Undoing a row costs one unit of work, one for each change, and one for each subject checked.
     let mut subjects_checked = |row: &AuditRow| {
         let before = search.work();
@@ -331,10 +331,10 @@ fn a_tenure_of_an_action_ends_when_the_till_in_its_properties_is_suspended() {
     let mut action = ActionResource::new("wish", "list");
     action.insert("resource.place", Value::parse("till:north-2/t1")).expect("a property");
     let asked = Asked::Action(Box::new(action));
-    let sought = Sought { org: "acme", asked, context: Context::default() };
+    let requested = RequestedAccess { org: "acme", asked, context: Context::default() };
     let page = PageOf { kind: None, after: None, rows: 1_000 };
     let end = PolicyView::new(world.state);
-    let mut search = PeriodSearch::new(&end, &sought, &page).expect("a search");
+    let mut search = PeriodSearch::new(&end, &requested, &page).expect("a search");
     search.undo(&row, true);
 
     let (tenures, _) = search.finish();

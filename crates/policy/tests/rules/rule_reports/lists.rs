@@ -13,7 +13,7 @@ use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
 use bailiwick_policy::report::rights::{Right, rights};
 use bailiwick_policy::report::what_can::WhatCan;
 
-use super::{holders, sought, with_rule};
+use super::{holders, requested, with_rule};
 
 /// `joe` is lent to the north for a week, where the rule applies only at `deal`.
 fn with_loan() -> World {
@@ -33,7 +33,7 @@ fn matrix(world: &World, credential: &str, with_rules: bool) -> ActionMatrix {
 
 #[test]
 fn who_can_names_the_rule_its_tests_and_the_end_of_a_loan() {
-    let rows = holders(&with_loan(), &sought("action:refund/issue", None)).unwrap();
+    let rows = holders(&with_loan(), &requested("action:refund/issue", None)).unwrap();
 
     let subjects = Vec::from_iter(rows.iter().map(|row| row.subject.as_str()));
     assert_eq!(subjects, ["user:ann", "user:bob", "user:joe", "user:lee"]);
@@ -53,7 +53,7 @@ fn who_can_applies_properties_and_refuses_mistaken_ones() {
     let count = |name, value| {
         let mut resource = ActionResource::new("refund", "issue");
         resource.insert(name, Value::parse(value)).unwrap();
-        holders(&world, &sought(&resource.to_string(), None)).map(|rows| rows.len())
+        holders(&world, &requested(&resource.to_string(), None)).map(|rows| rows.len())
     };
 
     assert_eq!(count("resource.amount", "50"), Ok(4));

@@ -16,7 +16,7 @@ use bailiwick_policy::model::access_rule::RuleTerms;
 use bailiwick_policy::place::{Bounds, Place, cover};
 use bailiwick_policy::report::actions;
 use bailiwick_policy::report::holders::period::PeriodSearch;
-use bailiwick_policy::report::holders::{NamedPlace, Sought, Source};
+use bailiwick_policy::report::holders::{NamedPlace, RequestedAccess, Source};
 use bailiwick_policy::report::who_can::PageOf;
 use bailiwick_policy::stored::{Delta, Stored};
 use proptest::collection::vec;
@@ -24,7 +24,7 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use serde_json::json;
 
-use super::{holders, previewed, sought};
+use super::{holders, previewed, requested};
 use crate::conditions::apply;
 
 const ACTION: &str = "action:pay/issue";
@@ -192,9 +192,9 @@ fn describe(subject: &str, place: &NamedPlace, through: &[Source], tests: &[Stri
     format!("{subject} {} {through:?} {tests:?}", place.id)
 }
 
-fn grants(world: &World, sought: &Sought<'_>) -> BTreeSet<String> {
+fn grants(world: &World, requested: &RequestedAccess<'_>) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
-    for row in holders(world, sought).expect("holders") {
+    for row in holders(world, requested).expect("holders") {
         for grant in &row.grants {
             let at = |place| describe(&row.subject, place, &grant.through, &grant.obligations);
             all.extend(grant.places.iter().map(at));
@@ -261,7 +261,7 @@ proptest! {
     #[test]
     fn who_can_and_what_can_list_exactly_the_permitted_stores(history in history(), within in any_place()) {
         let world = retailer(history);
-        let rows = holders(&world, &sought(ACTION, Some(within))).unwrap();
+        let rows = holders(&world, &requested(ACTION, Some(within))).unwrap();
 
         for user in USERS {
             let expected = permitted_stores(&world, user, &id(within));
@@ -280,22 +280,22 @@ proptest! {
 
     #[test]
     fn a_search_over_a_period_equals_who_can_at_each_revision(history in history(), within in any_place()) {
-        let sought = sought(ACTION, Some(within));
+        let requested = requested(ACTION, Some(within));
         let ticks = [1, 2].map(|number| (Actor::System, Command::Tick { to: day(number) }));
 
         let mut world = retailer(Vec::new());
-        let mut expected = vec![(world.state.revision, grants(&world, &sought))];
+        let mut expected = vec![(world.state.revision, grants(&world, &requested))];
         let mut log = Vec::new();
         for (actor, command) in history.into_iter().map(|it| (operator(), it)).chain(ticks) {
             if let Command::Tick { to } = command {
                 world.now = to.0;
             }
             log.extend(world.try_as(actor, command).row);
-            expected.push((world.state.revision, grants(&world, &sought)));
+            expected.push((world.state.revision, grants(&world, &requested)));
         }
 
         let page = PageOf { kind: None, after: None, rows: 10_000 };
-        let mut search = PeriodSearch::new(&PolicyView::new(world.state), &sought, &page).unwrap();
+        let mut search = PeriodSearch::new(&PolicyView::new(world.state), &requested, &page).unwrap();
         log.iter().rev().for_each(|row| search.undo(row, true));
         let (tenures, _) = search.finish();
 

@@ -8,8 +8,8 @@ use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind};
 use bailiwick_model::scopes;
 
 use super::{assignment_access, inactive_reason};
+use crate::matrix::context::{MatrixContext, assigned_places, retain_places};
 use crate::matrix::grants::{Grants, Origin};
-use crate::matrix::scene::{Scene, assigned_places, retain_places};
 use crate::matrix::sheet::{Cells, Entry, RowIndex, Rows, Sheet};
 
 /// A custom or a predefined access control.
@@ -21,8 +21,8 @@ struct Control<'a> {
 }
 
 /// The organisation's controls, and the predefined ones that they do not replace.
-fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
-    let (org, kind) = (scene.org, HeadingKind::AccessControl);
+fn all_controls<'a>(context: &MatrixContext<'a>) -> Vec<Control<'a>> {
+    let (org, kind) = (context.org, HeadingKind::AccessControl);
     let custom = org.controls.values().map(|control| Control {
         id: &control.id,
         entry: Entry {
@@ -34,7 +34,7 @@ fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
         scopes: &control.scopes,
     });
 
-    let predefined = scene.platform.controls.iter();
+    let predefined = context.platform.controls.iter();
     let predefined = predefined.filter(|control| !org.controls.contains_key(&control.id));
     let predefined = predefined.map(|control| Control {
         id: &control.id,
@@ -51,21 +51,21 @@ fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
     custom.chain(predefined).collect()
 }
 
-fn applies_in_place(scene: &Scene<'_>, grant: &ControlGrant) -> bool {
-    scene.overlaps_any(assigned_places(&grant.places))
+fn applies_in_place(context: &MatrixContext<'_>, grant: &ControlGrant) -> bool {
+    context.overlaps_any(assigned_places(&grant.places))
 }
 
-pub(super) fn by_scope<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
-    let (platform, org) = (scene.platform, scene.org);
-    let controls = all_controls(scene);
+pub(super) fn by_scope<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
+    let (platform, org) = (context.platform, context.org);
+    let controls = all_controls(context);
     let is_assigned_in_place = |control: &ControlId| {
         let groups = org.control_groups.get(control).into_iter().flatten();
         let groups = groups.filter_map(|id| org.user_groups.get(id));
         let mut grants = groups.flat_map(|group| group.controls.iter());
-        grants.any(|grant| grant.control == *control && applies_in_place(scene, grant))
+        grants.any(|grant| grant.control == *control && applies_in_place(context, grant))
     };
     let column = |control: &Control<'a>| Entry {
-        elsewhere: scene.place.is_some() && !is_assigned_in_place(control.id),
+        elsewhere: context.place.is_some() && !is_assigned_in_place(control.id),
         ..control.entry.clone()
     };
     let columns = controls.iter().map(column).collect();
@@ -73,7 +73,7 @@ pub(super) fn by_scope<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let (mut rows, mut own_scopes) = (Rows::default(), Vec::new());
     for id in scopes::all(platform, org) {
         let Some(info) = scopes::find(platform, org, &id) else { continue };
-        let parent = rows.add(domain_entry(scene, &info.domain));
+        let parent = rows.add(domain_entry(context, &info.domain));
         let description = match (platform.scope(id.as_str()), org.scopes.get(&id)) {
             (Some(scope), _) => &*scope.description,
             (None, Some(scope)) => &*scope.description,
@@ -92,19 +92,19 @@ pub(super) fn by_scope<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let named = controls.iter().flat_map(|control| control.scopes);
     rows.add_if_hidden(HeadingKind::Scope, named.map(ScopeId::as_str));
     let (rows, index) = rows.finish();
-    Sheet::new(scene, columns, rows, ScopeCells { scene, controls, index, own_scopes })
+    Sheet::new(context, columns, rows, ScopeCells { context, controls, index, own_scopes })
 }
 
-fn domain_entry<'a>(scene: &Scene<'a>, domain: &str) -> Entry<'a> {
-    let declared = scene.platform.domains.iter().find(|one| one.id.as_str() == domain);
-    let entity = || scene.org.entities.get(domain).map(|entity| &entity.name);
+fn domain_entry<'a>(context: &MatrixContext<'a>, domain: &str) -> Entry<'a> {
+    let declared = context.platform.domains.iter().find(|one| one.id.as_str() == domain);
+    let entity = || context.org.entities.get(domain).map(|entity| &entity.name);
     let name = declared.map(|domain| &domain.name).or_else(entity);
     let name = name.map_or(domain, |name| name.as_str());
     Entry::new(HeadingKind::Section, domain.to_owned(), name.to_owned())
 }
 
 struct ScopeCells<'a> {
-    scene: &'a Scene<'a>,
+    context: &'a MatrixContext<'a>,
     controls: Vec<Control<'a>>,
     index: RowIndex<'a>,
     /// The rows of scopes for one's own instances, and the scopes that replace each (AC-17).
@@ -114,7 +114,7 @@ struct ScopeCells<'a> {
 impl<'a> Cells<'a> for ScopeCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
         let Some(control) = self.controls.get(column) else { return };
-        let (platform, org) = (self.scene.platform, self.scene.org);
+        let (platform, org) = (self.context.platform, self.context.org);
 
         for scope in control.scopes {
             if let Some(&row) = self.index.get(scopes::canonical(org, scope).as_str()) {
@@ -151,26 +151,26 @@ impl<'a> Cells<'a> for ScopeCells<'a> {
     }
 }
 
-pub(super) fn user_groups_by_control<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
-    let groups: Vec<&UserGroup> = scene.org.user_groups.values().map(|group| &**group).collect();
+pub(super) fn user_groups_by_control<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
+    let groups: Vec<&UserGroup> = context.org.user_groups.values().map(|group| &**group).collect();
     let column = |&group: &&'a UserGroup| Entry {
         description: &group.description,
-        elsewhere: scene.place.is_some()
-            && !group.controls.iter().any(|grant| applies_in_place(scene, grant)),
+        elsewhere: context.place.is_some()
+            && !group.controls.iter().any(|grant| applies_in_place(context, grant)),
         revision: Some(group.meta.revision),
         ..Entry::new(HeadingKind::UserGroup, group.id.as_str(), group.name.as_str())
     };
     let columns = groups.iter().map(column).collect();
-    let controls = all_controls(scene);
+    let controls = all_controls(context);
     let mut rows: Rows<'a> = controls.iter().map(|control| control.entry.clone()).collect();
     let named = groups.iter().flat_map(|group| group.controls.iter());
     rows.add_if_hidden(HeadingKind::AccessControl, named.map(|grant| grant.control.as_str()));
     let (rows, index) = rows.finish();
-    Sheet::new(scene, columns, rows, ControlCells { scene, groups, controls, index })
+    Sheet::new(context, columns, rows, ControlCells { context, groups, controls, index })
 }
 
 struct ControlCells<'a> {
-    scene: &'a Scene<'a>,
+    context: &'a MatrixContext<'a>,
     groups: Vec<&'a UserGroup>,
     /// The control of each row. Empty if the viewer sees no controls.
     controls: Vec<Control<'a>>,
@@ -179,17 +179,17 @@ struct ControlCells<'a> {
 
 impl<'a> Cells<'a> for ControlCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
-        let (scene, Some(&group)) = (self.scene, self.groups.get(column)) else { return };
+        let (context, Some(&group)) = (self.context, self.groups.get(column)) else { return };
         for grant in group.controls.iter() {
             let id = grant.control.as_str();
             let Some(&row) = self.index.get(id) else { continue };
             let places = Cow::Borrowed(assigned_places(&grant.places));
-            let places = retain_places(places, |place| scene.overlaps(place));
+            let places = retain_places(places, |place| context.overlaps(place));
             if places.is_empty() {
                 continue;
             }
             let name = self.controls.get(row).map_or(id.into(), |one| one.entry.name.clone());
-            let inactive = inactive_reason(scene, true, grant.bounds);
+            let inactive = inactive_reason(context, true, grant.bounds);
             let origin = grants.origin(Origin {
                 places,
                 bounds: grant.bounds,

@@ -8,21 +8,21 @@ use bailiwick_model::object::{Endpoint, Group, GroupKind};
 use bailiwick_model::reach::stores_in;
 use bailiwick_model::report::matrix::window::{Access, Editability, Fraction, HeadingKind};
 
+use crate::matrix::context::MatrixContext;
 use crate::matrix::grants::{DetailId, Grants, Origin};
-use crate::matrix::scene::Scene;
 use crate::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
 
-pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
-    let org = scene.org;
+pub(super) fn by_resource<'a>(context: &'a MatrixContext<'a>, class: Class) -> Sheet<'a> {
+    let org = context.org;
     let groups: Vec<&Group> = org.groups.values().map(|group| &**group).collect();
-    let counts = count_stores(scene);
+    let counts = count_stores(context);
     let column = |&group: &&'a Group| {
         let (stores, tills) = counts.get(&group.id).copied().unwrap_or_default();
         let built_in = group.kind == GroupKind::BuiltIn;
         Entry {
             description: &group.description,
             rank: u8::from(!built_in),
-            elsewhere: (scene.place.is_some() || scene.stores.is_some()) && stores == 0,
+            elsewhere: (context.place.is_some() || context.stores.is_some()) && stores == 0,
             built_in,
             default: org.org.default_group.as_ref() == Some(&group.id),
             inactive: !group.active,
@@ -50,13 +50,13 @@ pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
         let of_class = endpoints_by_resource.remove(id.as_str());
         if of_class.is_some() || (class == Class::Data && !org.resource_endpoints.contains_key(id))
         {
-            rows.add(resource_entry(scene, id.as_str()));
+            rows.add(resource_entry(context, id.as_str()));
             endpoints.push(of_class.unwrap_or_default());
         }
     }
     for grant in groups.iter().flat_map(|group| group.grants.iter()) {
         if grant.class == class && rows.find(grant.resource.as_str()).is_none() {
-            rows.add(resource_entry(scene, grant.resource.as_str()));
+            rows.add(resource_entry(context, grant.resource.as_str()));
             endpoints.push(Vec::new());
         }
     }
@@ -71,15 +71,15 @@ pub(super) fn by_resource<'a>(scene: &'a Scene<'a>, class: Class) -> Sheet<'a> {
     }
     let (rows, index) = rows.finish();
     let open_rows = (0..).zip(&rows).filter(|(_, row)| row.open).map(|(row, _)| row).collect();
-    Sheet::new(scene, columns, rows, GroupCells { class, groups, index, resources, open_rows })
+    Sheet::new(context, columns, rows, GroupCells { class, groups, index, resources, open_rows })
 }
 
-fn resource_entry<'a>(scene: &Scene<'a>, id: &'a str) -> Entry<'a> {
+fn resource_entry<'a>(context: &MatrixContext<'a>, id: &'a str) -> Entry<'a> {
     let entry = Entry::new(HeadingKind::Resource, id, id);
-    match scene.org.resources.get(id) {
+    match context.org.resources.get(id) {
         Some(resource) => Entry { description: &resource.description, ..entry },
         // The viewer may not see the catalogue.
-        None if scene.org.resources.is_empty() => entry,
+        None if context.org.resources.is_empty() => entry,
         None => Entry {
             description: "Not in the catalogue, so grants on it have no effect",
             inactive: true,
@@ -100,9 +100,9 @@ fn endpoint_entry(endpoint: &Endpoint, parent: usize) -> Entry<'_> {
     }
 }
 
-/// Counts the visible stores within the scene's place, and their tills, by the group in force.
-fn count_stores<'a>(scene: &Scene<'a>) -> Map<&'a GroupId, (u64, u64)> {
-    let org = scene.full_org;
+/// Counts the visible stores within the context's place, and their tills, by the group in force.
+fn count_stores<'a>(context: &MatrixContext<'a>) -> Map<&'a GroupId, (u64, u64)> {
+    let org = context.full_org;
     let mut counts: Map<&GroupId, (u64, u64)> = Map::default();
     let mut add = |explicit: Option<&'a GroupId>, stores: u64, tills: u64| {
         if let Some(group) = explicit.or(org.org.default_group.as_ref()) {
@@ -111,12 +111,12 @@ fn count_stores<'a>(scene: &Scene<'a>) -> Map<&'a GroupId, (u64, u64)> {
         }
     };
 
-    let candidates = match (scene.place, scene.stores) {
+    let candidates = match (context.place, context.stores) {
         (Some(place), _) => Some(stores_in(org, place)),
         (None, Some(selected)) => Some(vec![selected.iter().cloned().collect()]),
-        (None, None) => scene.sight.store_sets(),
+        (None, None) => context.visibility.store_sets(),
     };
-    let is_selected = |code: &_| scene.stores.is_none_or(|all| all.binary_search(code).is_ok());
+    let is_selected = |code: &_| context.stores.is_none_or(|all| all.binary_search(code).is_ok());
 
     match candidates {
         None => {
@@ -127,7 +127,7 @@ fn count_stores<'a>(scene: &Scene<'a>) -> Map<&'a GroupId, (u64, u64)> {
         Some(sets) => {
             // The sets overlap if the viewer has both zones and concepts.
             let codes: BTreeSet<_> = sets.iter().flatten().collect();
-            for code in codes.into_iter().filter(|code| scene.sight.sees_store(code)) {
+            for code in codes.into_iter().filter(|code| context.visibility.sees_store(code)) {
                 if let Some(store) = org.stores.get(code).filter(|_| is_selected(code)) {
                     add(store.group.as_ref(), 1, org.tills_of(code).count() as u64);
                 }

@@ -8,8 +8,8 @@ use bailiwick_model::platform::PrivilegeKind;
 use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind, InactiveReason};
 
 use super::{assignment_access, inactive_reason};
+use crate::matrix::context::{MatrixContext, user_places};
 use crate::matrix::grants::{Grants, Origin};
-use crate::matrix::scene::{Scene, user_places};
 use crate::matrix::sheet::{Cells, Entry, Map, RowIndex, Rows, Sheet};
 
 /// A custom or a predefined role.
@@ -22,8 +22,8 @@ struct Role<'a> {
 }
 
 /// The organisation's roles, and the predefined ones that they do not replace.
-fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
-    let org = scene.org;
+fn all_roles<'a>(context: &MatrixContext<'a>) -> Vec<Role<'a>> {
+    let org = context.org;
     let custom = org.roles.values().map(|role| Role {
         id: &role.id,
         entry: Entry {
@@ -35,7 +35,7 @@ fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
         rights: &role.rights,
     });
 
-    let predefined = scene.platform.roles.iter().filter(|role| !org.roles.contains_key(&role.id));
+    let predefined = context.platform.roles.iter().filter(|role| !org.roles.contains_key(&role.id));
     let predefined = predefined.map(|role| Role {
         id: &role.id,
         entry: Entry {
@@ -45,7 +45,7 @@ fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
         }
         .ranked(
             org.role_applications.contains_key(&role.id)
-                || scene.sees_any(org.role_users.get(&role.id)),
+                || context.sees_any(org.role_users.get(&role.id)),
         ),
         internal: role.internal,
         rights: &role.rights,
@@ -54,29 +54,30 @@ fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
     custom.chain(predefined).collect()
 }
 
-fn role_columns<'a>(scene: &Scene<'a>, roles: &[Role<'a>]) -> Vec<Entry<'a>> {
-    let org = scene.org;
+fn role_columns<'a>(context: &MatrixContext<'a>, roles: &[Role<'a>]) -> Vec<Entry<'a>> {
+    let org = context.org;
     // Applications act at every place.
     let is_held_in_place = |role: &RoleId| {
         let users = org.role_users.get(role).into_iter().flatten();
         let mut users = users.filter_map(|id| org.users.get(id));
         org.role_applications.contains_key(role)
-            || users
-                .any(|one| scene.overlaps_any(user_places(one)) && scene.sight.sees_user(&one.id))
+            || users.any(|one| {
+                context.overlaps_any(user_places(one)) && context.visibility.sees_user(&one.id)
+            })
     };
     let column = |role: &Role<'a>| Entry {
-        elsewhere: scene.place.is_some() && !is_held_in_place(role.id),
+        elsewhere: context.place.is_some() && !is_held_in_place(role.id),
         ..role.entry.clone()
     };
     roles.iter().map(column).collect()
 }
 
-pub(super) fn by_privilege<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
-    let roles = all_roles(scene);
+pub(super) fn by_privilege<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
+    let roles = all_roles(context);
 
     let mut rows = Rows::default();
     let mut internal_rows = Vec::new();
-    for privilege in &scene.platform.privileges {
+    for privilege in &context.platform.privileges {
         let (section, name) = match privilege.kind {
             PrivilegeKind::Application => ("application", "Application privileges"),
             PrivilegeKind::Endpoint => ("endpoint", "Endpoint privileges"),
@@ -94,8 +95,8 @@ pub(super) fn by_privilege<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     }
 
     let (rows, index) = rows.finish();
-    let columns = role_columns(scene, &roles);
-    Sheet::new(scene, columns, rows, PrivilegeCells { roles, index, internal_rows })
+    let columns = role_columns(context, &roles);
+    Sheet::new(context, columns, rows, PrivilegeCells { roles, index, internal_rows })
 }
 
 struct PrivilegeCells<'a> {
@@ -123,15 +124,16 @@ impl<'a> Cells<'a> for PrivilegeCells<'a> {
     }
 }
 
-pub(super) fn by_endpoint<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
-    let roles = all_roles(scene);
-    let platform = if scene.sees_platform { &*scene.full_state.platform } else { scene.platform };
+pub(super) fn by_endpoint<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
+    let roles = all_roles(context);
+    let platform =
+        if context.sees_platform { &*context.full_state.platform } else { context.platform };
 
     let mut rows_by_privilege: Map<&str, Vec<usize>> =
         platform.privileges.iter().map(|privilege| (privilege.id.as_str(), Vec::new())).collect();
 
     let mut rows = Vec::new();
-    for matched in endpoints(platform, scene.org) {
+    for matched in endpoints(platform, context.org) {
         let MatchedEndpoint::Platform(endpoint) = matched else { continue };
         for privilege in endpoint.endpoint_privilege.iter().chain(&endpoint.privileges) {
             if let Some(permitted) = rows_by_privilege.get_mut(privilege.as_str()) {
@@ -150,8 +152,8 @@ pub(super) fn by_endpoint<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
         });
     }
 
-    let columns = role_columns(scene, &roles);
-    Sheet::new(scene, columns, rows, EndpointCells { roles, rows_by_privilege })
+    let columns = role_columns(context, &roles);
+    Sheet::new(context, columns, rows, EndpointCells { roles, rows_by_privilege })
 }
 
 struct EndpointCells<'a> {
@@ -176,25 +178,25 @@ impl<'a> Cells<'a> for EndpointCells<'a> {
     }
 }
 
-pub(super) fn applications_by_role<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
+pub(super) fn applications_by_role<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
     let applications: Vec<&Application> =
-        scene.org.applications.values().map(|application| &**application).collect();
+        context.org.applications.values().map(|application| &**application).collect();
     let column = |&application: &&'a Application| Entry {
         inactive: !application.active,
         revision: Some(application.meta.revision),
         ..Entry::new(HeadingKind::Application, application.id.as_str(), application.name.as_str())
     };
     let columns = applications.iter().map(column).collect();
-    let roles = all_roles(scene);
+    let roles = all_roles(context);
     let mut rows: Rows<'a> = roles.iter().map(|role| role.entry.clone()).collect();
     let named = applications.iter().flat_map(|application| application.roles.iter());
     rows.add_if_hidden(HeadingKind::Role, named.map(|grant| grant.role.as_str()));
     let (rows, index) = rows.finish();
-    Sheet::new(scene, columns, rows, RoleCells { scene, applications, roles, index })
+    Sheet::new(context, columns, rows, RoleCells { context, applications, roles, index })
 }
 
 struct RoleCells<'a> {
-    scene: &'a Scene<'a>,
+    context: &'a MatrixContext<'a>,
     applications: Vec<&'a Application>,
     /// The role of each row. Empty if the viewer sees no roles.
     roles: Vec<Role<'a>>,
@@ -208,7 +210,7 @@ impl<'a> Cells<'a> for RoleCells<'a> {
             (
                 &grant.role,
                 grant.bounds,
-                inactive_reason(self.scene, application.active, grant.bounds),
+                inactive_reason(self.context, application.active, grant.bounds),
             )
         });
         let inert = application.inert_roles.iter();

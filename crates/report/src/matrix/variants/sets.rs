@@ -8,8 +8,8 @@ use bailiwick_model::platform::{Module, Platform};
 use bailiwick_model::report::matrix::window::{Access, Editability, HeadingKind};
 use bailiwick_model::state::OrgState;
 
+use crate::matrix::context::MatrixContext;
 use crate::matrix::grants::Grants;
-use crate::matrix::scene::Scene;
 use crate::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
 
 /// A custom or a standard permission set.
@@ -44,12 +44,12 @@ pub(super) fn all_sets<'a>(platform: &'a Platform, org: &'a OrgState) -> Vec<Set
 }
 
 /// Like [`all_sets`], ranked by whether the viewer sees a holder.
-pub(super) fn ranked_sets<'a>(scene: &Scene<'a>) -> Vec<Set<'a>> {
+pub(super) fn ranked_sets<'a>(context: &MatrixContext<'a>) -> Vec<Set<'a>> {
     let ranked = |set: Set<'a>| {
-        let is_assigned = scene.sees_any(scene.org.set_users.get(set.id));
+        let is_assigned = context.sees_any(context.org.set_users.get(set.id));
         Set { entry: set.entry.ranked(is_assigned), ..set }
     };
-    all_sets(scene.platform, scene.org).into_iter().map(ranked).collect()
+    all_sets(context.platform, context.org).into_iter().map(ranked).collect()
 }
 
 /// Sub-modules under their modules.
@@ -89,24 +89,25 @@ impl<'a> ModuleTree<'a> {
     }
 }
 
-pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
-    let sets = ranked_sets(scene);
-    let assigned = scene.place.is_some().then(|| assigned_in_place(scene));
+pub(super) fn by_module<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
+    let sets = ranked_sets(context);
+    let assigned = context.place.is_some().then(|| assigned_in_place(context));
     let column = |set: &Set<'a>| Entry {
         elsewhere: assigned.as_ref().is_some_and(|assigned| !assigned.contains(set.id)),
         ..set.entry.clone()
     };
     let columns = sets.iter().map(column).collect();
-    let tree = ModuleTree::new(scene.modules.iter().filter(|_| !scene.platform.modules.is_empty()));
-    Sheet::new(scene, columns, tree.rows.clone(), SetCells { sets, tree })
+    let tree =
+        ModuleTree::new(context.modules.iter().filter(|_| !context.platform.modules.is_empty()));
+    Sheet::new(context, columns, tree.rows.clone(), SetCells { sets, tree })
 }
 
-/// The sets that visible users have within the scene's place.
-fn assigned_in_place<'a>(scene: &Scene<'a>) -> BTreeSet<&'a SetId> {
+/// The sets that visible users have within the context's place.
+fn assigned_in_place<'a>(context: &MatrixContext<'a>) -> BTreeSet<&'a SetId> {
     let mut assigned = BTreeSet::new();
-    for user in scene.selected_users() {
-        for held in scene.full_org.sets_of(user) {
-            if scene.overlaps_any(&scene.effective_places(held, user)) {
+    for user in context.selected_users() {
+        for held in context.full_org.sets_of(user) {
+            if context.overlaps_any(&context.effective_places(held, user)) {
                 assigned.insert(&held.grant.set);
             }
         }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::slice;
 use std::sync::Arc;
 
-use bailiwick_decide::authority::visibility::{Sight, visible};
+use bailiwick_decide::authority::visibility::{Visibility, visible};
 use bailiwick_model::group_sets::EffectiveSet;
 use bailiwick_model::ids::{ObjectId, OrgCode, StoreCode, UserId};
 use bailiwick_model::object::{User, UserType};
@@ -26,9 +26,9 @@ pub(super) static EVERYWHERE: [Place; 1] = [Place::Org];
 /// Up to this many pairs of places are compared directly, which is faster than building sets.
 const DIRECT_COMPARISONS: usize = 32;
 
-pub(super) struct Scene<'a> {
-    pub sight: &'a Sight<'a>,
-    /// The organisation without hidden kinds of objects. Stores and users need `sight` too.
+pub(super) struct MatrixContext<'a> {
+    pub visibility: &'a Visibility<'a>,
+    /// The organisation without hidden kinds of objects. Stores and users need `visibility` too.
     pub org: &'a OrgState,
     /// The platform's catalogue without hidden kinds of objects.
     pub platform: &'a Platform,
@@ -50,11 +50,11 @@ pub(super) struct Scene<'a> {
     crossings: RefCell<BTreeMap<Place, bool>>,
 }
 
-impl<'a> Scene<'a> {
+impl<'a> MatrixContext<'a> {
     /// Returns `None` if the organisation does not exist or is hidden.
     pub fn new(
         Viewpoint { state, viewer }: Viewpoint<'a>,
-        sight: &'a Sight<'a>,
+        visibility: &'a Visibility<'a>,
         org: &OrgCode,
         query: &'a MatrixQuery,
         stores: Option<&'a [StoreCode]>,
@@ -64,9 +64,9 @@ impl<'a> Scene<'a> {
             return None;
         }
         Some(Self {
-            sight,
-            org: sight.state.orgs.get(org)?,
-            platform: &sight.state.platform,
+            visibility,
+            org: visibility.state.orgs.get(org)?,
+            platform: &visibility.state.platform,
             full_state: state,
             full_org: state.orgs.get(org)?,
             modules: state.orgs.get(org)?.modules(&state.platform),
@@ -95,9 +95,9 @@ impl<'a> Scene<'a> {
 
     /// All users whom the viewer sees.
     pub fn visible_users(&self) -> impl Iterator<Item = &'a User> + use<'a> {
-        let (org, sight) = (self.org, self.sight);
+        let (org, visibility) = (self.org, self.visibility);
         let all = org.users.values().map(|user| &**user).inspect(|_| cancel::checkpoint());
-        all.filter(move |user| sight.sees_user(&user.id))
+        all.filter(move |user| visibility.sees_user(&user.id))
     }
 
     /// The visible users whom the matrix needs to read.
@@ -105,12 +105,12 @@ impl<'a> Scene<'a> {
         let Some(ids) = self.users else { return self.visible_users().collect() };
         let org = self.org;
         let selected = ids.iter().filter_map(|id| org.users.get(&**id)).map(|user| &**user);
-        selected.filter(|user| self.sight.sees_user(&user.id)).collect()
+        selected.filter(|user| self.visibility.sees_user(&user.id)).collect()
     }
 
     /// Whether the viewer sees any of these users.
     pub fn sees_any(&self, users: Option<&imbl::OrdSet<UserId>>) -> bool {
-        users.into_iter().flatten().any(|user| self.sight.sees_user(user))
+        users.into_iter().flatten().any(|user| self.visibility.sees_user(user))
     }
 
     /// Whether any of the places overlaps the place that limits the matrix.
@@ -143,7 +143,7 @@ impl<'a> Scene<'a> {
             Place::Org => None,
             Place::Zone(code) => self.org.zones.get(code).map(|zone| &zone.name),
             Place::Concept(code) => self.org.concepts.get(code).map(|concept| &concept.name),
-            Place::Store(code) if self.sight.sees_store(code) => {
+            Place::Store(code) if self.visibility.sees_store(code) => {
                 self.org.stores.get(code).map(|store| &store.name)
             }
             Place::Store(_) => None,

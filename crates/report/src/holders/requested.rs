@@ -31,25 +31,25 @@ use super::users::{UserSearch, candidates_after};
 use super::{Holders, PAGE_PLACES, holders};
 use crate::cancel;
 use crate::split::places_of_rule;
-use crate::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+use crate::who_can::{PageOf, PermittedSubject, SubjectKind, SubjectlessRequest, who_can};
 
 /// The obligation of a holder who is permitted only under the conditions that its grants list.
 const CONDITIONS: &str = "conditions";
 
 /// The access whose holders are listed.
-pub struct Sought<'a> {
+pub struct RequestedAccess<'a> {
     pub org: &'a str,
     pub asked: Asked<'a>,
     pub context: Context<'a>,
 }
 
-impl<'a> From<SubjectlessRequest<'a>> for Sought<'a> {
+impl<'a> From<SubjectlessRequest<'a>> for RequestedAccess<'a> {
     fn from(SubjectlessRequest { org, ask, context }: SubjectlessRequest<'a>) -> Self {
         Self { org, asked: Asked::Plain(ask), context }
     }
 }
 
-impl Sought<'_> {
+impl RequestedAccess<'_> {
     /// Like [`holders`]. Also fails if the action does not exist.
     pub fn holders(
         &self,
@@ -418,7 +418,9 @@ impl<'a> RequestSearch<'a> {
         let is_there = |(store, _): (&str, _)| {
             store.parse().is_ok_and(|code| self.within.covers(self.org, &Place::Store(code)))
         };
-        (decision.verdict() == Verdict::Permit && codes(subject).is_none_or(is_there))
-            .then(|| self.describer.other(&Able { subject: subject.to_string().into(), decision }))
+        (decision.verdict() == Verdict::Permit && codes(subject).is_none_or(is_there)).then(|| {
+            self.describer
+                .other(&PermittedSubject { subject: subject.to_string().into(), decision })
+        })
     }
 }
