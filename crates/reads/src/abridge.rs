@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_preview_that_fits_stays_as_it_is() {
+    fn a_preview_within_the_size_limit_is_not_abridged() {
         let people = vec![row(1, 0, 2), row(2, 1, 0)];
         let mut shown = reply(people.clone());
         preview(&mut shown);
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn many_different_counts_are_rounded_up_and_never_down() {
+    fn abridging_rounds_counts_up() {
         let rows = Vec::from_iter((1..=5_000).map(|user| row(user, 0, user)));
         let people = totals(rows);
         assert!(people.len() < EXACT_TOTALS + 10, "{}", people.len());

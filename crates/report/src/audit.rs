@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_undo_that_is_undone_undoes_nothing() {
+    fn an_entry_is_not_marked_as_undone_after_its_undo_is_undone() {
         let undoing = |all: &[(u64, u64)]| {
             all.iter().map(|(by, of)| (Revision(*by), Revision(*of))).collect::<Vec<_>>()
         };

@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_right_by_another_way_is_no_difference() {
+    fn a_comparison_ignores_the_source_of_a_right() {
         let first = WhatCan {
             permissions: vec![
                 permission("desk", "V", &["store:a"]),
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_alone_may_do_and_what_both_may_on_other_terms_differ() {
+    fn a_comparison_lists_missing_rights_and_different_terms() {
         let node = |full| NodeCan { node: "order".into(), full, limited: false };
         let first = WhatCan {
             permissions: vec![permission("desk", "VE", &["org"])],

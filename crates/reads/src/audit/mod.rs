@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn an_org_sees_what_the_clusters_entries_change_for_it() {
+    fn cluster_entries_are_restricted_to_an_organisations_changes() {
         let org: OrgCode = "acme".parse().unwrap();
         let platform = change(None, Some(Stored::Platform(Arc::default())));
         let ours = change(None, Some(zone("N", "the cluster")));

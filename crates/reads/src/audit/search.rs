@@ -475,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn an_auditor_of_a_store_learns_nothing_of_others_that_an_entry_changed() {
+    fn a_store_auditor_sees_no_other_store_in_an_entry() {
         let mut memory = Memory::new();
         let (org, bob): (OrgCode, UserId) = ("acme".parse().unwrap(), "bob".parse().unwrap());
         let created = memory.stores("acme", PutMode::Create, 0..2, "Store");

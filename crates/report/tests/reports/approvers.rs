@@ -85,7 +85,7 @@ fn a_request_outlasts_an_edit_of_its_object() {
 }
 
 #[test]
-fn only_those_who_could_grant_a_request_are_asked_and_may_decline_it() {
+fn only_users_who_could_grant_a_request_are_notified_and_may_decline_it() {
     let mut world = with_addresses();
     let request = world.proposed("acme-sam", give("sam", "Care", "store:north-1"));
     assert_eq!(asked(&world), ["ann", "nor"]);
@@ -107,7 +107,7 @@ fn a_request_that_nobody_can_grant_is_left_to_the_owners() {
 }
 
 #[test]
-fn an_admin_without_a_credential_is_asked_if_they_could_approve() {
+fn an_admin_who_could_approve_is_notified_even_without_a_credential() {
     let mut world = with_addresses();
     world.proposed("acme-ann", give("sam", "Desk", "concept:Outlet"));
     assert_eq!(asked(&world), ["dee"]);

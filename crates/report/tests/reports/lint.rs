@@ -20,7 +20,7 @@ fn codes(rows: &[CatalogueRow]) -> Vec<String> {
 }
 
 #[test]
-fn ag_40_the_lint_names_repeats_odd_paths_and_names_alike() {
+fn ag_40_lint_reports_duplicates_unusual_paths_and_similar_names() {
     let all = [
         row(2, "GET", "/v2/a/{id}", "User group"),
         row(3, "get", "/v2/a/{id}", "User group"),
@@ -55,7 +55,7 @@ fn ag_40_the_lint_names_repeats_odd_paths_and_names_alike() {
 }
 
 #[test]
-fn ag_40_what_isnt_understood_of_a_template_is_named_wherever_it_comes_in() {
+fn ag_40_unsupported_template_syntax_is_reported_on_every_route() {
     for (path, code, word) in [
         ("/v2/a/[id]", "path_not_understood", "unrecognised segment"),
         ("/v2/a/{rest+}/b", "path_tail_inside", "whole last segment"),
@@ -105,7 +105,7 @@ fn ag_40_what_isnt_understood_of_a_template_is_named_wherever_it_comes_in() {
 /// Finds endpoints that were stored before text beside a parameter had a meaning. Putting such an
 /// endpoint again gives it the template by which it is matched.
 #[test]
-fn ag_40_templates_that_were_read_otherwise_are_named() {
+fn ag_40_lint_reports_templates_that_an_older_release_parsed_differently() {
     let mut world = World::acme();
     world.ok(put_endpoints(
         PutMode::Create,
@@ -141,7 +141,7 @@ fn ag_40_templates_that_were_read_otherwise_are_named() {
 
 /// Such endpoints are exported, so an import has to accept them.
 #[test]
-fn ag_40_older_endpoints_for_any_method_are_named_and_may_be_imported_again() {
+fn ag_40_legacy_any_method_endpoints_are_reported_and_can_be_reimported() {
     let mut world = World::acme();
     world.ok(put_endpoints(
         PutMode::Create,
@@ -169,7 +169,7 @@ fn ag_40_older_endpoints_for_any_method_are_named_and_may_be_imported_again() {
 }
 
 #[test]
-fn the_lint_of_an_org_names_what_does_nothing_and_what_does_too_much() {
+fn lint_reports_ineffective_and_overbroad_objects() {
     let mut world = World::acme();
     let found = |world: &World| -> Vec<String> {
         org(world.acme_state()).iter().map(|f| format!("{}: {}", f.place, f.code)).collect()
@@ -202,7 +202,7 @@ fn the_lint_of_an_org_names_what_does_nothing_and_what_does_too_much() {
 }
 
 #[test]
-fn ag_6_endpoints_that_a_narrowed_cell_no_longer_has_are_named() {
+fn ag_6_lint_reports_narrowed_cells_that_list_other_endpoints() {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "RW")]));
     world.ok(narrowed(
@@ -231,7 +231,7 @@ fn ag_6_endpoints_that_a_narrowed_cell_no_longer_has_are_named() {
 }
 
 #[test]
-fn ag_10_resources_that_the_catalogue_lacks_are_named_once_and_the_rest_is_counted() {
+fn ag_10_lint_summarises_grants_on_unknown_resources_in_one_finding() {
     let mut world = World::acme();
     let mut pos = (**world.group("POS")).clone();
     let cells = (10..35).flat_map(|n| {
@@ -251,7 +251,7 @@ fn ag_10_resources_that_the_catalogue_lacks_are_named_once_and_the_rest_is_count
 }
 
 #[test]
-fn ag_33_the_smallest_group_for_a_log() {
+fn ag_33_suggest_derives_the_smallest_group_from_a_log() {
     let mut world = World::acme();
     world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
     let calls = [
@@ -282,7 +282,7 @@ proptest! {
     /// A suggested group permits every call that it claims to. Without any one of its levels, at
     /// least one call is denied.
     #[test]
-    fn ag_33_a_suggested_group_is_enough_and_nothing_less_is(picked in proptest::collection::vec(0usize..10, 1..12), narrow: bool) {
+    fn ag_33_a_suggested_group_is_sufficient_and_minimal(picked in proptest::collection::vec(0usize..10, 1..12), narrow: bool) {
         let mut world = World::acme();
         world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
         let all = [
@@ -311,7 +311,7 @@ proptest! {
 }
 
 #[test]
-fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
+fn lint_reports_suspicious_unused_and_removed_scopes() {
     use bailiwick_fixtures::ac::*;
     use bailiwick_model::command::{EndpointRow, Verb};
     use bailiwick_model::stored::Stored;
@@ -402,7 +402,7 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
 }
 
 #[test]
-fn app_18_the_lint_names_roles_and_applications_that_hold_nothing_or_too_much() {
+fn app_18_lint_reports_empty_and_overbroad_roles_and_applications() {
     use bailiwick_fixtures::app::{create_role, register, roles, rotate};
     use bailiwick_model::command::Verb;
     let mut world = World::acme();

@@ -347,7 +347,7 @@ fn queries() -> impl Strategy<Value = ListQuery> {
 
 proptest! {
     #[test]
-    fn ag_32_every_window_is_a_slice_of_the_whole(steps in steps(40), queries in proptest::collection::vec(queries(), 40)) {
+    fn ag_32_every_window_is_a_slice_of_the_full_list(steps in steps(40), queries in proptest::collection::vec(queries(), 40)) {
         let mut world = world();
         for step in &steps {
             play(&mut world, step);
@@ -363,7 +363,7 @@ proptest! {
     }
 
     #[test]
-    fn pages_forwards_and_backwards_are_the_whole(steps in steps(40), query in queries()) {
+    fn paging_in_either_direction_returns_the_full_list(steps in steps(40), query in queries()) {
         let mut world = world();
         for step in &steps {
             play(&mut world, step);
@@ -391,7 +391,7 @@ proptest! {
     }
 
     #[test]
-    fn nobody_sees_what_is_not_theirs(steps in steps(30), queries in proptest::collection::vec(queries(), 20)) {
+    fn lists_contain_only_objects_that_the_viewer_may_see(steps in steps(30), queries in proptest::collection::vec(queries(), 20)) {
         let mut world = world();
         for step in &steps {
             play(&mut world, step);
@@ -499,7 +499,7 @@ fn ag_8_a_resource_is_found_by_its_endpoints_too() {
 }
 
 #[test]
-fn ag_30_a_group_shows_how_many_have_it_and_whether_it_is_the_default() {
+fn ag_30_a_group_row_has_its_usage_counts_and_default_flag() {
     let mut world = World::acme();
     world.ok(allocate(&["north-1"], Some("Admin")));
     let seen = |group: &str| {
@@ -514,7 +514,7 @@ fn ag_30_a_group_shows_how_many_have_it_and_whether_it_is_the_default() {
 }
 
 #[test]
-fn a_suspended_holder_is_let_in_no_longer() {
+fn a_suspended_holders_credential_is_refused() {
     let mut world = World::acme();
     let ann: &User = &world.acme_state().users["ann"];
     world.state.put(&Stored::User(User { active: false, ..ann.clone() }.into()));

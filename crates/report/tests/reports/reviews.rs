@@ -346,7 +346,7 @@ fn um_37_a_rejected_batch_shows_no_more_than_its_valid_commands() {
 }
 
 #[test]
-fn um_37_the_cluster_records_the_rights_that_the_opening_left() {
+fn um_37_the_cluster_records_the_rights_that_opening_a_review_omitted() {
     let mut world = world();
     let admin = |n: usize| typed(UserType::Admin, user_row(&format!("u{n}"), &["org"]));
     world.ok(put_users(PutMode::Create, (0..=REVIEW_USERS_MAX).map(admin).collect()));

@@ -46,7 +46,7 @@ fn keys(items: &[Item]) -> String {
 }
 
 #[test]
-fn terms_and_alternatives_select_what_they_say() {
+fn selector_terms_and_alternatives_match_the_expected_stores() {
     let mut world = world();
     world.ok(suspend(zone_id("South")));
     for (selector, expected) in [
@@ -79,7 +79,7 @@ fn terms_and_alternatives_select_what_they_say() {
 }
 
 #[test]
-fn a_range_refuses_a_value_that_it_could_misread() {
+fn a_numeric_range_rejects_ambiguous_values() {
     let select_with = |credential: &str, area: &str, selector: &str| {
         let mut world = world();
         world.ok(labelled("north-1", &["area=400"]));
@@ -99,7 +99,7 @@ fn a_range_refuses_a_value_that_it_could_misread() {
 }
 
 #[test]
-fn a_mistake_is_an_error_with_its_remedy() {
+fn an_invalid_selector_is_rejected_with_a_remedy() {
     let world = world();
     for (selector, expected) in [
         ("zpi:75*", "did you mean `zip`?"),

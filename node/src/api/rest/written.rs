@@ -383,7 +383,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_stay_text_in_their_header() {
+    fn warnings_are_escaped_in_their_header() {
         let warnings = ["a \"b\"\r\nSet-Cookie: \\ é 😀".to_owned(), "x".repeat(WARNINGS_BYTES)];
         let header = warnings_header(&warnings).unwrap();
         assert!(header.bytes().all(|byte| (b' '..=b'~').contains(&byte)), "{header}");

@@ -21,7 +21,7 @@ fn rename(name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_search_and_the_feed_have_the_services_entries() {
+async fn audit_search_and_feed_match_the_service_layer() {
     let node = shop().await;
     add_store(&node, "rival", "r1").await;
     let direct = node.fixture.service.read(&node.owner.identity, AuditQuery::default()).await;

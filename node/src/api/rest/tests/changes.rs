@@ -42,7 +42,7 @@ async fn etags_guard_reads_and_writes() {
 }
 
 #[tokio::test]
-async fn a_put_creates_only_if_asked_to() {
+async fn a_put_creates_an_object_only_with_if_none_match() {
     let node = Node::new().await;
     let body = json!({"name": "One"});
     node.send("PUT stores/s1", body.clone()).await.problem(404, "not_found");
@@ -210,7 +210,7 @@ async fn a_user_gets_only_what_they_may_see_and_do() {
 }
 
 #[tokio::test]
-async fn cluster_version_1_serves_what_one_command_can_do() {
+async fn cluster_version_1_accepts_only_requests_that_need_one_command() {
     let node = with_store(Node::at_version_1().await).await;
     node.send("PATCH stores/s1", json!({"group": "POS"})).await.expect(200);
     let both = json!({"name": "Two", "active": false});

@@ -86,7 +86,7 @@ async fn a_repeat_with_an_idempotency_key_gets_the_first_outcome() {
 }
 
 #[tokio::test]
-async fn json_from_any_encoder_is_read() {
+async fn a_policy_file_in_json_is_accepted_in_any_encoding_style() {
     let node = Node::new().await;
     let file = "{\n\t\"zones\":{\"a\":{\"name\":\"Caf\\u00e9 \\/ \\ud83d\\uded2\"}}}";
     post(&node, "policy/apply", file).await.expect(200);
@@ -190,7 +190,7 @@ async fn a_large_import_is_one_job_of_several_batches() {
 }
 
 #[tokio::test]
-async fn an_import_that_stops_tells_what_was_applied() {
+async fn a_failed_import_reports_its_applied_batches() {
     let node = shop().await;
     let group = "user-groups: { desk: { name: Desk } }";
     post(&node, "policy/apply", group).await.expect(200);

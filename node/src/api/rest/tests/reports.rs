@@ -67,7 +67,7 @@ pub async fn all_pages(node: &Node, line: &str, field: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn a_check_has_the_services_decision_and_its_obligations() {
+async fn a_check_returns_the_same_decision_and_obligations_as_the_service_layer() {
     let node = shop().await;
     let module = "module:Member Care/Customer Profile";
     for (subject, action, resource, expected) in [
@@ -122,7 +122,7 @@ async fn an_explanation_covers_the_past_and_an_assumed_policy() {
 }
 
 #[tokio::test]
-async fn pages_add_up_to_the_services_reports() {
+async fn concatenated_pages_equal_the_service_layers_reports() {
     let node = shop().await;
     let (service, owner) = (&node.fixture.service, &node.owner.identity);
     let (action, resource) = ("GET".to_owned(), "/orders".to_owned());
@@ -187,7 +187,7 @@ async fn reports_on_the_organisation_show_its_checks_and_objects() {
 }
 
 #[tokio::test]
-async fn the_windows_of_a_matrix_add_up_to_the_whole() {
+async fn the_windows_of_a_matrix_combine_into_the_full_matrix() {
     let node = shop().await;
     let line = "GET matrices/groups_data?rows=Orders&unfold=true";
     let whole = node.call(line).await.expect(200).json;

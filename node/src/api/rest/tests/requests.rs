@@ -29,7 +29,7 @@ async fn every_operation_authenticates_before_it_reads_the_body() {
 }
 
 #[tokio::test]
-async fn unknown_routes_and_methods_are_problems() {
+async fn unknown_routes_and_methods_return_problem_details() {
     let node = Node::new().await;
     for line in ["GET /v1", "GET /v1/", "GET shops", "GET stores/s1/nothing", "GET /ccadmin/v9"] {
         node.call(line).await.problem(404, "route_unknown");
@@ -130,7 +130,7 @@ async fn bodies_are_bounded_json_objects() {
 }
 
 #[tokio::test]
-async fn reads_are_linearizable_unless_they_ask_for_less() {
+async fn reads_are_linearizable_by_default() {
     let node = Node::new().await;
     let before = node.call("GET /v1/orgs/acme").await;
     let read =
@@ -169,7 +169,7 @@ async fn a_body_may_start_with_a_byte_order_mark() {
 }
 
 #[tokio::test]
-async fn an_invalid_short_text_is_named() {
+async fn an_invalid_short_text_is_rejected_with_its_field() {
     let node = Node::new().await;
     for text in ["x".repeat(101), "a\tb".to_owned()] {
         let user = json!({"name": "Al", "places": ["org"], "mobile": text});

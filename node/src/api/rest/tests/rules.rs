@@ -152,7 +152,7 @@ async fn hours_are_set_inherited_and_deleted() {
 }
 
 #[tokio::test]
-async fn a_store_sheet_carries_weekly_hours() {
+async fn a_store_import_includes_weekly_hours() {
     let node = shop().await;
     let sheet = "code,name,hours.weekly\nash,Ash,Mon-Fri 09:00-17:00\n";
     node.request("POST imports/csv/stores").body(sheet).send().await.expect(200);

@@ -346,7 +346,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_tells_how_many_batches_were_applied() {
+    fn an_error_reports_how_many_batches_were_applied() {
         let failed = SubmitOutcome::Failed(CallError::new("unavailable", "no leader"));
         let rejected = SubmitOutcome::Rejected(RejectionBody {
             code: "forbidden".to_owned(),
