@@ -102,6 +102,11 @@ impl CallError {
         }
     }
 
+    /// Whether the call failed because all reachable nodes predate it.
+    pub fn is_unsupported(&self) -> bool {
+        self.code() == ApiError::UNSUPPORTED
+    }
+
     /// Whether a retry may succeed soon.
     pub fn is_temporary(&self) -> bool {
         matches!(self.code(), ApiError::UNAVAILABLE | ApiError::BEHIND | ApiError::OVERLOADED)

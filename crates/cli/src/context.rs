@@ -132,10 +132,8 @@ impl Context<'_> {
             return Ok(who.sees_all != Some(false));
         }
 
-        match self.api.call(AbilitiesRequest::default()).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(true),
-            reply => Ok(reply?.abilities.assignable.is_none()),
-        }
+        let reply = self.api.call_if_supported(AbilitiesRequest::default()).await?;
+        Ok(reply.is_none_or(|reply| reply.abilities.assignable.is_none()))
     }
 
     /// The remark for a list without rows.

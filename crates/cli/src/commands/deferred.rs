@@ -26,11 +26,9 @@ pub async fn preview(
     api: &dyn Api,
     request: DeferredPreviewRequest,
 ) -> Result<DeferredPreviewReply, CallError> {
-    match api.call(request.clone()).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            preview_as_caller(api, request).await
-        }
-        reply => reply,
+    match api.call_if_supported(request.clone()).await? {
+        Some(reply) => Ok(reply),
+        None => preview_as_caller(api, request).await,
     }
 }
 
@@ -43,9 +41,7 @@ pub async fn recall(
     match api.call(DeferredPreviewRequest::new(id, at)).await {
         Ok(reply) => Ok(reply.ran_at.is_some().then_some(reply)),
         Err(error) if is_unseen(&error) => Ok(None),
-        Err(error) if [ApiError::UNSUPPORTED, ApiError::COMPACTED].contains(&error.code()) => {
-            Ok(None)
-        }
+        Err(error) if error.is_unsupported() || error.code() == ApiError::COMPACTED => Ok(None),
         Err(error) => Err(error),
     }
 }

@@ -60,11 +60,9 @@ pub(super) async fn read(
     id: Option<ScheduleId>,
 ) -> Result<ScheduleObjectsReply, CliError> {
     let request = SchedulesRequest { org: Some(context.org().await?), id, at: context.at() };
-    match context.api.call(ScheduleObjectsRequest::new(request.clone())).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            Ok(ScheduleObjectsReply::new(context.api.call(request).await?, Vec::new()))
-        }
-        reply => Ok(reply?),
+    match context.api.call_if_supported(ScheduleObjectsRequest::new(request.clone())).await? {
+        Some(reply) => Ok(reply),
+        None => Ok(ScheduleObjectsReply::new(context.api.call(request).await?, Vec::new())),
     }
 }
 

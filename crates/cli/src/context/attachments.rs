@@ -11,7 +11,7 @@ use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::report::attachments::kinds_of;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
+use bailiwick_rpc::api::{At, AttachmentsRequest};
 
 use crate::api::{Api, CallError};
 use crate::context::{Context, versions};
@@ -37,7 +37,7 @@ pub async fn read_all(
     let mut all = Vec::new();
     loop {
         let reply = match api.call(request.clone()).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED && request.cursor.is_none() => {
+            Err(error) if error.is_unsupported() && request.cursor.is_none() => {
                 return Ok(all);
             }
             reply => reply?,

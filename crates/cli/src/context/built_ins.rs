@@ -1,6 +1,5 @@
 //! Whether a read includes the built-in objects that the organisation does not use.
 
-use bailiwick_rpc::api::ApiError;
 use bailiwick_rpc::call::{Call, InUse};
 
 use crate::api::{Api, CallError};
@@ -22,11 +21,10 @@ impl BuiltIns {
         C: Call + Clone,
         InUse<C>: Call<Reply = C::Reply>,
     {
-        if self == Self::InUse {
-            match api.call(InUse(request.clone())).await {
-                Err(error) if error.code() == ApiError::UNSUPPORTED => {}
-                reply => return reply,
-            }
+        if self == Self::InUse
+            && let Some(reply) = api.call_if_supported(InUse(request.clone())).await?
+        {
+            return Ok(reply);
         }
         api.call(request).await
     }

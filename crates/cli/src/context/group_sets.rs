@@ -38,7 +38,7 @@ pub(crate) async fn inherited(
     let request = RightsRequest { org: Some(org), subject, at: At::AtExactly(revision) };
     match api.call(request).await {
         Ok(reply) => Ok(reply.rights.inherited_sets.into_iter().map(Into::into).collect()),
-        Err(error) if [ApiError::UNSUPPORTED, ApiError::FORBIDDEN].contains(&error.code()) => {
+        Err(error) if error.is_unsupported() || error.code() == ApiError::FORBIDDEN => {
             Ok(Vec::new())
         }
         Err(error) => Err(error),

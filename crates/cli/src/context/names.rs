@@ -179,7 +179,7 @@ impl Resolver<'_> {
             let request =
                 NamesRequest::new(self.org.clone(), kind, names.to_vec(), self.at.clone());
             all.extend(match self.api.call(request).await {
-                Err(error) if error.code() == ApiError::UNSUPPORTED => {
+                Err(error) if error.is_unsupported() => {
                     older_nodes::meanings(self, kind, names).await?
                 }
                 // The command itself reports a wrong credential or organisation.

@@ -3,7 +3,7 @@
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::stored::Stored;
-use bailiwick_rpc::api::{ApiError, At, HoursFilter, RowsReply, RowsRequest};
+use bailiwick_rpc::api::{At, HoursFilter, RowsReply, RowsRequest};
 use bailiwick_rpc::call::Call;
 use serde::Serialize;
 
@@ -67,9 +67,7 @@ where
     RowsRequest<Filter>: Call<Reply = RowsReply<Row>>,
 {
     match read_all(api, org, filter, At::AtExactly(revision)).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            Ok(RowsReply::new(Vec::new(), None, revision))
-        }
+        Err(error) if error.is_unsupported() => Ok(RowsReply::new(Vec::new(), None, revision)),
         reply => reply,
     }
 }
@@ -81,7 +79,7 @@ pub(crate) async fn read_hours(
     at: At,
 ) -> Result<Vec<Hours>, CallError> {
     let objects = match read_all(api, org, HoursFilter::All, at).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
+        Err(error) if error.is_unsupported() => Vec::new(),
         reply => reply?.rows,
     };
     let hours = objects.into_iter().filter_map(|object| match Stored::from(object) {

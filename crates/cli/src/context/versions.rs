@@ -12,7 +12,7 @@ pub fn cluster_version(report: Result<&VersionReport, &CallError>) -> Option<Clu
     match report {
         Ok(report) => report.cluster_version(),
         // The nodes that responded predate cluster versions, so they support only the first.
-        Err(error) => (error.code() == ApiError::UNSUPPORTED).then_some(ClusterVersion::V1),
+        Err(error) => error.is_unsupported().then_some(ClusterVersion::V1),
     }
 }
 
@@ -28,7 +28,7 @@ pub(crate) async fn has_version(
 ) -> Result<bool, CliError> {
     match context.api.call(VersionsRequest::new()).await {
         Ok(report) => Ok(report.cluster_version() >= Some(version)),
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(context.common.policy.is_some()),
+        Err(error) if error.is_unsupported() => Ok(context.common.policy.is_some()),
         // The change itself will be rejected, with the usual exit code.
         Err(error) if error.code() == ApiError::FORBIDDEN => Ok(true),
         Err(error) => Err(error.into()),
@@ -66,7 +66,7 @@ pub(crate) fn status_lines(report: Result<&VersionReport, &CallError>) -> Vec<St
         Ok(report) => {
             [summary].into_iter().chain(build_lines(report)).chain(advice(report)).collect()
         }
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+        Err(error) if error.is_unsupported() => {
             vec![format!("{summary} (the nodes that responded are too old to report their builds)")]
         }
         Err(error) => vec![format!("{summary} ({error})")],

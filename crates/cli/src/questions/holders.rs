@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use bailiwick_admin::export::CsvError;
 use bailiwick_admin::results::holders::{GrantRow, PermittedSubject, WhoCanReport};
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::{ApiError, CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
+use bailiwick_rpc::api::{CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
 use bailiwick_rpc::call::HiddenHoldersRequest;
 use serde::Serialize;
 
@@ -81,7 +81,7 @@ async fn read(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanReport, CliE
     let limit = args.limit.unwrap_or(usize::MAX);
     let complete_page = async |request: HoldersRequest| context.api.call(request).await;
     let mut found = match read_pages(complete_page, request.clone(), limit).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+        Err(error) if error.is_unsupported() => {
             caveats.extend(upgrade_caveat(args));
             let page = async |request: HoldersRequest| {
                 context.api.call(WhoCanRequest::from(request)).await.map(HoldersReply::from)
@@ -231,10 +231,7 @@ pub async fn count_hidden(
         return Ok(None);
     }
 
-    match api.call(HiddenHoldersRequest::new(request)).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(None),
-        count => count.map(Some),
-    }
+    api.call_if_supported(HiddenHoldersRequest::new(request)).await
 }
 
 fn limit_note(report: &WhoCanReport) -> Option<String> {

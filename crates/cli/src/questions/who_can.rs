@@ -6,7 +6,7 @@ use bailiwick_admin::results::access::{EffectiveScopes, WhatCanReport};
 use bailiwick_admin::results::actions::ConditionalAction;
 use bailiwick_admin::results::people::GroupSet;
 use bailiwick_admin::rights::read_rights;
-use bailiwick_rpc::api::{ApiError, CheckContext, ScopesRequest, WhatCanRequest};
+use bailiwick_rpc::api::{CheckContext, ScopesRequest, WhatCanRequest};
 use bailiwick_rpc::call::{ActionsReply, ActionsRequest, WhoAmIRequest};
 use serde::Serialize;
 use serde_json::Value;
@@ -70,10 +70,7 @@ pub(crate) async fn read_actions(
     api: &dyn Api,
     request: ActionsRequest,
 ) -> Result<ActionsReply, CliError> {
-    match api.call(request).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(Vec::new()),
-        rights => Ok(rights?),
-    }
+    Ok(api.call_if_supported(request).await?.unwrap_or_default())
 }
 
 /// Adds a section that lists actions, if there are any.

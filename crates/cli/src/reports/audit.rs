@@ -165,9 +165,9 @@ async fn ensure_org_exists(context: &Context<'_>, org: &OrgCode) -> Result<(), C
         Err(CliError::Call(error)) if error.code() == ApiError::FORBIDDEN => {
             let query = AuditQuery { org: Some(org.clone()), max: 1, ..AuditQuery::default() };
             let request = AuditFeedRequest { query, start: FeedStart::Now, wait_ms: 0 };
-            match context.api.call(request).await {
-                Err(other) if other.code() == ApiError::UNSUPPORTED => Err(error.into()),
-                result => Ok(result.map(drop)?),
+            match context.api.call_if_supported(request).await? {
+                Some(_) => Ok(()),
+                None => Err(error.into()),
             }
         }
         result => result.map(drop),

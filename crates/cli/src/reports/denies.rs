@@ -10,8 +10,7 @@ use bailiwick_policy::action_resource::{failed_rule, failed_test};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{
-    ApiError, At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest,
-    DeniesRequest,
+    At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest, DeniesRequest,
 };
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
@@ -103,15 +102,13 @@ pub(crate) async fn list(context: &Context<'_>, args: &Denies) -> Result<DeniesV
 
 /// Reads denials. Nodes that lack `denials` report them without places and revisions.
 pub async fn read(api: &dyn Api, request: DenialsRequest) -> Result<DenialsReply, CallError> {
-    match api.call(request.clone()).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            let mut reply =
-                DenialsReply::from(api.call(DeniesRequest::from(request.clone())).await?);
-            reply.rows.retain(|row| is_selected(&request, row));
-            Ok(reply)
-        }
-        reply => reply,
+    if let Some(reply) = api.call_if_supported(request.clone()).await? {
+        return Ok(reply);
     }
+
+    let mut reply = DenialsReply::from(api.call(DeniesRequest::from(request.clone())).await?);
+    reply.rows.retain(|row| is_selected(&request, row));
+    Ok(reply)
 }
 
 /// Says which test a recorded request has failed, if any. Deciding the request again cannot tell,

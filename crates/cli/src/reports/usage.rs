@@ -8,7 +8,7 @@ use bailiwick_admin::results::followers::not_current;
 use bailiwick_admin::results::usage::{GrantUsage, NodeWindow, UsageReport};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::{ApiError, At, UsageRequest};
+use bailiwick_rpc::api::{At, UsageRequest};
 use bailiwick_rpc::call::FollowersRequest;
 
 use crate::args::Usage;
@@ -58,11 +58,9 @@ pub(crate) async fn usage(context: &Context<'_>, args: &Usage) -> Result<UsageRe
     {
         uncovered_days = Some(days);
     }
-    let silent_followers =
-        match context.api.call(FollowersRequest::new(request.org, At::Local)).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
-            reply => not_current(&reply?),
-        };
+    let followers =
+        context.api.call_if_supported(FollowersRequest::new(request.org, At::Local)).await?;
+    let silent_followers = followers.map(|reply| not_current(&reply)).unwrap_or_default();
     Ok(UsageReport {
         silent_followers,
         rows,

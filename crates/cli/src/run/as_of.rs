@@ -1,7 +1,7 @@
 //! The `--as-of` flag: resolves a time to the revision that a report then reads.
 
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_rpc::api::{ApiError, At, AuditQuery, RevisionAtRequest};
+use bailiwick_rpc::api::{At, AuditQuery, RevisionAtRequest};
 
 use crate::args::{AsOf, Common, ProposalVerb, Subcommand};
 use crate::context::Context;
@@ -43,12 +43,9 @@ pub(crate) async fn pin(
     let time = as_of.time(context.now().await?, stores.as_ref());
     let time = time.map_err(|error| CliError::Usage(format!("--as-of: {error}")))?;
     let request = RevisionAtRequest { org: context.org.clone(), time };
-    let (revision, is_overdue) = match context.api.call(request).await {
-        Ok(reply) => (reply.revision, reply.has_overdue_limits),
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            (revision_in_audit_log(context, time).await?, false)
-        }
-        Err(error) => return Err(error.into()),
+    let (revision, is_overdue) = match context.api.call_if_supported(request).await? {
+        Some(reply) => (reply.revision, reply.has_overdue_limits),
+        None => (revision_in_audit_log(context, time).await?, false),
     };
     let mut notes = vec![format!("as of {}: revision {revision}", moment(time))];
     if is_overdue {

@@ -9,9 +9,9 @@ use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{
-    ApiError, AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest,
-    CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
-    TestChecksReply, TestChecksRequest, encode_command,
+    AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest, CheckRequest,
+    OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest, TestChecksReply,
+    TestChecksRequest, encode_command,
 };
 use bailiwick_rpc::call::{DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest};
 
@@ -91,11 +91,9 @@ impl Writer for Context<'_> {
 
 impl Checker for Context<'_> {
     async fn check(&self, request: TestChecksRequest) -> Result<TestChecksReply, CallError> {
-        match self.api.call(request.clone()).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED => {
-                Ok(check_on_older_node(self.api, request.assumed).await?.into())
-            }
-            reply => reply,
+        match self.api.call_if_supported(request.clone()).await? {
+            Some(reply) => Ok(reply),
+            None => Ok(check_on_older_node(self.api, request.assumed).await?.into()),
         }
     }
 }
@@ -105,9 +103,8 @@ async fn check_on_older_node(
     api: &dyn Api,
     request: AssumedChecksRequest,
 ) -> Result<AssumedChecksReply, CallError> {
-    match api.call(request.clone()).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {}
-        reply => return reply,
+    if let Some(reply) = api.call_if_supported(request.clone()).await? {
+        return Ok(reply);
     }
 
     // A still older node plans the change again for each check.

@@ -1,7 +1,7 @@
 //! `directory list` and `directory show`.
 
 use bailiwick_admin::results::directories::{DirectoryReport, DirectoryStatus};
-use bailiwick_rpc::api::{ApiError, DirectoriesRequest};
+use bailiwick_rpc::api::DirectoriesRequest;
 use bailiwick_rpc::call::SkippedRequest;
 use serde::Serialize;
 
@@ -28,15 +28,15 @@ pub(super) async fn list(context: &Context<'_>) -> Result<DirectoryReport, CliEr
     let reply = context.api.call(request).await;
     let may_be_too_old = match &reply {
         Ok(reply) => reply.directories.is_empty(),
-        Err(error) => error.code() == ApiError::UNSUPPORTED,
+        Err(error) => error.is_unsupported(),
     };
     if may_be_too_old {
         require_version_2(context, FEATURE).await?;
     }
     let report = DirectoryReport::from(&reply?);
-    match context.api.call(SkippedRequest::new(org)).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(report),
-        skipped => Ok(report.with_skipped(skipped?)),
+    match context.api.call_if_supported(SkippedRequest::new(org)).await? {
+        Some(skipped) => Ok(report.with_skipped(skipped)),
+        None => Ok(report),
     }
 }
 

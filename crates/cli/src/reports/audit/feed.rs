@@ -63,10 +63,9 @@ impl Feed {
             start: self.start.clone(),
             wait_ms: if should_wait { WATCH_WAIT_MS_MAX } else { 0 },
         };
-        match api.call(request).await {
-            Ok(reply) => self.advance(reply),
-            Err(error) if error.code() == ApiError::UNSUPPORTED => self.fall_back(),
-            Err(error) => Err(error),
+        match api.call_if_supported(request).await? {
+            Some(reply) => self.advance(reply),
+            None => self.fall_back(),
         }
     }
 

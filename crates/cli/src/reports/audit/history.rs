@@ -1,6 +1,6 @@
 //! Reads the history of an object, also from nodes that do not report its relations.
 
-use bailiwick_rpc::api::{ApiError, AuditQuery, HistoryReply};
+use bailiwick_rpc::api::{AuditQuery, HistoryReply};
 use bailiwick_rpc::call::HistoryRequest;
 
 use crate::api::{Api, CallError};
@@ -24,11 +24,10 @@ pub async fn read(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, Call
 }
 
 async fn read_once(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
-    if query.object.is_some() {
-        match api.call(HistoryRequest::new(query.clone())).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED => {}
-            result => return result,
-        }
+    if query.object.is_some()
+        && let Some(reply) = api.call_if_supported(HistoryRequest::new(query.clone())).await?
+    {
+        return Ok(reply);
     }
     Ok(HistoryReply { page: api.call(query).await?, ..HistoryReply::default() })
 }

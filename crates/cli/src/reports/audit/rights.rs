@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::report::holders::period::Tenure;
 use bailiwick_policy::report::relations::HistoryEvent;
-use bailiwick_rpc::api::{ApiError, AuditQuery, AuditReply, HistoryReply, HoldersRequest};
+use bailiwick_rpc::api::{AuditQuery, AuditReply, HistoryReply, HoldersRequest};
 use bailiwick_rpc::call::{AuditEntryRequest, HistoryStartRequest};
 use futures::future::try_join_all;
 
@@ -82,12 +82,8 @@ async fn history_start(api: &dyn Api, oldest: &AuditReply) -> Result<Option<Tick
     if oldest.floor <= Revision(1) {
         return Ok(None);
     }
-    match api.call(HistoryStartRequest::new()).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            Ok(oldest.entries.first().map(|entry| entry.at))
-        }
-        result => result,
-    }
+    let start = api.call_if_supported(HistoryStartRequest::new()).await?;
+    Ok(start.unwrap_or_else(|| oldest.entries.first().map(|entry| entry.at)))
 }
 
 /// The starts and ends of tenures after `since`, by entry.

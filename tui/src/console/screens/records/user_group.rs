@@ -1,7 +1,7 @@
 //! The first rules and placed members of the selected user group, which its row does not have.
 
 use bailiwick_admin::results::rules::{RuleRecord, WrittenRule};
-use bailiwick_rpc::api::{ApiError, PlacedMemberFilter, RowsRequest, RuleFilter};
+use bailiwick_rpc::api::{PlacedMemberFilter, RowsRequest, RuleFilter};
 
 use super::card::Card;
 use super::overview::add_assignment;
@@ -70,7 +70,7 @@ fn response(model: &Model, key: QueryKey) -> Option<&Response> {
 /// Adds a query's error to the card. A node that does not support the query has no such rows, so
 /// that error is not shown.
 fn add_failure(card: &mut Card<'_>, model: &Model, key: QueryKey) {
-    if let Some(error) = model.requests.error(key).filter(|it| it.code() != ApiError::UNSUPPORTED) {
+    if let Some(error) = model.requests.error(key).filter(|it| !it.is_unsupported()) {
         card.styled("", format!("▲ cannot be read: {error}"), model.theme.warn);
     }
 }

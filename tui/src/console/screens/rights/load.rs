@@ -9,7 +9,7 @@ use bailiwick_policy::report::actions::ActionRight;
 use bailiwick_policy::report::limit::Limit;
 use bailiwick_policy::report::rights::{Right, Rights, Source};
 use bailiwick_policy::stored::AttachmentValue;
-use bailiwick_rpc::api::{ApiError, At, RightsReply, RightsRequest};
+use bailiwick_rpc::api::{At, RightsReply, RightsRequest};
 use bailiwick_rpc::call::ActionsRequest;
 
 use crate::api::{Api, CallError};
@@ -67,10 +67,7 @@ async fn read_actions(
     request: RightsRequest,
 ) -> Result<Vec<ActionRight>, CallError> {
     let request = ActionsRequest::new(request.org, request.subject, None, request.at).with_rules();
-    match api.call(request).await {
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(Vec::new()),
-        reply => reply,
-    }
+    Ok(api.call_if_supported(request).await?.unwrap_or_default())
 }
 
 /// Removes the rules from the scopes, and returns them with their conditions described as limits.

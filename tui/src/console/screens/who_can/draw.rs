@@ -4,7 +4,6 @@ use bailiwick_admin::results::holders::describe_hidden;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::holders::NamedPlace;
 use bailiwick_policy::report::limit::Limit;
-use bailiwick_rpc::api::ApiError;
 
 use super::chooser::{Chooser, Topic, date_of};
 use super::holders::{Holders, Line};
@@ -135,7 +134,7 @@ fn draw_placeholder(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 
     match model.requests.error(query) {
         None => canvas.centered(inner, "Loading…", theme.dim, ""),
-        Some(error) if error.code() == ApiError::UNSUPPORTED => canvas.centered(
+        Some(error) if error.is_unsupported() => canvas.centered(
             inner,
             "▲ The nodes need an upgrade for this screen",
             theme.warn,
