@@ -20,14 +20,15 @@ use crate::support::{file_stems, settings, test_each};
 
 const SCRIPTS: &str = "tests/keystrokes";
 /// The scripts that show a change reaching every node.
-const REPLICATED: [&str; 3] = ["job_key_rotation", "job_stolen_till", "job_two_operators"];
+const REPLICATED: [&str; 4] =
+    ["first_visit", "job_key_rotation", "job_stolen_till", "job_two_operators"];
 
 test_each! {
     run_script for file_stems(SCRIPTS) =>
-    allocate ask deactivate default denied job_approvers job_franchise job_key_rotation
-    job_past_denial job_promotion job_review job_sign_in job_state_stores job_stolen_till
-    job_two_operators matrices_coupon matrices_differences matrices_edit matrix move_zone
-    new_application new_control new_group new_user rights undo unused
+    allocate ask deactivate default denied first_visit job_approvers job_franchise
+    job_key_rotation job_past_denial job_promotion job_review job_sign_in job_state_stores
+    job_stolen_till job_two_operators matrices_coupon matrices_differences matrices_edit matrix
+    move_zone new_application new_control new_group new_user rights undo unused
 }
 
 async fn run_script(name: &str) {
@@ -72,4 +73,26 @@ fn perform(mut session: Session, path: &str, steps: &[(usize, &str, Step)]) {
             resume_unwind(panic);
         }
     }
+}
+
+#[test]
+fn the_first_visit_presses_the_keys_that_the_readme_lists() {
+    let read = |path: &str| std::fs::read_to_string(tidy::root().join(path)).expect("a file");
+
+    let readme = read("README.md");
+    let table = readme.lines().skip_while(|line| !line.starts_with("| Step | Keys |"));
+    let rows = table.take_while(|line| line.starts_with('|')).skip(2);
+    let listed: Vec<String> = rows
+        .flat_map(|row| row.split('|').nth(2).expect("a cell with keys").split_whitespace())
+        .map(|key| key.trim_matches('`').replace('⏎', "enter"))
+        .collect();
+
+    let script = read(&format!("{SCRIPTS}/first_visit.keys"));
+    let mut pressed = Vec::new();
+    for (.., step) in parse_script(&script).expect("a valid script") {
+        if let Step::Press(keys, _) | Step::Type(keys) = step {
+            pressed.extend(keys.split_whitespace().map(str::to_owned));
+        }
+    }
+    assert_eq!(listed, pressed);
 }

@@ -84,6 +84,7 @@ impl<'a> Session<'a> {
                 self.wait_for_nodes();
             }
             Step::Console(name) => self.switch_to(name),
+            Step::KillLeader => self.kill_leader(),
             Step::Later(hours) => self.advance_clock(*hours),
             Step::Picture(name) => self.picture(name),
             Step::Answer { subject, method, path, reason } => {
@@ -166,6 +167,14 @@ impl<'a> Session<'a> {
         self.variables.insert(name.to_owned(), word.to_owned());
     }
 
+    fn kill_leader(&self) {
+        let leader = Handle::current().block_on(self.cluster.leader());
+        self.cluster.node(leader).process.kill();
+
+        let successor = Handle::current().block_on(self.cluster.leader());
+        assert_ne!(successor, leader);
+    }
+
     fn advance_clock(&mut self, hours: u64) {
         self.hours_ahead += hours;
         let node = self.cluster.node(1);
@@ -190,6 +199,10 @@ impl<'a> Session<'a> {
         let (subject, place) =
             subject.split_once('@').map_or((subject, None), |(it, place)| (it, Some(place)));
         for node in self.cluster.nodes() {
+            if node.process.pid().is_none() {
+                continue;
+            }
+
             let mut check = check_of(self.org, subject, method, path, At::Linearizable);
             check.context.place = place.map(str::to_owned);
             let reply = Handle::current()

@@ -13,6 +13,7 @@
 //! | `expect-file NAME TEXT`, `expect-file-not NAME TEXT` | Checks that such a file contains the text, or does not |
 //! | `run ARGUMENTS` | Runs the command line as the platform operator. It must succeed |
 //! | `console NAME` | Switches to a console, and opens it if necessary: `operator`, a user's ID to be signed in as that user, or `guest…` for one without a credential |
+//! | `kill leader` | Kills the leader, and waits for its successor |
 //! | `later HOURS` | Advances the clocks of the cluster and the consoles |
 //! | `picture NAME` | Marks a screen that `scripts/pictures` writes to `docs/pictures/NAME.svg` |
 //!
@@ -30,6 +31,7 @@ pub enum Step {
     Remember { name: String, prefix: String },
     Run(String),
     Console(String),
+    KillLeader,
     Later(u64),
     Picture(String),
     Answer { subject: String, method: String, path: String, reason: String },
@@ -79,6 +81,7 @@ pub fn parse_line(line: &str) -> Result<Option<Step>, String> {
         }
         "run" => Step::Run(rest.to_owned()),
         "console" => Step::Console(rest.to_owned()),
+        "kill" if rest == "leader" => Step::KillLeader,
         "later" => Step::Later(parse_number(rest)?),
         "picture" => Step::Picture(rest.to_owned()),
         "answer" => parse_answer(rest).ok_or("write `answer SUBJECT METHOD PATH REASON`")?,
