@@ -29,8 +29,8 @@ pub fn table<K: Hash + Eq + Clone, V: Clone>(seed: u64) -> Table<K, V> {
     Table::with_hasher(FixedState::with_seed(seed))
 }
 
-/// Stores that assignments name, by number, with their locations. A number stays the same for as
-/// long as the index lives.
+/// Stores that assignments, rules or hours name, by number, with their locations. A number stays the
+/// same for as long as the index lives.
 #[derive(Clone, Debug)]
 pub struct NamedStores {
     numbers: Table<StoreCode, u32>,
@@ -131,7 +131,7 @@ impl Interner<'_> {
 pub struct People {
     users: Table<UserId, Arc<PrincipalRecord>>,
     applications: Table<ApplicationId, Arc<PrincipalRecord>>,
-    /// Stores that their assignments name.
+    /// Stores that assignments, rules or hours name.
     pub stores: NamedStores,
     pub rules: RuleRecords,
     /// A key stays the same for as long as the index lives.
@@ -410,7 +410,7 @@ impl People {
             membership_keys: &mut self.membership_keys,
             new: Vec::new(),
         };
-        self.rules.refresh(org, &rules, state.clock, &mut interner);
+        self.written += self.rules.refresh(org, &rules, state.clock, &mut interner);
         hours.iter().for_each(|key| self.rules.refresh_hours(org, key, &mut interner));
 
         let mut groups = GroupKeys::new();

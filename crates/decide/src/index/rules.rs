@@ -16,6 +16,9 @@ use bailiwick_model::state::OrgState;
 use super::people::{Interner, Table, table};
 use super::place_id::PlaceId;
 
+/// Entries of an action's table that take as much memory as an ordinary record.
+const ENTRIES_PER_RECORD: u64 = 10;
+
 #[derive(Clone, Debug)]
 pub struct RuleRecord {
     rule: Arc<AccessRule>,
@@ -70,14 +73,15 @@ impl RuleRecords {
         self.hours.get(&(place, date))
     }
 
-    /// Reads rules again, and drops those that are not in force.
+    /// Reads rules again, and drops those that are not in force. The tables of their actions are
+    /// rebuilt, and share no memory with earlier views, so this returns their size in records.
     pub fn refresh(
         &mut self,
         org: &OrgState,
         ids: &BTreeSet<RuleId>,
         clock: Tick,
         interner: &mut Interner<'_>,
-    ) {
+    ) -> u64 {
         let mut actions = BTreeSet::new();
         for id in ids {
             actions.extend(self.by_id.remove(id).map(|old| old.rule.terms.allow.clone()));
@@ -89,7 +93,8 @@ impl RuleRecords {
             }
         }
 
-        actions.into_iter().for_each(|action| self.refresh_action(org, action));
+        let entries: u64 = actions.into_iter().map(|action| self.rebuild_action(org, action)).sum();
+        entries / ENTRIES_PER_RECORD
     }
 
     /// Reads one entry of opening hours again.
@@ -108,26 +113,30 @@ impl RuleRecords {
         };
     }
 
-    fn refresh_action(&mut self, org: &OrgState, RuleAction { entity, action }: RuleAction) {
+    /// Rebuilds the table of an action's rules by place. Returns its number of entries.
+    fn rebuild_action(&mut self, org: &OrgState, RuleAction { entity, action }: RuleAction) -> u64 {
         let mut by_place: Table<PlaceId, Vec<_>> = table(self.seed);
         let mut memberships = BTreeSet::new();
+        let mut entries = 0;
         for record in org.rules.of_action(&entity, &action).filter_map(|it| self.by_id.get(&it.id))
         {
             memberships.insert(record.membership);
             for place in record.places.iter() {
                 by_place.entry(*place).or_default().push(record.rule.clone());
+                entries += 1;
             }
         }
 
-        let actions = self.by_action.entry(entity).or_insert_with(|| table(self.seed));
-        if memberships.is_empty() {
-            actions.remove(&action);
-        } else {
-            actions.insert(
-                action,
-                ActionRecord { by_place, memberships: Vec::from_iter(memberships) },
-            );
+        let mut actions = self.by_action.remove(&entity).unwrap_or_else(|| table(self.seed));
+        actions.remove(&action);
+        if entries > 0 {
+            let memberships = Vec::from_iter(memberships);
+            actions.insert(action, ActionRecord { by_place, memberships });
         }
+        if !actions.is_empty() {
+            self.by_action.insert(entity, actions);
+        }
+        entries
     }
 }
 

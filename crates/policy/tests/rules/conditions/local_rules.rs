@@ -123,6 +123,12 @@ fn store_change() -> impl Strategy<Value = Command> {
     prop_oneof![
         2 => (store(), select(&["south", "kent"][..])).prop_map(|(store, zone)| move_store(store, zone)),
         1 => store().prop_map(|store| suspend(store_id(store))),
+        1 => store().prop_map(|store| Command::Remove { target: store_id(store), force: true }),
+        1 => select(&["north", "south"][..]).prop_map(|parent| zones(&[("kent", parent)])),
+        1 => store().prop_map(|store| {
+            let row = StoreRow { time_zone: Field::Clear, ..StoreRow::new(id(store)) };
+            put_stores(PutMode::Edit, vec![row])
+        }),
         2 => (store(), locale).prop_map(|(store, (time_zone, currency))| {
             let row = StoreRow {
                 time_zone: Field::To(time_zone.into()),
@@ -153,8 +159,12 @@ fn change() -> impl Strategy<Value = Command> {
         12 => rule(),
         4 => limit(),
         6 => hours(),
-        3 => store_change(),
+        4 => store_change(),
         3 => new_name(),
+        1 => select(&USERS[..2]).prop_map(|user| {
+            put_users(PutMode::Edit, vec![UserRow { email: Field::Clear, ..UserRow::new(id(user)) }])
+        }),
+        1 => Just(remove(user_id("joe"))),
         2 => (0..12).prop_map(|number| remove_rule(&format!("r{number}"))),
         1 => member.prop_map(|(user, group, place)| loan(user, group, place, days(0, 9))),
         1 => Just(staff("cashiers", Verb::Remove, &["kim"])),
@@ -197,16 +207,35 @@ fn assert_overlooks_nothing(state: &State, selected: &Selected<'_>, decision: De
     }
 }
 
+/// Retained views and the write quota are limited by what the index says it has written.
+#[test]
+fn a_rule_change_is_charged_for_the_whole_table_of_its_action() {
+    let mut world = chain();
+    let codes: Vec<String> = (0..200).map(|number| format!("s{number}")).collect();
+    let rows = codes.iter().map(|code| shop(code, "north", "Europe/London")).collect();
+    world.ok(put_stores(PutMode::Import, rows));
+
+    let at = codes.iter().map(|code| id(&format!("store:{code}"))).collect();
+    world.ok(set_rule("wide", RuleTerms { at, ..terms("cashiers", "gift/wrap", &[]) }));
+    let mut index = Index::build(&world.state);
+    let before = index.written();
+
+    let small = set_rule("small", terms("managers", "gift/wrap", &[]));
+    let executed = world.try_as(operator(), small);
+    index.apply(&world.state, &executed.changes);
+    assert!(index.written() - before > 20, "{}", index.written() - before);
+}
+
 proptest! {
     #[test]
     fn a_check_equals_the_reference(
-        changes in vec(change(), 0..60),
+        changes in vec((change(), prop::bool::weighted(0.1)), 0..60),
         days_later in 1..7_u64,
         queries in vec(query(), 4),
     ) {
         let mut world = nested_chain();
         let mut advanced = Index::build(&world.state);
-        for (number, change) in changes.into_iter().enumerate() {
+        for (number, (change, is_undone)) in changes.into_iter().enumerate() {
             if number == 30 {
                 world.now = day(days_later).0;
                 let tick = world.try_as(Actor::System, Command::Tick { to: Tick(world.now) });
@@ -215,6 +244,11 @@ proptest! {
 
             let executed = world.try_as(operator(), change);
             advanced.apply(&world.state, &executed.changes);
+
+            if let Some(row) = executed.row.filter(|_| is_undone) {
+                let undone = world.try_as(operator(), undo(&row));
+                advanced.apply(&world.state, &undone.changes);
+            }
         }
         let state = &world.state;
         let built = Index::build(state);
