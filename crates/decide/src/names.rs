@@ -103,15 +103,12 @@ impl<'a> Owner<'a> {
     /// Whether a comparison with a user's ID and [`aliases`] shows that the owner is someone else.
     /// Only ASCII names are compared, because others have more ways to look alike.
     pub fn is_unlike(&self, id: &str, aliases: &[Arc<str>]) -> bool {
-        let given = self.given.trim();
-        let differs = |own: &str| {
-            let is_given = |own: Cow<'_, str>| forms(given).any(|it| it.eq_ignore_ascii_case(&own));
-            own.is_ascii() && !forms(own.trim()).any(is_given)
-        };
+        let is_comparable = self
+            .org
+            .is_some_and(|org| self.given.is_ascii() && !org.may_lack_name(&self.given, false));
+        let mut own_names = [id].into_iter().chain(aliases.iter().map(|alias| &**alias));
 
-        self.org.is_some_and(|org| self.given.is_ascii() && !org.may_lack_name(&self.given, false))
-            && differs(id)
-            && aliases.iter().all(|alias| differs(alias))
+        is_comparable && own_names.all(|own| own.is_ascii() && !share_a_form(own, &self.given))
     }
 
     /// `None` if the name cannot be looked up.
@@ -198,6 +195,12 @@ fn spellings(name: &str) -> Vec<String> {
 fn forms(name: &str) -> impl Iterator<Item = Cow<'_, str>> {
     let bare = name.rsplit_once([':', '\\']).map(|(_, bare)| bare.trim());
     [name].into_iter().chain(bare).map(normal_form)
+}
+
+/// Whether two ASCII names are equal in any of their forms, ignoring case and surrounding spaces.
+fn share_a_form(left: &str, right: &str) -> bool {
+    forms(left.trim())
+        .any(|left| forms(right.trim()).any(|right| left.eq_ignore_ascii_case(&right)))
 }
 
 /// Removes what a conversion to a number or to a UUID would add or drop.

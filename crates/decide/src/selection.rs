@@ -263,11 +263,15 @@ impl<'a> Action<'a> {
     ) -> Selected<'a> {
         let request = &plain.request;
         let local = best(self.candidates(request, local_rules, &decide), request.subject, facts);
-        let chosen =
-            local.filter(|it| it.is_held() || self.is_nearest_denial(it, facts)).or_else(|| {
+
+        // A denial may have a better reason in the rules of other places.
+        let chosen = match local {
+            Some(local) if local.is_held() || self.is_nearest_denial(&local, facts) => Some(local),
+            _ => {
                 let all = self.candidates(request, self.definition.all_rules(), &decide);
                 best(all, request.subject, facts)
-            });
+            }
+        };
         let Some(chosen @ Candidate { origin, ask, decision }) = chosen else { return plain };
 
         let nearest = Request { ask, ..plain.request };
@@ -279,8 +283,9 @@ impl<'a> Action<'a> {
         Selected { request: nearest, decision: Some(decision), ..selected }
     }
 
-    /// Whether no rule of another place gives a denial a better reason. None does if the subject
-    /// lacks only the request's store, or if they hold no rule, so that all give the same.
+    /// Whether a denial already has its best reason, so that the rules of other places need not be
+    /// read. That is so in two cases: the request would be permitted if the subject worked at its
+    /// store, or the subject holds no rule at all, so that every rule gives the same reason.
     fn is_nearest_denial(&self, candidate: &Candidate<'_>, facts: &SubjectFacts<'_>) -> bool {
         if candidate.decision.reason == Reason::OutOfScope {
             return facts.has_store() && facts.meets(candidate.origin);

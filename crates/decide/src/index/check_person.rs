@@ -298,7 +298,8 @@ impl Index {
         org: &OrgRecord,
         pending: &PendingCheck<'_>,
     ) -> CoveringPlaces {
-        match self.check_place(org, pending.place, true) {
+        let accepts_closed = true;
+        match self.check_place(org, pending.place, accepts_closed) {
             Ok(At::Here(covering)) => covering,
             Ok(At::Unspecified) | Err(_) => CoveringPlaces::new(&NO_ANCESTORS, &NO_ANCESTORS, None),
         }

@@ -19,7 +19,7 @@ pub enum Kind {
     Org,
     Zone(u32),
     Concept(u32),
-    /// A store that assignments name.
+    /// A store that an assignment, a rule or hours name.
     Store(u32),
     List(usize),
     /// No place.
@@ -39,7 +39,7 @@ impl PlaceId {
         Self(2 << KIND | number)
     }
 
-    /// A store that assignments name.
+    /// A store that an assignment, a rule or hours name.
     pub fn store(number: u32) -> Self {
         Self(3 << KIND | number)
     }
@@ -86,7 +86,7 @@ impl PlaceId {
 pub struct CoveringPlaces([PlaceId; 2 + 2 * (TREE_LEVELS_MAX + 1)]);
 
 impl CoveringPlaces {
-    /// The org, these zones and concepts, and a store if assignments name it.
+    /// The org, these zones and concepts, and a store if it has a number.
     #[inline]
     pub fn new(zones: &Ancestors, concepts: &Ancestors, store: Option<u32>) -> Self {
         let mut all = [PlaceId::ORG; 2 + 2 * (TREE_LEVELS_MAX + 1)];
