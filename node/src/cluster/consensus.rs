@@ -127,21 +127,26 @@ impl Consensus {
     /// Counts leader changes until Raft stops, and then returns why it did. The process must exit
     /// at that point, because the last metrics may still name this node as the leader.
     pub async fn stopped(&self) -> String {
-        // Unlike the full metrics, these change only with the leader or the members.
+        // On a follower, the metrics change with every append. The caller runs on the main thread,
+        // which would be woken each time, so a task on Raft's own threads watches them instead.
         let mut metrics = self.raft.server_metrics();
-        let mut leader = None;
-        loop {
-            let current = metrics.borrow_watched().current_leader;
-            if std::mem::replace(&mut leader, current) != current {
-                self.leader_changes.fetch_add(1, Ordering::Relaxed);
+        let leader_changes = self.leader_changes.clone();
+        let counting = tokio::spawn(async move {
+            let mut leader = None;
+            loop {
+                let current = metrics.borrow_watched().current_leader;
+                if std::mem::replace(&mut leader, current) != current {
+                    leader_changes.fetch_add(1, Ordering::Relaxed);
+                }
+                if metrics.changed().await.is_err() {
+                    return;
+                }
             }
+        });
+        drop(counting.await);
 
-            if metrics.changed().await.is_err() {
-                let fatal = self.metrics().running_state.err();
-                return fatal
-                    .map_or_else(|| "unknown reason".to_owned(), |fatal| fatal.to_string());
-            }
-        }
+        let fatal = self.metrics().running_state.err();
+        fatal.map_or_else(|| "unknown reason".to_owned(), |fatal| fatal.to_string())
     }
 
     /// The log index that must be applied to see every change acknowledged before this call.
