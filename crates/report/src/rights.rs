@@ -176,10 +176,14 @@ impl Builder<'_> {
         self.add_scheduled(held);
     }
 
+    /// Adds the roles that are in force and grant something, and their privileges.
     fn add_roles(&mut self, can: &WhatCan, held: &WhoAmI) {
-        if can.closed.is_some() {
+        let is_denied_everything = can.closed.is_some();
+        if is_denied_everything {
             return;
         }
+
+        // A role's own source is its assignment, and the role is the source of its privileges.
         let mut sources = BTreeMap::new();
         for role in held.roles.iter().filter(|role| role.in_force && !role.inert) {
             let name = name_or(role.name.as_ref(), role.role.as_str());
@@ -187,6 +191,7 @@ impl Builder<'_> {
             let direct = self.source("direct assignment".to_owned(), &[], role.bounds);
             self.rights.roles.push(Right { name, note: String::new(), sources: vec![direct] });
         }
+
         for privilege in &can.privileges {
             let Some(source) = sources.get(&privilege.role) else { continue };
             let id = privilege.privilege.as_str();

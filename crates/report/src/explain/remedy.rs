@@ -302,16 +302,17 @@ fn store_of<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a Arc<Stor
     codes(request.subject).and_then(|(store, _)| org.stores.get(store))
 }
 
-/// Returns the suspended place that closes the one that a user's or an application's request names.
-/// If it names none, returns one that closes where a grant would permit the request: of these
-/// places, the one that the fewest suspended places close.
+/// Returns the suspended place that blocks a user's or an application's request. If the request
+/// names no place, considers each place at which a grant would apply, and chooses the one that needs
+/// the fewest resumptions.
 pub(super) fn closing_place(
     org: &OrgState,
     request: &Request<'_>,
     trace: &Trace<'_>,
 ) -> Option<Place> {
+    let accepts_closed = true;
     let places: Vec<Place> = match request.context.place {
-        Some(text) => named_place(org, text, true).into_iter().collect(),
+        Some(text) => named_place(org, text, accepts_closed).into_iter().collect(),
         None => {
             let attempts = trace.outcomes.iter().flat_map(|outcomes| &outcomes.attempts);
             attempts
@@ -320,6 +321,7 @@ pub(super) fn closing_place(
                 .collect()
         }
     };
+
     let closed = places
         .iter()
         .filter_map(|place| Some((closing_count(org, place), org.place_closed_by(place)?)));

@@ -25,6 +25,8 @@ pub struct Moves {
 }
 
 impl Moves {
+    /// Finds the moved places, given the organisation before and after the changes. `surrounding`
+    /// and `resized` stay empty until [`Self::find_resized`] is called.
     pub fn new(orgs: [&OrgState; 2], changes: &[&Delta]) -> Self {
         let roots = changed_places(changes).filter(|place| has_moved(orgs, place));
         let mut moved = with_descendants(orgs, roots);

@@ -123,13 +123,16 @@ impl Editable for Scopes {
         let Item::Scope { scope, tier, own, description, .. } = &current.item else {
             return Err(unexpected(current));
         };
-        // No object is stored for these, so there is nothing that a command could replace.
+
+        // A predefined scope has no stored object that a command could replace.
         if *tier != Tier::Tenant {
             let detail = format!("scope `{scope}` is predefined and cannot be changed");
             let code = RejectionCode::BuiltinImmutable.as_str();
             return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, code, detail));
         }
         immutable("own", body.own.is_some_and(|wanted| wanted != *own))?;
+
+        // Only the description can change.
         let org = edits.org.clone();
         let described = |description| {
             let (org, id, meta) = (org.clone(), scope.clone(), Meta::default());
