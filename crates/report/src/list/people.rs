@@ -199,7 +199,8 @@ pub(super) fn user_group(
 
 /// A permission set, the org's own or a standard one (UM-15).
 pub(super) fn set(visibility: &Visibility<'_>, org: &OrgState, id: &SetId) -> Option<Item> {
-    let (state, users) = (&*visibility.state, visibility.users(Some(&org.set_holders(id))));
+    let state = &*visibility.state;
+    let users = visibility.users(Some(&org.set_holders(id)));
     if let Some(set) = org.sets.get(id) {
         return Some(Item::Set { set: set.clone(), standard: false, users });
     }

@@ -95,7 +95,8 @@ impl<'a> MatrixContext<'a> {
 
     /// All users whom the viewer sees.
     pub fn visible_users(&self) -> impl Iterator<Item = &'a User> + use<'a> {
-        let (org, visibility) = (self.org, self.visibility);
+        let org = self.org;
+        let visibility = self.visibility;
         let all = org.users.values().map(|user| &**user).inspect(|_| cancel::checkpoint());
         all.filter(move |user| visibility.sees_user(&user.id))
     }

@@ -22,7 +22,8 @@ struct Control<'a> {
 
 /// The organisation's controls, and the predefined ones that they do not replace.
 fn all_controls<'a>(context: &MatrixContext<'a>) -> Vec<Control<'a>> {
-    let (org, kind) = (context.org, HeadingKind::AccessControl);
+    let org = context.org;
+    let kind = HeadingKind::AccessControl;
     let custom = org.controls.values().map(|control| Control {
         id: &control.id,
         entry: Entry {
@@ -56,7 +57,8 @@ fn applies_in_place(context: &MatrixContext<'_>, grant: &ControlGrant) -> bool {
 }
 
 pub(super) fn by_scope<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
-    let (platform, org) = (context.platform, context.org);
+    let platform = context.platform;
+    let org = context.org;
     let controls = all_controls(context);
     let is_assigned_in_place = |control: &ControlId| {
         let groups = org.control_groups.get(control).into_iter().flatten();
@@ -114,7 +116,8 @@ struct ScopeCells<'a> {
 impl<'a> Cells<'a> for ScopeCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
         let Some(control) = self.controls.get(column) else { return };
-        let (platform, org) = (self.context.platform, self.context.org);
+        let platform = self.context.platform;
+        let org = self.context.org;
 
         for scope in control.scopes {
             if let Some(&row) = self.index.get(scopes::canonical(org, scope).as_str()) {
