@@ -41,7 +41,8 @@ fn of_subject(snapshot: &Snapshot, request: ActionsRequest) -> Result<ActionsRep
 }
 
 fn matrix(snapshot: &Snapshot, request: ActionMatrixRequest) -> Result<ActionMatrixReply, Error> {
-    let (state, code) = (snapshot.state(), snapshot.caller.resolve_org(request.org)?);
+    let state = snapshot.state();
+    let code = snapshot.caller.resolve_org(request.org)?;
     let org = state.orgs.get(&code).ok_or_else(|| Error::org_not_found(&code))?;
     Ok(ActionMatrixReply::new(
         actions::matrix(state, org, &snapshot.viewer()?, request.with_rules),

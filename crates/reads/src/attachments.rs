@@ -22,11 +22,14 @@ fn page(snapshot: &Snapshot, request: AttachmentsRequest) -> Result<AttachmentsR
             "too many targets: name at most {PAGE_ROWS_MAX}, or none to read all attachments"
         )));
     }
-    let (skip, viewer) = (page_offset(request.cursor.as_deref())?, snapshot.viewer()?);
+    let skip = page_offset(request.cursor.as_deref())?;
+    let viewer = snapshot.viewer()?;
     let org = snapshot.caller.resolve_org(request.org)?;
-    let (revision, staleness_ms) = (snapshot.revision(), snapshot.staleness_ms());
-    let (targets, kind, max) =
-        (request.targets, request.kind.map(Into::into), page_size(request.max));
+    let revision = snapshot.revision();
+    let staleness_ms = snapshot.staleness_ms();
+    let targets = request.targets;
+    let kind = request.kind.map(Into::into);
+    let max = page_size(request.max);
     let found = visible_attachments(snapshot.state(), &viewer, &org, &targets, kind, skip, max + 1);
     let found = found.into_iter().map(|attachment| Object::from(Stored::from(attachment)));
     let (objects, next) = fill_page(found, revision, skip, max);

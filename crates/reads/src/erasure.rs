@@ -28,7 +28,9 @@ pub(super) fn warnings(
     let objects = state.orgs.get(org).map(|org| redactor.blanked_objects(org)).unwrap_or_default();
     let objects: Vec<String> = objects.iter().map(|id| format!("`{id}`")).collect();
 
-    let (is_blanked, mut entries, mut searched) = (redactor.blanked_entries(), Vec::new(), 0);
+    let is_blanked = redactor.blanked_entries();
+    let mut entries = Vec::new();
+    let mut searched = 0;
     let mut warnings = Vec::new();
     let newest_first = AuditPage { from: state.revision, order: Order::Down, max: usize::MAX };
     for row in audit.about(&[AuditSubject::Org(org.clone())], newest_first)? {
@@ -52,9 +54,10 @@ pub(super) fn warnings(
 }
 
 fn describe(found: &[String], [one, several]: [&str; 2]) -> Option<String> {
-    let (count, listed) = (found.len(), found.chunks(EXAMPLES_MAX).next()?.join(", "));
-    let (noun, more) =
-        (if count == 1 { one } else { several }, if count > EXAMPLES_MAX { ", …" } else { "" });
+    let count = found.len();
+    let listed = found.chunks(EXAMPLES_MAX).next()?.join(", ");
+    let noun = if count == 1 { one } else { several };
+    let more = if count > EXAMPLES_MAX { ", …" } else { "" };
     Some(format!(
         "the erasure also blanks text that matches the user in {count} {noun}: {listed}{more}"
     ))

@@ -63,7 +63,9 @@ async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewRe
     let viewer = caller.viewer;
 
     let summary = {
-        let (view, viewer, org) = (view.clone(), viewer.clone(), org.clone());
+        let view = view.clone();
+        let viewer = viewer.clone();
+        let org = org.clone();
         cx.run_blocking(move || {
             overview(&view.state, &viewer, &org, now).ok_or_else(|| Error::org_not_found(&org))
         })
@@ -97,7 +99,8 @@ fn summaries(
     audit: &dyn AuditLog,
     request: SummariesRequest,
 ) -> Result<Vec<ChangeSummary>, Error> {
-    let (org, viewer) = (snapshot.caller.resolve_org(request.org)?, snapshot.viewer()?);
+    let org = snapshot.caller.resolve_org(request.org)?;
+    let viewer = snapshot.viewer()?;
     if request.revisions.len() > AUDIT_PAGE_MAX {
         return Err(Error::BadRequest(format!(
             "too many revisions: request at most {AUDIT_PAGE_MAX}"
@@ -133,7 +136,8 @@ fn latest_changes(
     org: &OrgCode,
 ) -> Result<Vec<ChangeSummary>, Error> {
     let page = AuditPage { from: view.revision, order: Order::Down, max: SEARCHED_ENTRIES };
-    let (mut changes, mut searched) = (Vec::new(), 0);
+    let mut changes = Vec::new();
+    let mut searched = 0;
     for row in audit.about(&subjects_of(Some(org)), page)? {
         let row = row?;
         if is_sign_in_entry(&row) {

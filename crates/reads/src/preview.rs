@@ -39,7 +39,8 @@ impl Read for PreviewRequest {
         }
         let at = self.at_least.clone().map_or(At::Local, At::AtLeast);
         let snapshot = cx.snapshot(&at).await?;
-        let (state, with_impact) = (snapshot.whole_state().clone(), !self.without_impact);
+        let state = snapshot.whole_state().clone();
+        let with_impact = !self.without_impact;
         let (mut reply, changes) =
             cx.read_audit(move |audit| preview(&snapshot, audit, self)).await?;
         if with_impact && reply.rejected.is_none() {
@@ -62,7 +63,8 @@ impl Read for FaultsRequest {
 }
 
 fn validate_rows(snapshot: &Snapshot, request: FaultsRequest) -> Result<FaultsReply, Error> {
-    let (state, viewer) = (snapshot.whole_state(), snapshot.viewer()?);
+    let state = snapshot.whole_state();
+    let viewer = snapshot.viewer()?;
     let command = decode_command(&request.command)?;
     if let Some(org) = command.org()
         && !viewer.sees_org(org.as_str())

@@ -26,10 +26,12 @@ impl Read for ReviewRequest {
 }
 
 fn list(snapshot: &Snapshot, request: ReviewsRequest) -> Result<ReviewsReply, Error> {
-    let (state, viewer) = (snapshot.state(), snapshot.viewer()?);
+    let state = snapshot.state();
+    let viewer = snapshot.viewer()?;
     let code = snapshot.caller.resolve_org(request.org)?;
     let org = state.orgs.get(&code).ok_or_else(|| Error::org_not_found(&code))?;
-    let (revision, staleness_ms) = (snapshot.revision(), snapshot.staleness_ms());
+    let revision = snapshot.revision();
+    let staleness_ms = snapshot.staleness_ms();
     Ok(ReviewsReply { reviews: reviews(state, &viewer, org), revision, staleness_ms })
 }
 
@@ -47,7 +49,10 @@ async fn page(cx: Context, request: ReviewRequest) -> Result<ReviewReply, Error>
     let visible_only = !viewer.reads_all(&view.state, code.as_str());
 
     let find = {
-        let (view, org, id, filter) = (view.clone(), org.clone(), id.clone(), filter.clone());
+        let view = view.clone();
+        let org = org.clone();
+        let id = id.clone();
+        let filter = filter.clone();
         move || {
             review_page(&view.state, &viewer, &org, &id, &filter, after.as_ref(), page_size(max))
                 .ok_or_else(|| Error::NotFound(format!("review `{id}` not found")))

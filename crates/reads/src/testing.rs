@@ -29,8 +29,9 @@ impl Memory {
         memory.commit(Command::InitCluster { cluster: "c1".into(), operator });
         for code in ["acme", "rival"] {
             let org = || code.parse().unwrap();
-            let (name, owner, owner_name) =
-                (code.parse().unwrap(), "ann".parse().unwrap(), "Ann".parse().unwrap());
+            let name = code.parse().unwrap();
+            let owner = "ann".parse().unwrap();
+            let owner_name = "Ann".parse().unwrap();
             memory.commit(Command::CreateOrg { org: org(), name, owner, owner_name });
             let group = Some("Admin".into());
             memory.commit(Command::SetDefault { org: org(), group, observe: false });
@@ -72,7 +73,8 @@ impl Memory {
             name: Some(format!("{name} {n}").parse().unwrap()),
             ..StoreRow::new(format!("s{n}").parse().unwrap())
         };
-        let (org, rows) = (org.parse().unwrap(), numbers.map(row).collect());
+        let org = org.parse().unwrap();
+        let rows = numbers.map(row).collect();
         self.commit(Command::PutStores { org, mode, rows })
     }
 

@@ -42,7 +42,8 @@ async fn report(cx: Context, request: UsageRequest) -> Result<UsageReply, Error>
     let max = if max == 0 { USAGE_PAGE_MAX } else { max.min(USAGE_PAGE_MAX) };
     let scan = if unused_days.is_some() { SCAN_MAX } else { max };
     let list = {
-        let (view, org) = (view.clone(), org.clone());
+        let view = view.clone();
+        let org = org.clone();
         move || {
             let org = view.state.orgs.get(&org).ok_or_else(|| Error::org_not_found(&org))?;
             Ok(usage::listed(&view.state, org, of.as_deref(), cursor.as_deref(), scan))

@@ -31,7 +31,9 @@ pub async fn read_events(
     after: Revision,
     max: usize,
 ) -> Result<WatchReply, Error> {
-    let (view, viewer, max) = (cx.latest(), cx.viewer().clone(), max.clamp(1, EVENTS_MAX));
+    let view = cx.latest();
+    let viewer = cx.viewer().clone();
+    let max = max.clamp(1, EVENTS_MAX);
     let org = org.or_else(|| viewer.org().cloned());
     cx.read_audit(move |audit| scan_events(audit, &view, &viewer, org.as_ref(), after, max)).await
 }

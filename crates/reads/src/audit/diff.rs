@@ -45,7 +45,8 @@ async fn diff(
     to: Revision,
 ) -> Result<DiffReply, Error> {
     let org = cx.caller().resolve_whole_org(org)?;
-    let (low, high) = (from.min(to), from.max(to));
+    let low = from.min(to);
+    let high = from.max(to);
     let entries = high.0 - low.0;
     if entries > DIFF_ENTRIES_MAX {
         return Err(Error::BadRequest(format!(

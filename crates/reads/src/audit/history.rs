@@ -31,7 +31,8 @@ fn page(
     query: AuditQuery,
 ) -> Result<HistoryReply, Error> {
     snapshot.caller.ensure_own_org(query.org.as_ref())?;
-    let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
+    let view = &snapshot.read.view;
+    let viewer = snapshot.viewer()?;
     Search::parse(&viewer, &view.state, query)?.run_with_relations(audit, &viewer, view)
 }
 

@@ -22,7 +22,8 @@ impl Restore {
             (Some(Stored::Cluster(before)), Some(Stored::Cluster(after)))
                 if before.incarnation != after.incarnation =>
             {
-                let (before, after) = (before.incarnation, after.incarnation);
+                let before = before.incarnation;
+                let after = after.incarnation;
                 Some(Self { revision: row.revision, before, after })
             }
             _ => None,

@@ -44,7 +44,8 @@ impl Read for AuditQuery {
 
 fn page(snapshot: &Snapshot, audit: &dyn AuditLog, query: AuditQuery) -> Result<AuditReply, Error> {
     snapshot.caller.ensure_own_org(query.org.as_ref())?;
-    let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
+    let view = &snapshot.read.view;
+    let viewer = snapshot.viewer()?;
     Search::parse(&viewer, &view.state, query)?.run(audit, &viewer, view)
 }
 
@@ -359,7 +360,8 @@ pub(crate) fn find_first_not_before(
     head: Revision,
     at: Tick,
 ) -> Result<Revision, Error> {
-    let (mut low, mut high) = (floor.0, head.0.saturating_add(1));
+    let mut low = floor.0;
+    let mut high = head.0.saturating_add(1);
     while low < high {
         let middle = low + (high - low) / 2;
         if audit.first_from(Revision(middle))?.is_some_and(|row| row.at < at) {
