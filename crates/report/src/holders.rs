@@ -123,7 +123,8 @@ pub fn holders(
     let found = search.subjects(&kinds, page.after.as_deref(), wanted + 1)?;
 
     let describer = Describer::new(state, org, Some(viewer), request, within);
-    let (mut rows, mut places) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut places = 0;
     for subject in found.iter().take(wanted) {
         let row = match subject {
             Found::User(user) => describer.user(user, &search.users.permits(user)),
@@ -204,7 +205,8 @@ impl<'a> Search<'a> {
         limit: usize,
     ) -> Result<Vec<PermittedSubject>, String> {
         let rows = if self.reads_all { limit } else { PAGE_ROWS_MAX };
-        let (mut found, mut after) = (Vec::new(), after.map(Arc::from));
+        let mut found = Vec::new();
+        let mut after = after.map(Arc::from);
         loop {
             let page = PageOf { kind: Some(kind), after, rows };
             let page = who_can(self.state, self.index, &self.request, &page)?;

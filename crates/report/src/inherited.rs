@@ -10,7 +10,8 @@ pub fn inherited_sets(state: &State, org: &OrgState, user: &User) -> Vec<Inherit
     org.sets_of(user)
         .filter(|held| held.bounds.not_after.is_none_or(|end| state.clock < end))
         .filter_map(|held| {
-            let (set, group) = (held.grant.set.clone(), held.group?.clone());
+            let set = held.grant.set.clone();
+            let group = held.group?.clone();
             let places = held.reach(org, user).places(org);
             (!places.is_empty()).then_some(InheritedSet { set, group, places, bounds: held.bounds })
         })

@@ -217,7 +217,8 @@ fn validate(
     if let Some(earlier) = earlier
         && earlier.state.revision > current.state.revision
     {
-        let (compared, shown) = (earlier.state.revision, current.state.revision);
+        let compared = earlier.state.revision;
+        let shown = current.state.revision;
         return Err(MatrixError::NotEarlier { compared, shown });
     }
 

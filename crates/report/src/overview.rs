@@ -74,7 +74,8 @@ fn count_stores<'a>(
     // A store can be in both a zone's and a concept's set.
     let codes: BTreeSet<&StoreCode> = sets.iter().flatten().collect();
     let seen = codes.into_iter().filter(|code| visibility.sees_store(code));
-    let (mut counts, mut by_group) = (StoreCounts::default(), StoresByGroup::new());
+    let mut counts = StoreCounts::default();
+    let mut by_group = StoresByGroup::new();
     for store in seen.filter_map(|code| org.stores.get(code)) {
         add_store(&mut counts, org, store);
         *by_group.entry(store.group.as_ref()).or_default() += 1;
@@ -96,7 +97,8 @@ fn add_store(counts: &mut StoreCounts, org: &OrgState, store: &Store) {
 
 /// Uses the org's running totals, so that the cost does not grow with the number of stores.
 fn count_all_stores(org: &OrgState) -> (StoreCounts, StoresByGroup<'_>) {
-    let (mut counts, mut by_group) = (StoreCounts::default(), StoresByGroup::new());
+    let mut counts = StoreCounts::default();
+    let mut by_group = StoresByGroup::new();
     for (class, members) in &org.members {
         counts.total += members.stores;
         counts.closed += members.stores.saturating_sub(members.stores_active);

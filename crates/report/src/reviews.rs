@@ -170,7 +170,8 @@ impl<'a> Reader<'a> {
         {
             return None;
         }
-        let (org, attachments) = (&self.org.org.org, &self.org.attachments);
+        let org = &self.org.org.org;
+        let attachments = &self.org.attachments;
         let group = attachments.link(&ObjectId::UserGroup(org.clone(), right.id.parse().ok()?))?;
         let user = attachments.link(&ObjectId::User(org.clone(), user.id.clone()))?;
         (group.directory == user.directory).then(|| group.directory.clone())

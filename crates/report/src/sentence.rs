@@ -148,7 +148,8 @@ impl Writer<'_> {
                 format!("move {} from {} to {}", named(users), self.place(from), self.place(to))
             }
             Reassignment::Copy { row, like } => {
-                let (org, rows) = (org.clone(), vec![(**row).clone()]);
+                let org = org.clone();
+                let rows = vec![(**row).clone()];
                 let creation = self.basic(&Command::PutUsers { org, mode: PutMode::Create, rows });
                 format!("{creation} with the rights of {}", self.name(Kind::User, like))
             }
@@ -159,7 +160,8 @@ impl Writer<'_> {
                     Transferable::Role => Kind::Role,
                 };
                 let who = if users.is_empty() { "everyone".to_owned() } else { named(users) };
-                let (from, to) = (self.name(kind, from), self.name(kind, to));
+                let from = self.name(kind, from);
+                let to = self.name(kind, to);
                 format!("transfer {who} from {} {from} to {to}", kind.noun())
             }
         }
@@ -458,7 +460,8 @@ impl Writer<'_> {
     }
 
     fn assign(&self, holder: &str, verb: Verb, kind: Kind, bundles: &[Assign]) -> String {
-        let (list, noun) = (self.bundles(kind, bundles), kind.noun());
+        let list = self.bundles(kind, bundles);
+        let noun = kind.noun();
         match verb {
             Verb::Add => format!("give {holder} {list}"),
             Verb::Remove => format!("take {list} away from {holder}"),

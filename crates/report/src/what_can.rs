@@ -194,7 +194,8 @@ pub(super) fn permissions<'a>(
             let places =
                 if granted.module.as_str().starts_with(ADMINISTRATION) { held } else { open };
             if !actions.is_empty() && !places.is_empty() {
-                let (module, set) = (granted.module.clone(), Some(grant.set.clone()));
+                let module = granted.module.clone();
+                let set = Some(grant.set.clone());
                 let places = places.clone();
                 all.push((PermissionCan { module, actions, set, places, bounds }, group));
             }

@@ -390,7 +390,8 @@ pub(super) fn group(org: &OrgCode, id: &GroupId, part: &GroupPart) -> Result<Gro
 }
 
 pub(super) fn control_part(control: &Control) -> ControlPart {
-    let (name, description) = (control.name.clone(), control.description.clone());
+    let name = control.name.clone();
+    let description = control.description.clone();
     ControlPart { name, description, audience: control.audience, scopes: (*control.scopes).clone() }
 }
 
@@ -550,7 +551,8 @@ pub(super) fn user(org: &OrgCode, id: &UserId, part: &UserPart) -> Result<User, 
         profile: part.profile.clone(),
     };
 
-    let (name, active) = (part.name.clone(), !part.suspended);
+    let name = part.name.clone();
+    let active = !part.suspended;
     let blank = User {
         org: org.clone(),
         id: id.clone(),

@@ -14,7 +14,8 @@ use super::{explain, explain_without_remedies, remedy, rule};
 /// Explains any request. For an action, the steps are those of the nearest alternative.
 pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_>) -> Explanation {
     let Asked::Action(resource) = asked else { return explain(state, &selected.nearest) };
-    let (entity, action) = (&resource.entity, &resource.action);
+    let entity = &resource.entity;
+    let action = &resource.action;
     let decision = evaluate::decide(state, &selected.request);
 
     let mut explanation = match selected.origin {

@@ -38,8 +38,10 @@ pub fn nearest(state: &State, request: &Request<'_>, explanation: &Explanation) 
             let Some(group) = group_of(explanation) else { return ways(explanation) };
             let cell = explanation.steps.iter().find_map(|step| {
                 if let Step::Cell { resource, class, held, needed, .. } = step {
-                    let (resource, class, held, needed) =
-                        (resource.clone(), *class, *held, *needed);
+                    let resource = resource.clone();
+                    let class = *class;
+                    let held = *held;
+                    let needed = *needed;
                     Some(Miss::Cell { group: group.clone(), resource, class, held, needed })
                 } else {
                     None
@@ -52,7 +54,9 @@ pub fn nearest(state: &State, request: &Request<'_>, explanation: &Explanation) 
             let Some(group) = group_of(explanation) else { return ways(explanation) };
             explanation.steps.iter().find_map(|step| {
                 if let Step::Endpoint { endpoint, resource: Some(resource), class, .. } = step {
-                    let (resource, class, endpoint) = (resource.clone(), *class, endpoint.clone());
+                    let resource = resource.clone();
+                    let class = *class;
+                    let endpoint = endpoint.clone();
                     Some(Miss::Narrowed { group: group.clone(), resource, class, endpoint })
                 } else {
                     None

@@ -145,7 +145,9 @@ fn side_effects(impact: &Impact) -> String {
 fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Remedy)> {
     // Where a second person has to approve it, it helps all the same.
     let start = with_an_operator(&without_approval(state, request.org))?;
-    let (mut tried, mut steps, mut next) = (start.clone(), Vec::new(), Some(first));
+    let mut tried = start.clone();
+    let mut steps = Vec::new();
+    let mut next = Some(first);
     while steps.len() < STEPS_MAX {
         let fix = next?;
         step(&mut tried, &fix)?;

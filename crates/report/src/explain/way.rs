@@ -65,8 +65,9 @@ pub(super) fn describe(org: &OrgState, attempt: &Attempt<'_>) -> Way {
     }
 
     let limits = if let Reach::At(places) = &attempt.reach { places.clone() } else { Vec::new() };
-    let (reason, obligations, beyond_own) =
-        (attempt.reason, attempt.obligations, attempt.beyond_own);
+    let reason = attempt.reason;
+    let obligations = attempt.obligations;
+    let beyond_own = attempt.beyond_own;
     Way { what: what.into(), through, places, reason, obligations, limits, beyond_own }
 }
 

@@ -145,7 +145,8 @@ impl<'a> PeriodSearch<'a> {
             return;
         }
 
-        let (state, index) = (self.state.clone(), self.index.clone());
+        let state = self.state.clone();
+        let index = self.index.clone();
         let target = self.request.target(&state);
         let search = TargetSearch::new(&state, &index, None, self.request.org, &target);
         for key in subjects {

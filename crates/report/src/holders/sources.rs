@@ -172,7 +172,8 @@ impl<'a> Describer<'a> {
     }
 
     fn terms(&self, attempt: &Attempt<'_>, always: Obligations) -> Terms {
-        let (platform, org) = (&self.state.platform, self.org);
+        let platform = &self.state.platform;
+        let org = self.org;
         let code = || org.org.org.clone();
         let (through, until) = match &attempt.basis {
             Basis::Owner => (vec![unnamed("owner")], None),
@@ -208,7 +209,8 @@ impl<'a> Describer<'a> {
 
     /// The access control and the user group that grant a scope. An application holds it directly.
     fn scope(&self, held: &HeldScope) -> Vec<Source> {
-        let (platform, org) = (&self.state.platform, self.org);
+        let platform = &self.state.platform;
+        let org = self.org;
         let mut through = Vec::new();
         if let Some(control) = &held.control {
             let id = control.as_str();
@@ -246,7 +248,8 @@ impl<'a> Describer<'a> {
         wanted: &[ScopeId],
         attempts: &[Attempt<'_>],
     ) -> (Vec<Source>, Option<Tick>) {
-        let (mut through, mut ends) = (Vec::new(), Vec::new());
+        let mut through = Vec::new();
+        let mut ends = Vec::new();
         for scope in wanted {
             let wider = scopes::wider(&self.state.platform, self.org, scope);
             let held = attempts.iter().filter_map(|attempt| match &attempt.basis {

@@ -67,7 +67,8 @@ pub(super) fn window(
     let mut bytes = 0;
     let mut grants = Vec::new();
     for &column in columns {
-        let (heading, granted) = (grid.columns().heading(column), grid.grants(column, &wanted));
+        let heading = grid.columns().heading(column);
+        let granted = grid.grants(column, &wanted);
         bytes += heading_bytes(&heading);
         if let Some(&line) = lines.first() {
             bytes += cell_bytes(&cell(grid, column, &granted, line, query.complete));

@@ -189,7 +189,8 @@ fn visit_cells(
 }
 
 fn matching_columns(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<usize> {
-    let (columns, filter) = (grid.columns(), Filter::parse(&query.column_filter));
+    let columns = grid.columns();
+    let filter = Filter::parse(&query.column_filter);
     let is_in_use = |index: usize| {
         let versions = [columns.current(index), columns.earlier(index)];
         versions.into_iter().flatten().any(|entry| !entry.elsewhere)
@@ -203,7 +204,8 @@ fn matching_columns(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<usize> {
 }
 
 fn matching_rows(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<Branch> {
-    let (rows, filter) = (grid.rows(), Filter::parse(&query.row_filter));
+    let rows = grid.rows();
+    let filter = Filter::parse(&query.row_filter);
     let mut top_level = Vec::new();
     let mut children_of = vec![Vec::new(); rows.len()];
     for row in 0..rows.len() {

@@ -43,7 +43,8 @@ fn describe_lifecycle(row: &AuditRow) -> Option<String> {
 /// A directory's deactivation of a user, which is not an administrator's suspension.
 fn describe_activation(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     row.changes.iter().find_map(|change| {
-        let (old, new) = (link_of(&change.before)?, link_of(&change.after)?);
+        let old = link_of(&change.before)?;
+        let new = link_of(&change.after)?;
         let verb = if new.deactivated { "deactivated" } else { "reactivated" };
         let (_, user) = change.attachment_key().filter(|_| old.deactivated != new.deactivated)?;
         Some(format!("{verb} {}", names.target(&user)))

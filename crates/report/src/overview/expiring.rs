@@ -57,7 +57,8 @@ pub(super) fn within_period(
         };
         for (bounds, what) in things {
             if let Some(until) = bounds.not_after.filter(|until| now < *until && *until <= end) {
-                let (holder, holder_name) = (holder.clone(), holder_name.clone());
+                let holder = holder.clone();
+                let holder_name = holder_name.clone();
                 found.push(Expiry { holder, holder_name, what, until });
             }
         }
@@ -131,7 +132,8 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
 }
 
 fn grants_of(user: &User, names: &Names<'_>) -> Vec<(Bounds, String)> {
-    let (more, mut grants) = (user.more(), Vec::new());
+    let more = user.more();
+    let mut grants = Vec::new();
     for grant in &more.sets {
         grants.push((grant.bounds, names.at(names.set(grant.set.as_str()), &grant.places)));
     }

@@ -77,7 +77,9 @@ struct Finder<'a> {
 impl<'a> Finder<'a> {
     /// Tells everyone who could approve a proposal.
     fn proposals(&mut self) {
-        let (state, org, code) = (self.state, self.org, &self.org.org.org);
+        let state = self.state;
+        let org = self.org;
+        let code = &self.org.org.org;
         if org.proposals.is_empty() {
             return;
         }
@@ -166,12 +168,13 @@ impl<'a> Finder<'a> {
 
     /// Tells the author of a failed schedule, and the owners.
     fn schedules(&mut self) {
-        let (state, org) = (self.state, self.org);
+        let state = self.state;
+        let org = self.org;
         for (_, schedule) in
             org.records.schedules().filter(|it| it.1.status == ScheduleStatus::Failed)
         {
-            let (id, object) =
-                (schedule.id, RecordId::Schedule(schedule.id).object_id(&org.org.org));
+            let id = schedule.id;
+            let object = RecordId::Schedule(schedule.id).object_id(&org.org.org);
             let author = schedule.user.as_ref().and_then(|id| org.users.get(id));
             let author = author.filter(|user| sees(&AdminRights { state, org, user }, &object));
             self.notify_each(self.owners().into_iter().chain(author.map(|it| &**it)), |names| {

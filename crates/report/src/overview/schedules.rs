@@ -49,7 +49,8 @@ pub(super) fn describe_entry(row: &AuditRow, names: &Names<'_>) -> Option<String
     if schedule.status == ScheduleStatus::Failed && row.kind() != Some(EntryKind::ScheduleFail) {
         return None;
     }
-    let (id, change) = (schedule.id, names.describe(&schedule.command));
+    let id = schedule.id;
+    let change = names.describe(&schedule.command);
     Some(match schedule.status {
         ScheduleStatus::Pending => {
             format!("scheduled a change for {}: {change}", moment(schedule.due))

@@ -246,7 +246,9 @@ fn store_phrase(old: &Store, new: &Store, names: &Names<'_>) -> Option<Phrase> {
 fn user_phrase(old: &User, new: &User, at: Tick, names: &Names<'_>) -> Option<Phrase> {
     // The grants that the first user has and the second lacks.
     let only_of = |user: &User, other: &User| {
-        let (more, other, mut grants) = (user.more(), other.more(), Vec::new());
+        let more = user.more();
+        let other = other.more();
+        let mut grants = Vec::new();
         for grant in more.sets.iter().filter(|grant| !other.sets.contains(grant)) {
             grants.push((names.at(names.set(grant.set.as_str()), &grant.places), grant.bounds));
         }

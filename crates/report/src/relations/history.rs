@@ -50,7 +50,8 @@ impl<'a> ObjectHistory<'a> {
         object: ObjectId,
         group_rows: impl IntoIterator<Item = Result<AuditRow, E>>,
     ) -> Result<Self, E> {
-        let (carriers, expired) = (BTreeMap::new(), BTreeMap::new());
+        let carriers = BTreeMap::new();
+        let expired = BTreeMap::new();
         let mut history = Self { state, viewer, object, carriers, expired };
         let Some(org) = history.object.org().and_then(|org| state.orgs.get(org)) else {
             return Ok(history);

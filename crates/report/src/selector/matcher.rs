@@ -117,7 +117,8 @@ impl<'a> Matcher<'a> {
     }
 
     fn resolve(&self, condition: &'a Condition) -> Result<Test<'a>, String> {
-        let (org, stores) = (self.org, || visible_stores(self.visibility, self.org));
+        let org = self.org;
+        let stores = || visible_stores(self.visibility, self.org);
         Ok(match condition {
             Condition::Text(text) => Test::Text(search_form(text)),
             Condition::Status(all) => Test::Status(all),

@@ -300,7 +300,8 @@ impl<'a> UserMatcher<'a> {
 
     /// The values of a field, each with its display name if it has one.
     fn values(&self, field: Field, user: &User) -> Vec<(String, &'a str)> {
-        let (more, clock) = (user.more(), self.state.clock);
+        let more = user.more();
+        let clock = self.state.clock;
         let ids: Vec<String> = match field {
             Field::Id => vec![user.id.to_string()],
             Field::Name => vec![user.name.to_string()],
@@ -323,7 +324,8 @@ impl<'a> UserMatcher<'a> {
 
     /// The name of the bundle with this ID.
     fn name(&self, field: Field, id: &str) -> Option<&'a str> {
-        let (org, platform) = (self.org, &self.state.platform);
+        let org = self.org;
+        let platform = &self.state.platform;
         let name = match field {
             Field::Set | Field::InactiveSet => {
                 org.sets.get(id).map(|it| &it.name).or_else(|| platform.set(id).map(|it| &it.name))

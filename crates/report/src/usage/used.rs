@@ -115,7 +115,8 @@ fn assignment<'a>(
     held: EffectiveSet<'_>,
     places: impl Iterator<Item = &'a Place>,
 ) -> Vec<Used> {
-    let (user, set) = (&user.id, &held.grant.set);
+    let user = &user.id;
+    let set = &held.grant.set;
     let at = |place: &Place| match held.group {
         Some(group) => Used::GroupSet(group.clone(), set.clone(), place.clone()),
         None => Used::Set(user.clone(), set.clone(), place.clone()),

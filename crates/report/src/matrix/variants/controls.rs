@@ -72,7 +72,8 @@ pub(super) fn by_scope<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
     };
     let columns = controls.iter().map(column).collect();
 
-    let (mut rows, mut own_scopes) = (Rows::default(), Vec::new());
+    let mut rows = Rows::default();
+    let mut own_scopes = Vec::new();
     for id in scopes::all(platform, org) {
         let Some(info) = scopes::find(platform, org, &id) else { continue };
         let parent = rows.add(domain_entry(context, &info.domain));
@@ -182,7 +183,9 @@ struct ControlCells<'a> {
 
 impl<'a> Cells<'a> for ControlCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
-        let (context, Some(&group)) = (self.context, self.groups.get(column)) else { return };
+        let context = self.context;
+        let Some(&group) = self.groups.get(column) else { return };
+
         for grant in group.controls.iter() {
             let id = grant.control.as_str();
             let Some(&row) = self.index.get(id) else { continue };

@@ -60,7 +60,8 @@ pub(super) struct ModuleTree<'a> {
 
 impl<'a> ModuleTree<'a> {
     pub fn new(all: impl Iterator<Item = &'a Module>) -> Self {
-        let (mut rows, mut modules) = (Rows::default(), Map::default());
+        let mut rows = Rows::default();
+        let mut modules = Map::default();
         for module in all {
             let id = module.id.as_str();
             let (section, name) = id.split_once('/').unwrap_or((id, id));

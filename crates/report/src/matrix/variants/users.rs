@@ -97,7 +97,9 @@ fn group_name<'a>(context: &MatrixContext<'a>, id: &'a UserGroupId) -> &'a str {
 
 impl<'a> Cells<'a> for AssignmentCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
-        let (context, Some(&user)) = (self.context, self.users.get(column)) else { return };
+        let context = self.context;
+        let Some(&user) = self.users.get(column) else { return };
+
         for grant in &user.more().sets {
             let Some((row, name)) = self.sets.get(grant.set.as_str()) else { continue };
             if !grants.wants(*row) {
@@ -154,7 +156,8 @@ fn unreached_places(
 
 pub(super) fn by_module<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
     let (users, columns) = user_columns(context);
-    let (state, org) = (context.full_state, context.full_org);
+    let state = context.full_state;
+    let org = context.full_org;
     // A viewer who sees no permission sets still learns their own rights, as from a check.
     let sees_sets = !context.platform.modules.is_empty();
     let granted = if sees_sets { BTreeSet::new() } else { granted_modules(context) };
@@ -191,7 +194,8 @@ pub(super) fn by_module<'a>(context: &'a MatrixContext<'a>) -> Sheet<'a> {
 
 /// The modules that the visible users' permission sets grant now.
 fn granted_modules<'a>(context: &MatrixContext<'a>) -> BTreeSet<&'a ModuleId> {
-    let (state, org) = (context.full_state, context.full_org);
+    let state = context.full_state;
+    let org = context.full_org;
     let in_force = context.visible_users().flat_map(|user| org.sets_in_force(user, state.clock));
     let grants = in_force.flat_map(|held| grants_of_set(state, org, &held.grant.set));
     grants.map(|grant| &grant.module).collect()
@@ -214,7 +218,8 @@ struct RightCells<'a> {
 
 impl<'a> RightCells<'a> {
     fn add(&self, rights: &SetRights<'a>, origin: Origin<'a>, grants: &mut Grants<'a, '_>) {
-        let (context, org) = (self.context, self.context.full_org);
+        let context = self.context;
+        let org = self.context.full_org;
         let is_open = |place: &Place| {
             org.is_place_open(place) && context.place.is_none_or(|limit| org.is_place_open(limit))
         };
@@ -237,7 +242,9 @@ impl<'a> RightCells<'a> {
 
 impl<'a> Cells<'a> for RightCells<'a> {
     fn collect(&self, column: usize, grants: &mut Grants<'a, '_>) {
-        let (context, Some(&user)) = (self.context, self.users.get(column)) else { return };
+        let context = self.context;
+        let Some(&user) = self.users.get(column) else { return };
+
         if !user.active || !context.org.org.active {
             return;
         }
