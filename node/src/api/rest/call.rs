@@ -246,7 +246,8 @@ impl Backend {
             return Err(Error::Forbidden(detail.to_owned()).into());
         }
         let authenticated = self.pdp.authenticate(&caller)?;
-        let (tenant, admission) = (Tenant::from_viewer(&authenticated), self.pdp.admission());
+        let tenant = Tenant::from_viewer(&authenticated);
+        let admission = self.pdp.admission();
         admission.admit_connection(tenant, &connection.slot).map_err(Error::from)?;
 
         let path = path.map_err(|error| Problem::bad_request(error.body_text()))?;
@@ -279,7 +280,8 @@ impl Backend {
                 body::read(admission, tenant, body, operation.body_bytes_max).await?;
             (body, Some(memory))
         };
-        let (service, body) = (self.service.clone(), body.into());
+        let service = self.service.clone();
+        let body = body.into();
         Ok(Call(Arc::new(Inner { service, caller, head, org, path, query, body, _memory: memory })))
     }
 }

@@ -149,7 +149,8 @@ impl<K: Kind> Input for Target<K> {
     }
 
     fn extract(call: &Call) -> Result<Self, Problem> {
-        let (Org(org), Path(path)) = (Org::extract(call)?, Path::<K::Path>::extract(call)?);
+        let Org(org) = Org::extract(call)?;
+        let Path(path) = Path::<K::Path>::extract(call)?;
         Ok(Self { id: K::object_id(org.clone(), path), org, kind: PhantomData })
     }
 }

@@ -219,7 +219,8 @@ impl Write {
     }
 
     async fn preview(&self, command: &Command) -> Result<Submitted, Problem> {
-        let (service, caller) = (self.call.service(), self.call.caller());
+        let service = self.call.service();
+        let caller = self.call.caller();
         let snapshot = self.snapshot().await?;
         if let Some(rejection) = snapshot.version_rejection(command) {
             return Err(rejection.into());

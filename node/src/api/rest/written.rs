@@ -254,7 +254,8 @@ fn proposal_response(
     url: String,
     secret: Option<String>,
 ) -> Response {
-    let (proposal, warnings) = (applied.request_id.to_string(), applied.warnings.clone());
+    let proposal = applied.request_id.to_string();
+    let warnings = applied.warnings.clone();
     let body = axum::Json(Proposed { proposal, url: url.clone(), secret, warnings });
     let body = Some((StatusCode::ACCEPTED, body).into_response());
     applied_response(call, applied, Shown { body, tagged: None, location: Some(url) })
@@ -266,7 +267,8 @@ fn schedule_response(
     url: String,
     due: Option<Timestamp>,
 ) -> Response {
-    let (schedule, warnings) = (applied.revision.0, applied.warnings.clone());
+    let schedule = applied.revision.0;
+    let warnings = applied.warnings.clone();
     let body = axum::Json(Scheduled { schedule, url: url.clone(), due, warnings });
     let body = Some((StatusCode::ACCEPTED, body).into_response());
     applied_response(call, applied, Shown { body, tagged: None, location: Some(url) })
@@ -298,7 +300,8 @@ fn warnings_header(warnings: &[String]) -> Option<String> {
         Ok(byte @ b' '..=b'~') if !matches!(byte, b'"' | b'\\') => char::from(byte).to_string(),
         _ => format!("\\u{unit:04x}"),
     };
-    let (mut items, mut bytes) = (Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut bytes = 0;
     for (index, warning) in warnings.iter().enumerate() {
         let item: String = warning.encode_utf16().map(escape).collect();
         bytes += item.len() + 3;

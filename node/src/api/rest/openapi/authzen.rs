@@ -92,7 +92,9 @@ fn schemas() -> Vec<(&'static str, Value)> {
         json!({ "type": "object", "required": required, "properties": Map::from_iter(members) })
     };
 
-    let (entity, action, page) = (reference("Entity"), reference("Action"), reference("Page"));
+    let entity = reference("Entity");
+    let action = reference("Action");
+    let page = reference("Page");
     let request = |required: &[&str], more: &[(&str, &Value)]| {
         let common = [
             ("subject", &entity),
@@ -110,7 +112,8 @@ fn schemas() -> Vec<(&'static str, Value)> {
     let filter_options = object(&[], &[("supports_operands", &flag)]);
     let paging = object(&[], &[("token", &text), ("limit", &count)]);
 
-    let (obligations, context) = (list("Entity"), reference("DecisionContext"));
+    let obligations = list("Entity");
+    let context = reference("DecisionContext");
     let result = [
         ("type", &text),
         ("id", &text),

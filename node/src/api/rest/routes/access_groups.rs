@@ -153,8 +153,10 @@ impl Editable for AccessGroups {
 
     fn create(edits: &mut Edits<'_>, body: AccessGroupBody) -> Result<(), Problem> {
         let grants = cells(&body.grants, &Cells::new())?.into_values().collect();
-        let (org, by_name) = (edits.org.clone(), GroupRef::from(body.name.0.as_str()));
-        let (name, description) = (body.name.0, body.description.0);
+        let org = edits.org.clone();
+        let by_name = GroupRef::from(body.name.0.as_str());
+        let name = body.name.0;
+        let description = body.description.0;
         edits.push(Command::CreateGroup { org: org.clone(), name, description, grants });
         if body.active == Some(false) {
             edits.push(activation(org, by_name, false));
@@ -226,7 +228,8 @@ impl From<&access::Grant> for Grant {
             (true, false) => GrantLevels::Read,
             (false, _) => GrantLevels::Write,
         };
-        let (resource, class) = (Valid(grant.resource.clone()), grant.class.into());
+        let resource = Valid(grant.resource.clone());
+        let class = grant.class.into();
         Self { resource, class, levels, only, except }
     }
 }

@@ -32,7 +32,8 @@ pub fn register(api: &mut Api) {
     api.tag("Oracle Commerce", "Three calls of Oracle Commerce, for the caller's organisation.");
     api.post(ROLES, "createAdminRole", "Create a role", create_role);
     api.post(APPLICATIONS, "createApplicationID", "Register an application", create_application);
-    let (path, summary) = (format!("{APPLICATIONS}/{{id}}"), "Replace an application's roles");
+    let path = format!("{APPLICATIONS}/{{id}}");
+    let summary = "Replace an application's roles";
     api.put(&path, "updateApplicationID", summary, update_application);
 }
 
@@ -293,7 +294,8 @@ async fn update_application(
         immutable("type", body.kind.is_some_and(|kind| kind != old.kind.into()))?;
         let mut edits = Edits::new(org.clone(), update.snapshot().await?);
         if let Some(roles) = body.roles.map(assignments) {
-            let (org, application) = (org.clone(), old.id.clone());
+            let org = org.clone();
+            let application = old.id.clone();
             edits.push(Command::AssignRoles { org, application, verb: Verb::Set, roles });
         }
         let name = body.name.map(|name| name.0).filter(|name| *name != old.name);

@@ -127,7 +127,8 @@ impl Kind for Endpoints {
     }
 
     fn list(filter: EndpointFilter) -> List {
-        let (resource, class) = (filter.resource.map(|it| it.0), filter.class.map(Into::into));
+        let resource = filter.resource.map(|it| it.0);
+        let class = filter.class.map(Into::into);
         List::Endpoints { resource, class }
     }
 
@@ -161,7 +162,8 @@ impl Editable for Endpoints {
     fn create(edits: &mut Edits<'_>, body: EndpointBody) -> Result<(), Problem> {
         endpoint_id(&body.method, &body.path)
             .map_err(|(field, cause)| Problem::invalid(field, cause))?;
-        let (org, rows) = (edits.org.clone(), vec![body.row()?]);
+        let org = edits.org.clone();
+        let rows = vec![body.row()?];
         edits.push(Command::PutEndpoints { org, mode: PutMode::Create, rows });
         Ok(())
     }
@@ -175,7 +177,8 @@ impl Editable for Endpoints {
         immutable("path", !is_same)?;
         let mut row = EndpointRow { path: endpoint.template.clone(), ..body.row()? };
         differences::of_endpoint(&mut row, endpoint);
-        let (org, rows) = (edits.org.clone(), vec![row]);
+        let org = edits.org.clone();
+        let rows = vec![row];
         edits.push(Command::PutEndpoints { org, mode: PutMode::Edit, rows });
         Ok(())
     }

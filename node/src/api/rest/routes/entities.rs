@@ -153,7 +153,9 @@ impl Editable for Entities {
     type Body = EntityBody;
 
     fn create(edits: &mut Edits<'_>, body: EntityBody) -> Result<(), Problem> {
-        let (org, id, name) = (edits.org.clone(), body.id.0.clone(), body.name.0.clone());
+        let org = edits.org.clone();
+        let id = body.id.0.clone();
+        let name = body.name.0.clone();
         edits.push(Command::CreateEntity { org, id, name });
         set_table(edits, None, body)
     }
@@ -161,7 +163,8 @@ impl Editable for Entities {
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: EntityBody) -> Result<(), Problem> {
         let Item::Entity { entity, .. } = &current.item else { return Err(unexpected(current)) };
         let after = object::Entity { name: body.name.0.clone(), ..(**entity).clone() };
-        let (before, after) = (Stored::Entity(entity.clone()), Stored::Entity(after.into()));
+        let before = Stored::Entity(entity.clone());
+        let after = Stored::Entity(after.into());
         edits.push_if(before != after, replace_object(edits.org.clone(), before, after));
         set_table(edits, Some(current), body)
     }

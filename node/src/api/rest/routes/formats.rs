@@ -203,7 +203,8 @@ impl From<FileError> for Problem {
 }
 
 fn import_problem(error: ImportError) -> Problem {
-    let (status, code) = (StatusCode::UNPROCESSABLE_ENTITY, error.code().to_owned());
+    let status = StatusCode::UNPROCESSABLE_ENTITY;
+    let code = error.code().to_owned();
     match error {
         ImportError::InvalidOption { option, message } => {
             Problem::invalid(&option.replace('-', "_"), message)

@@ -21,11 +21,13 @@ use crate::api::rest::{Api, Call, Consistency, Org, Path, Problem, Query, Valid,
 use crate::service::UPLOAD_BYTES_MAX;
 
 pub fn register(api: &mut Api) {
-    let (path, summary) = ("/v1/orgs/{org}/imports/csv/{kind}", "Import a CSV file or a workbook");
+    let path = "/v1/orgs/{org}/imports/csv/{kind}";
+    let summary = "Import a CSV file or a workbook";
     formats::consumes_table(&mut api.post(path, "importCsv", summary, import_csv))
         .description("Nothing is applied unless every row is valid.")
         .body_limit(UPLOAD_BYTES_MAX);
-    let (path, summary) = ("/v1/orgs/{org}/imports/openapi", "Import an OpenAPI document");
+    let path = "/v1/orgs/{org}/imports/openapi";
+    let summary = "Import an OpenAPI document";
     formats::consumes_document(&mut api.post(path, "importOpenApi", summary, import_openapi))
         .description("Its operations become endpoints. The node follows only local references.")
         .body_limit(UPLOAD_BYTES_MAX);
@@ -235,7 +237,8 @@ async fn import_openapi(
 ) -> Result<FileWritten, Problem> {
     let syntax = OptionSyntax::QueryParameters;
     let layout = Layout { openapi: mapping.parse()?, syntax, ..Layout::default() };
-    let (kind, file) = (ImportKind::OpenApi, call.body().clone());
+    let kind = ImportKind::OpenApi;
+    let file = call.body().clone();
     let plan = call.service().plan_import(call.caller(), org.clone(), kind, file, layout);
     write.submit_file(&org, plan).await
 }

@@ -121,7 +121,8 @@ impl Editable for Orgs {
     }
 
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: OrgBody) -> Result<(), Problem> {
-        let (org, name) = (body.org.0, body.name.0);
+        let org = body.org.0;
+        let name = body.name.0;
         let Item::Org { org: current, .. } = &current.item else {
             return Err(Problem::not_found(org));
         };

@@ -116,7 +116,8 @@ async fn apply(
         return Err(problem);
     }
 
-    let (code, message) = (problem.code().to_owned(), problem.detail().to_owned());
+    let code = problem.code().to_owned();
+    let message = problem.detail().to_owned();
     Err(match service.locate_rejection(caller, org, file, code, message).await {
         Ok(Some(place)) => problem.located(&place),
         Ok(None) | Err(_) => problem,

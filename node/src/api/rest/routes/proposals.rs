@@ -91,7 +91,8 @@ async fn get(
     Org(org): Org,
     Path(path): Path<ProposalPath>,
 ) -> Result<Reply<ProposalDetails>, Problem> {
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
     let snapshot = call.snapshot(At::Linearizable).await?;
     let id = ObjectId::Proposal(org, path.id.0);
     let Some(Entry { item: Item::Proposal { proposal }, .. }) = snapshot.entry(&id) else {

@@ -92,7 +92,9 @@ impl Editable for Resources {
     type Body = ResourceBody;
 
     fn create(edits: &mut Edits<'_>, body: ResourceBody) -> Result<(), Problem> {
-        let (org, id, description) = (edits.org.clone(), body.name.0, body.description.0);
+        let org = edits.org.clone();
+        let id = body.name.0;
+        let description = body.description.0;
         edits.push(Command::CreateResource { org, id, description });
         Ok(())
     }
@@ -102,7 +104,8 @@ impl Editable for Resources {
             return Err(unexpected(current));
         };
         let after = object::Resource { description: body.description.0, ..(**resource).clone() };
-        let (before, after) = (Stored::Resource(resource.clone()), Stored::Resource(after.into()));
+        let before = Stored::Resource(resource.clone());
+        let after = Stored::Resource(after.into());
         edits.push(replace_object(edits.org.clone(), before, after));
         Ok(())
     }

@@ -122,7 +122,8 @@ async fn create(
     Json(new): Json<NewReview>,
     write: Write,
 ) -> Result<Written<ChangeResult>, Problem> {
-    let (name, due) = (new.name.map(|name| name.0), new.due.map(|due| due.0));
+    let name = new.name.map(|name| name.0);
+    let due = new.due.map(|due| due.0);
     let command = ReviewCommand::Create { id: new.id.0, name, place: new.place.0, due };
     Ok(write.submit(command.into_command(&org)).await?.result())
 }
@@ -243,7 +244,8 @@ async fn export(
     Path(path): Path<ReviewPath>,
     Consistency(at): Consistency,
 ) -> Result<Response, Problem> {
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
     let request = ReviewRequest::new(Some(org), path.id.0, at);
     let all = reviews::read(|request| service.read(caller, request), request, usize::MAX).await?;
     let revision = all.revision;
@@ -264,7 +266,8 @@ async fn read(
     filter: ItemFilter,
     limit: usize,
 ) -> Result<ReviewReply, Problem> {
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
     let first = ReviewRequest::new(Some(org.clone()), id.clone(), At::Linearizable);
     let request = ReviewRequest { filter, ..first };
     Ok(reviews::read(|request| service.read(caller, request), request, limit).await?)

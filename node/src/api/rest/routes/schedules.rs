@@ -134,7 +134,9 @@ async fn get(
     Org(org): Org,
     Path(path): Path<SchedulePath>,
 ) -> Result<Reply<ScheduleDetails>, Problem> {
-    let (service, caller, id) = (call.service(), call.caller(), path.id()?);
+    let service = call.service();
+    let caller = call.caller();
+    let id = path.id()?;
     let request = SchedulesRequest { org: Some(org.clone()), id: Some(id), at: At::Linearizable };
     let reply = service.read(caller, ScheduleObjectsRequest::new(request)).await?;
     let SchedulesReply { schedules, revision, .. } = reply.schedules;

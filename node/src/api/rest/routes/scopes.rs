@@ -114,7 +114,9 @@ impl Editable for Scopes {
     type Body = ScopeBody;
 
     fn create(edits: &mut Edits<'_>, body: ScopeBody) -> Result<(), Problem> {
-        let (org, id, description) = (edits.org.clone(), body.id.0, body.description.0);
+        let org = edits.org.clone();
+        let id = body.id.0;
+        let description = body.description.0;
         edits.push(Command::CreateScope { org, id, description, own: body.own == Some(true) });
         Ok(())
     }
@@ -135,10 +137,13 @@ impl Editable for Scopes {
         // Only the description can change.
         let org = edits.org.clone();
         let described = |description| {
-            let (org, id, meta) = (org.clone(), scope.clone(), Meta::default());
+            let org = org.clone();
+            let id = scope.clone();
+            let meta = Meta::default();
             Stored::Scope(Arc::new(object::Scope { org, id, description, own: *own, meta }))
         };
-        let (before, after) = (described(description.clone()), described(body.description.0));
+        let before = described(description.clone());
+        let after = described(body.description.0);
         edits.push(replace_object(org, before, after));
         Ok(())
     }

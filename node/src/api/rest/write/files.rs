@@ -69,7 +69,8 @@ pub struct FileWritten(Response);
 
 impl Output for FileWritten {
     fn describe(operation: &mut Describe<'_>) {
-        let (ok, accepted) = (StatusCode::OK, StatusCode::ACCEPTED);
+        let ok = StatusCode::OK;
+        let accepted = StatusCode::ACCEPTED;
         operation.returns::<FilePreview>(ok, "With `dry_run=true`, the preview.", &HEADERS);
         operation.returns::<FileResult>(ok, "Otherwise the result of the change.", &[]);
         operation.returns::<FileResult>(
@@ -135,7 +136,8 @@ impl Write {
         org: &OrgCode,
         plan: impl Future<Output = Result<Planned, Problem>>,
     ) -> Result<FileWritten, Problem> {
-        let (service, caller) = (self.call.service(), self.call.caller());
+        let service = self.call.service();
+        let caller = self.call.caller();
         // After the first request, the same file amounts to other commands or to none.
         if let Some(idempotency) = self.idempotency
             && let Some(resolution) = service.replay(caller, idempotency).await?
@@ -175,7 +177,8 @@ impl Write {
         };
 
         if can_be_previewed {
-            let (service, caller) = (self.call.service(), self.call.caller());
+            let service = self.call.service();
+            let caller = self.call.caller();
             let reply = service.preview_batches(caller, commands, revision).await?;
             if let Some((_, rejection)) = reply.rejected {
                 return Err(rejection.into());
@@ -201,13 +204,16 @@ impl Write {
         mut commands: Vec<Command>,
         revision: Revision,
     ) -> Result<Finished, Problem> {
-        let (service, caller) = (self.call.service(), self.call.caller());
+        let service = self.call.service();
+        let caller = self.call.caller();
         let expect = self.options.expect.clone();
         let reason = self.options.reason.as_ref().map(|reason| reason.0.to_string());
         let idempotency = self.idempotency;
         if commands.len() <= 1 {
             let Some(command) = commands.pop() else {
-                let (proposals, schedules, warnings) = (Vec::new(), Vec::new(), Vec::new());
+                let proposals = Vec::new();
+                let schedules = Vec::new();
+                let warnings = Vec::new();
                 return Ok(Finished {
                     revision,
                     changed: false,

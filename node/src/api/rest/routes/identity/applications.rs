@@ -275,7 +275,8 @@ impl Assignments for ApplicationRoles {
 
     fn command(holder: &Entry, verb: Verb, roles: Vec<Assign>) -> Option<Command> {
         let Item::Application { application, .. } = &holder.item else { return None };
-        let (org, application) = (application.org.clone(), application.id.clone());
+        let org = application.org.clone();
+        let application = application.id.clone();
         Some(Command::AssignRoles { org, application, verb, roles })
     }
 

@@ -267,7 +267,8 @@ async fn create(
     write: Write,
     Json(body): Json<CredentialCreate>,
 ) -> Result<Created<NewCredential>, Problem> {
-    let (kind, name) = (body.holder(org.clone())?, body.name()?);
+    let kind = body.holder(org.clone())?;
+    let name = body.name()?;
     let derive = async {
         let snapshot = write.snapshot().await?;
         let has_version_2 = snapshot.cluster_version() >= ClusterVersion::V2;

@@ -25,7 +25,8 @@ use crate::service::{Entry, Snapshot};
 const DEFAULT_INVITATION_S: u64 = 7 * 24 * 60 * 60;
 
 pub fn register(api: &mut Api) {
-    let (user, application) = (Users::ITEM, Applications::ITEM);
+    let user = Users::ITEM;
+    let application = Applications::ITEM;
     let summary = "List the credentials and invitations of a user";
     api.get(&format!("{user}/credentials"), "listUserCredentials", summary, list::<Users>);
     api.post(&format!("{user}/invitations"), "inviteUser", "Invite a user", invite).description(
@@ -39,16 +40,20 @@ pub fn register(api: &mut Api) {
         redeem,
     )
     .description("Send the invitation's code as the bearer token. The response has a key.");
-    let (path, summary) = (format!("{application}/keys"), "List the keys of an application");
+    let path = format!("{application}/keys");
+    let summary = "List the keys of an application";
     api.get(&path, "listApplicationKeys", summary, list::<Applications>);
-    let (path, summary) = (format!("{application}/rotate-key"), "Rotate an application's key");
+    let path = format!("{application}/rotate-key");
+    let summary = "Rotate an application's key";
     api.post(&path, "rotateApplicationKey", summary, rotate::<Applications>);
 }
 
 pub fn register_for_directories(api: &mut Api) {
-    let (path, summary) = (format!("{}/keys", Directories::ITEM), "List the keys of a directory");
+    let path = format!("{}/keys", Directories::ITEM);
+    let summary = "List the keys of a directory";
     api.get(&path, "listDirectoryKeys", summary, list::<Directories>);
-    let (path, summary) = (format!("{}/rotate-key", Directories::ITEM), "Rotate a directory's key");
+    let path = format!("{}/rotate-key", Directories::ITEM);
+    let summary = "Rotate a directory's key";
     api.post(&path, "rotateDirectoryKey", summary, rotate::<Directories>);
 }
 

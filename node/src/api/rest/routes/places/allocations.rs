@@ -133,7 +133,8 @@ fn codes(stores: Vec<Valid<StoreCode>>) -> Vec<StoreCode> {
 }
 
 fn allocation_command(org: OrgCode, stores: Vec<Valid<StoreCode>>, to: Allocation) -> Command {
-    let (stores, group) = (codes(stores), to.group.map(|id| id.0.into()));
+    let stores = codes(stores);
+    let group = to.group.map(|id| id.0.into());
     Command::Allocate { org, stores, tills: Vec::new(), group, observe: to.observe }
 }
 

@@ -155,7 +155,8 @@ impl Kind for Stores {
             Some(Valid(group)) => Some(GroupFilter::Effective(group)),
             None => inheriting.then_some(GroupFilter::Inheriting),
         };
-        let (zone, concept) = (zone.map(|it| it.0), concept.map(|it| it.0));
+        let zone = zone.map(|it| it.0);
+        let concept = concept.map(|it| it.0);
         List::Stores { zone, concept, group, active, below }
             .selected_by(r#where.as_ref().map(|it| &it.0))
     }
@@ -193,7 +194,8 @@ impl Editable for Stores {
     fn create(edits: &mut Edits<'_>, body: StoreBody) -> Result<(), Problem> {
         let mut row = body.row(body.details()?);
         edits.warnings = normalize_store(&mut row, None);
-        let (org, rows) = (edits.org.clone(), vec![row]);
+        let org = edits.org.clone();
+        let rows = vec![row];
         edits.push(Command::PutStores { org, mode: PutMode::Create, rows });
         body.set_labels(edits, None);
         body.set_access(edits, (None, false), true);
@@ -276,9 +278,11 @@ impl StoreBody {
 
     /// Adds the commands that change the store's allocation and its `active` flag.
     fn set_access(self, edits: &mut Edits<'_>, allocation: (Option<GroupId>, bool), active: bool) {
-        let (org, code) = (edits.org.clone(), self.code.0);
+        let org = edits.org.clone();
+        let code = self.code.0;
         if let Some((group, observe)) = changed_allocation(allocation, self.group, self.observe) {
-            let (org, stores) = (org.clone(), vec![code.clone()]);
+            let org = org.clone();
+            let stores = vec![code.clone()];
             edits.push(Command::Allocate { org, stores, tills: Vec::new(), group, observe });
         }
         edits.set_active(&ObjectId::Store(org, code), active, self.active);

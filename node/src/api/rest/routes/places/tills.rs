@@ -151,7 +151,9 @@ async fn move_to(
     update: Update,
     Json(body): Json<TillMove>,
 ) -> Result<Written<Till>, Problem> {
-    let (store, till, to) = (path.store.0, path.code.0, body.to.0);
+    let store = path.store.0;
+    let till = path.code.0;
+    let to = body.to.0;
     let before = ObjectId::Till(org.clone(), store.clone(), till.clone());
     let after = ObjectId::Till(org.clone(), to.clone(), till.clone());
     let submitted = update.act(&before, Command::MoveTill { org, store, till, to }).await?;

@@ -145,21 +145,24 @@ async fn who_can(
     paging: Paging,
     Consistency(at): Consistency,
 ) -> Result<Response, Problem> {
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
     let holders = holders(org, query.action, &query.resource, query.place, query.kind, paging)?;
     let mut request = HoldersRequest { at, ..holders };
     if query.format != Some(TableFormat::Csv) {
         let is_first = request.cursor.is_none();
         let reply = service.read(caller, request.clone()).await?;
         let omits_users = is_first && reply.visible_only;
-        let (next, mut report) = (reply.next.clone(), WhoCanReport::from(reply));
+        let next = reply.next.clone();
+        let mut report = WhoCanReport::from(reply);
         report.complete &= is_first;
         if omits_users {
             report
                 .set_hidden_users(service.read(caller, HiddenHoldersRequest::new(request)).await?);
         }
 
-        let (revision, staleness_ms) = (report.revision, Some(report.staleness_ms));
+        let revision = report.revision;
+        let staleness_ms = Some(report.staleness_ms);
         return Ok(Reply::new(&call, revision, staleness_ms, Paged::new(report, next)).respond());
     }
     formats::refuse_with_csv(&call, &["limit", "cursor"])?;
@@ -171,7 +174,8 @@ async fn who_can(
         all.rows.extend(page.rows);
         all.next = page.next;
     }
-    let (revision, is_partial) = (all.revision, all.visible_only || all.next.is_some());
+    let revision = all.revision;
+    let is_partial = all.visible_only || all.next.is_some();
     let csv = tokio::task::spawn_blocking(move || WhoCanReport::from(all).to_csv());
     let csv = csv.await.map_err(Error::from)?;
     let content = csv.map_err(|error| Error::Unavailable(error.to_string()))?;
@@ -185,10 +189,12 @@ async fn who_could(
     paging: Paging,
 ) -> Result<Reply<Paged<TenureReport>>, Problem> {
     let holders = holders(org, query.action, &query.resource, query.place, query.kind, paging)?;
-    let (since, until) = (query.since.0, query.until.0);
+    let since = query.since.0;
+    let until = query.until.0;
     let reply =
         call.service().read(call.caller(), TenuresRequest::new(holders, since, until)).await?;
-    let (revision, next) = (reply.revision, reply.next.clone());
+    let revision = reply.revision;
+    let next = reply.next.clone();
     Ok(Reply::new(&call, revision, None, Paged::new(TenureReport::new(since..until, reply), next)))
 }
 
@@ -232,7 +238,9 @@ async fn what_can(
     };
     let reply = call.service().read(call.caller(), request.clone()).await?;
 
-    let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
+    let revision = reply.revision;
+    let staleness_ms = reply.staleness_ms;
+    let next = reply.next.clone();
     let mut report = WhatCanReport::from(reply);
     if let Some(actions) = report.actions_request(request) {
         report.add_actions(&call.service().read(call.caller(), actions).await?);
@@ -277,7 +285,8 @@ async fn scopes(
     };
     let reply = service.read(call.caller(), request).await?;
 
-    let (revision, staleness_ms) = (reply.revision, reply.staleness_ms);
+    let revision = reply.revision;
+    let staleness_ms = reply.staleness_ms;
     let scopes = reply.scopes.iter().map(Into::into).collect();
     let report = EffectiveScopes { subject, scopes, revision, staleness_ms };
     Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(report, reply.next)))
@@ -291,7 +300,8 @@ async fn entitlements(
 ) -> Result<Reply<Entitlements>, Problem> {
     let request = HoldingsRequest { org: Some(org), subject: of.validated()?, at };
     let reply = call.service().read(call.caller(), request).await?;
-    let (revision, staleness_ms) = (reply.held.revision, Some(reply.staleness_ms));
+    let revision = reply.held.revision;
+    let staleness_ms = Some(reply.staleness_ms);
     Ok(Reply::new(&call, revision, staleness_ms, Entitlements { holdings: reply.held }))
 }
 
@@ -308,7 +318,8 @@ async fn compare(
         at,
         ..WhatCanRequest::default()
     };
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
     let page = |request| service.read(caller, request);
     let actions = |request| service.read(caller, request);
     let comparison =

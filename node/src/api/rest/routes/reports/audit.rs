@@ -161,7 +161,8 @@ async fn entry(
     Org(org): Org,
     Path(path): Path<EntryPath>,
 ) -> Result<Json<AuditRecord>, Problem> {
-    let (service, caller) = (call.service(), call.caller());
+    let service = call.service();
+    let caller = call.caller();
     service.ensure_org_exists(caller, &org).await?;
     let entry = service.org_audit_entry(caller, org, Revision(path.revision)).await?;
     Ok(Json((&entry).into()))

@@ -226,7 +226,8 @@ async fn explain(
         && request.given.is_empty()
     {
         let CheckRequest { subject, action, resource, context, .. } = request;
-        let (org, at) = (Some(org), At::Local);
+        let org = Some(org);
+        let at = At::Local;
         let history = DecisionHistoryRequest { org, subject, action, resource, context, since, at };
         now = match service.read(caller, history).await {
             Ok(history) => Some(CurrentDecision::from(&history)),
@@ -235,7 +236,8 @@ async fn explain(
         };
     }
 
-    let (revision, staleness_ms) = (decision.revision, decision.staleness_ms);
+    let revision = decision.revision;
+    let staleness_ms = decision.staleness_ms;
     let explanation = reply.explanation.map(|it| ExplanationRecord::new(it, &reply.reply));
     let body = ExplainResult { decision, explanation, now };
     Ok(Reply::new(&call, revision, staleness_ms, body))
@@ -247,7 +249,8 @@ async fn whoami(
     Consistency(at): Consistency,
 ) -> Result<Json<Identity>, Problem> {
     let service = call.service();
-    let (caller, mut holds) = (service.read(call.caller(), WhoAmIRequest::new()).await?, None);
+    let caller = service.read(call.caller(), WhoAmIRequest::new()).await?;
+    let mut holds = None;
     match caller.kind.as_str() {
         "user" | "application" => {
             let request = HoldingsRequest { org: Some(org), at, ..HoldingsRequest::default() };

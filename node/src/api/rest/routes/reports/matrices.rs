@@ -123,8 +123,10 @@ async fn get(
     }
 
     let reply = call.service().read(call.caller(), request).await?;
-    let (row_offset, row_total) = (reply.window.row_offset, reply.window.row_total);
-    let (column_offset, column_total) = (reply.window.column_offset, reply.window.column_total);
+    let row_offset = reply.window.row_offset;
+    let row_total = reply.window.row_total;
+    let column_offset = reply.window.column_offset;
+    let column_total = reply.window.column_total;
 
     let mut reader = MatrixReader::new(query);
     reader.add(reply.window);

@@ -193,7 +193,9 @@ async fn suggest(
     Query(SuggestQuery { narrow }): Query<SuggestQuery>,
     Query(layout): Query<CsvLayout>,
 ) -> Result<Reply<SuggestedGroup>, Problem> {
-    let (service, caller, layout) = (call.service(), call.caller(), layout.parse()?);
+    let service = call.service();
+    let caller = call.caller();
+    let layout = layout.parse()?;
     let CallLog { calls, different, unasked } =
         service.read_call_log(caller, org.clone(), call.body().clone(), layout).await?;
     let reply = service.read(caller, SuggestRequest { org: Some(org), calls, narrow }).await?;

@@ -68,7 +68,8 @@ struct AssignmentList<T> {
 }
 
 pub fn register<A: Assignments>(api: &mut Api) {
-    let (name, (holder, noun)) = (A::OPERATION, A::WORDS);
+    let name = A::OPERATION;
+    let (holder, noun) = A::WORDS;
     let article = if noun.starts_with('a') { "an" } else { "a" };
     let list = format!("{}/{}", <A::Holder as Kind>::ITEM, A::LIST);
     let one = format!("{list}/{{{}}}", A::PARAMETER);

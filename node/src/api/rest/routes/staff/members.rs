@@ -94,7 +94,8 @@ pub fn members_command(
     users: Vec<UserId>,
     bounds: Bounds,
 ) -> Command {
-    let (org, group) = (org.clone(), group.as_str().into());
+    let org = org.clone();
+    let group = group.as_str().into();
     Command::AssignMembers { org, group, verb, users, bounds, applications: Vec::new() }
 }
 
@@ -115,7 +116,8 @@ fn addition(
 fn member_of(group: &UserGroupId, entry: &Entry) -> Option<UserGroupMember> {
     let Item::User { user } = &entry.item else { return None };
     let bounds = user.more().groups.iter().find(|membership| membership.group == *group)?.bounds;
-    let (from, until) = (bounds.not_before.map(Time), bounds.not_after.map(Time));
+    let from = bounds.not_before.map(Time);
+    let until = bounds.not_after.map(Time);
     Some(UserGroupMember { user: Valid(user.id.clone()), from, until })
 }
 
@@ -152,7 +154,8 @@ async fn get(
     Path(path): Path<MemberPath>,
     reading: Reading,
 ) -> Result<Tagged<UserGroupMember>, Problem> {
-    let (snapshot, user) = (reading.snapshot().await?, ObjectId::User(org, path.user.0.clone()));
+    let snapshot = reading.snapshot().await?;
+    let user = ObjectId::User(org, path.user.0.clone());
     let member = snapshot.entry(&user).and_then(|entry| member_of(&path.id.0, &entry));
     reading.tagged(&snapshot, &user, member.ok_or_else(|| not_a_member(&path))?)
 }
@@ -165,7 +168,8 @@ async fn set(
     update: Update,
     body: Replacement<UserGroupMember, UserGroupMember>,
 ) -> Result<Written<UserGroupMember>, Problem> {
-    let (group, body) = (&path.id.0, body.into_inner());
+    let group = &path.id.0;
+    let body = body.into_inner();
     let user = ObjectId::User(org.clone(), path.user.0.clone());
     let derive = async {
         let snapshot = update.snapshot().await?;
@@ -185,7 +189,8 @@ async fn remove(
     Path(path): Path<MemberPath>,
     update: Update,
 ) -> Result<Deleted, Problem> {
-    let (group, user) = (&path.id.0, path.user.0.clone());
+    let group = &path.id.0;
+    let user = path.user.0.clone();
     let derive = async {
         let entry = update.current(&ObjectId::User(org.clone(), user.clone())).await?;
         if member_of(group, &entry).is_none() && !is_placed_member(&entry, group) {
@@ -204,7 +209,8 @@ async fn add_many(
     write: Write,
     Json(body): Json<MemberAddition>,
 ) -> Result<Written<ChangeResult>, Problem> {
-    let (users, period) = (sorted(&body.users), bounds(body.from, body.until));
+    let users = sorted(&body.users);
+    let period = bounds(body.from, body.until);
     let command = addition(&org, &path.id.0, users, period, &widen_to);
     change_many(&write, &org, &path.id.0, command).await
 }
@@ -216,7 +222,8 @@ async fn remove_many(
     write: Write,
     Json(body): Json<MemberRemoval>,
 ) -> Result<Written<ChangeResult>, Problem> {
-    let (group, users) = (&path.id.0, sorted(&body.users));
+    let group = &path.id.0;
+    let users = sorted(&body.users);
     let command = members_command(&org, group, Verb::Remove, users, Bounds::ALWAYS);
     change_many(&write, &org, group, command).await
 }
@@ -319,9 +326,11 @@ async fn current_members(
     org: &OrgCode,
     group: &UserGroupId,
 ) -> Result<BTreeMap<UserId, Bounds>, Problem> {
-    let (mut members, mut anchor) = (BTreeMap::new(), Anchor::Start);
+    let mut members = BTreeMap::new();
+    let mut anchor = Anchor::Start;
     loop {
-        let (org, list) = (Some(org.clone()), List::Members { group: group.clone() });
+        let org = Some(org.clone());
+        let list = List::Members { group: group.clone() };
         let query = ListQuery { org, list, text: String::new(), anchor, limit: PAGE_ROWS_MAX };
         let (entries, has_more) = snapshot.list(query).await?;
         for member in entries.iter().filter_map(|entry| member_of(group, entry)) {

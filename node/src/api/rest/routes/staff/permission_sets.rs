@@ -172,7 +172,8 @@ impl PermissionSetBody {
 
     fn creation(self, org: OrgCode, clone_of: Option<Reference>) -> Command {
         let grants = grants(self.actions());
-        let (name, description) = (self.name.0, self.description.0);
+        let name = self.name.0;
+        let description = self.description.0;
         Command::CreateSet { org, name, description, grants, clone_of }
     }
 }

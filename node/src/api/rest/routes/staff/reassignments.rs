@@ -122,7 +122,8 @@ async fn transfer(
         TransferKind::UserGroup => Transferable::UserGroup,
         TransferKind::Role => Transferable::Role,
     };
-    let (from, to) = (body.from.0.as_ref().into(), body.to.0.as_ref().into());
+    let from = body.from.0.as_ref().into();
+    let to = body.to.0.as_ref().into();
     submit(
         write,
         org,

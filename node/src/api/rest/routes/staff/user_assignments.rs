@@ -182,13 +182,15 @@ impl Assignments for UserRoles {
 
     fn widening(holder: &ObjectId, query: WidenTo, added: &Assign) -> Option<Widening> {
         let ObjectId::User(_, user) = holder else { return None };
-        let (user, roles) = (user.clone(), vec![added.clone()]);
+        let user = user.clone();
+        let roles = vec![added.clone()];
         Some(Widening::Roles { user, roles, places: query.places()? })
     }
 }
 
 pub fn sets_command(org: &OrgCode, user: &UserId, verb: Verb, sets: Vec<Assign>) -> Command {
-    let (org, user) = (org.clone(), user.clone());
+    let org = org.clone();
+    let user = user.clone();
     Command::AssignSets { org, user, verb, sets, permissions: Vec::new() }
 }
 

@@ -137,7 +137,8 @@ impl Editable for UserGroups {
 
     fn create(edits: &mut Edits<'_>, body: UserGroupBody) -> Result<(), Problem> {
         // The group has no ID yet, but its name identifies it too.
-        let (org, by_name) = (edits.org.clone(), Reference::from(body.name.0.as_str()));
+        let org = edits.org.clone();
+        let by_name = Reference::from(body.name.0.as_str());
         edits.push(Command::CreateUserGroup {
             org: org.clone(),
             name: body.name.0,
@@ -156,7 +157,8 @@ impl Editable for UserGroups {
         let name = changed(&group.name, body.name.0);
         let description = changed(&group.description, body.description.0);
         if name.is_some() || description.is_some() {
-            let (org, group) = (edits.org.clone(), group.id.as_str().into());
+            let org = edits.org.clone();
+            let group = group.id.as_str().into();
             edits.push(Command::EditUserGroup { org, group, name, description });
         }
         if let Some(command) =
@@ -226,7 +228,8 @@ impl Assignments for GroupControls {
 
     fn blank_edit(holder: &Entry) -> Option<Command> {
         let Item::UserGroup { group, .. } = &holder.item else { return None };
-        let (org, group) = (group.org.clone(), group.id.as_str().into());
+        let org = group.org.clone();
+        let group = group.id.as_str().into();
         Some(Command::EditUserGroup { org, group, name: None, description: None })
     }
 

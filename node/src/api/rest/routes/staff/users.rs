@@ -257,8 +257,10 @@ impl Editable for Users {
     type Body = UserBody;
 
     fn create(edits: &mut Edits<'_>, body: UserBody) -> Result<(), Problem> {
-        let (id, blank) = (required(&body.id)?, UserMore::default());
-        let (org, rows) = (edits.org.clone(), vec![body.row(id.clone(), &blank)]);
+        let id = required(&body.id)?;
+        let blank = UserMore::default();
+        let org = edits.org.clone();
+        let rows = vec![body.row(id.clone(), &blank)];
         edits.push(Command::PutUsers { org, mode: PutMode::Create, rows });
         body.assign(edits, &id, &blank)?;
         body.set_flags(edits, id, None);
