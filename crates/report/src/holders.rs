@@ -128,7 +128,7 @@ pub fn holders(
     for subject in found.iter().take(wanted) {
         let row = match subject {
             Found::User(user) => describer.user(user, &search.users.permits(user)),
-            Found::Other(able) => describer.other(able),
+            Found::Other(permitted) => describer.other(permitted),
         };
         places += row.grants.iter().map(|grant| grant.places.len()).sum::<usize>();
         rows.push(row);
@@ -210,8 +210,8 @@ impl<'a> Search<'a> {
         loop {
             let page = PageOf { kind: Some(kind), after, rows };
             let page = who_can(self.state, self.index, &self.request, &page)?;
-            let is_visible = |able: &PermittedSubject| {
-                Subject::parse(&able.subject).is_ok_and(|subject| self.sees(subject))
+            let is_visible = |permitted: &PermittedSubject| {
+                Subject::parse(&permitted.subject).is_ok_and(|subject| self.sees(subject))
             };
             found.extend(page.rows.into_iter().filter(is_visible));
             after = page.next;

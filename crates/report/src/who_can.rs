@@ -232,7 +232,7 @@ struct Search<'a> {
 type Rows<'a, T> = Box<dyn Iterator<Item = T> + 'a>;
 
 impl Search<'_> {
-    fn able(&self, subject: Subject<'_>) -> Option<PermittedSubject> {
+    fn if_permitted(&self, subject: Subject<'_>) -> Option<PermittedSubject> {
         cancel::checkpoint();
         let decision = decide(self.index, &SubjectlessRequest { ..*self.request }.by(subject));
         (decision.verdict() == Verdict::Permit)
@@ -241,13 +241,13 @@ impl Search<'_> {
 
     fn users(&self, from: Option<&Cursor>) -> impl Iterator<Item = PermittedSubject> {
         let users = self.org.users.range::<_, str>((Cursor::bound(from), Bound::Unbounded));
-        users.filter_map(|(id, _)| self.able(Subject::User(id.as_str())))
+        users.filter_map(|(id, _)| self.if_permitted(Subject::User(id.as_str())))
     }
 
     fn applications(&self, from: Option<&Cursor>) -> impl Iterator<Item = PermittedSubject> {
         let applications =
             self.org.applications.range::<_, str>((Cursor::bound(from), Bound::Unbounded));
-        applications.filter_map(|(id, _)| self.able(Subject::Application(id.as_str())))
+        applications.filter_map(|(id, _)| self.if_permitted(Subject::Application(id.as_str())))
     }
 
     /// Returns the decision for a store and its tills, if it is a permit.
@@ -313,7 +313,7 @@ impl Search<'_> {
             after.is_none_or(|last| (till.store.as_str(), till.code.as_str()) > last)
         };
 
-        let able = |till: &Till, decision| PermittedSubject {
+        let row = |till: &Till, decision| PermittedSubject {
             subject: format!("till:{}/{}", till.store, till.code).into(),
             decision,
         };
@@ -328,7 +328,7 @@ impl Search<'_> {
                 .tills
                 .range((from, Bound::Unbounded))
                 .filter(move |(_, till)| passed(till));
-            return Box::new(tills.map(move |(_, till)| able(till, Reason::PermitOpen.into())));
+            return Box::new(tills.map(move |(_, till)| row(till, Reason::PermitOpen.into())));
         }
 
         if self.there.is_none() && self.total(SubjectKind::Till) == 0 {
@@ -341,7 +341,7 @@ impl Search<'_> {
                 .org
                 .tills_of(&store.code)
                 .filter(move |till| (till.active || to_all) && passed(till));
-            tills.map(move |till| able(till, decision))
+            tills.map(move |till| row(till, decision))
         }))
     }
 

@@ -402,7 +402,7 @@ fn alters_tree(change: &Delta) -> bool {
     change.before.is_none() || change.after.is_none() || gate(&change.before) != gate(&change.after)
 }
 
-/// The place within which holders are requested. `None` if it does not exist.
+/// The place within which to search for holders. `None` if it does not exist.
 fn requested_place(org: &OrgState, text: Option<&str>) -> Option<Place> {
     text.map_or(Some(Place::Org), |text| named_place(org, text, true).ok())
 }

@@ -78,15 +78,15 @@ impl<'a> Describer<'a> {
     }
 
     /// Describes an application, a store or a till.
-    pub fn other(&self, able: &PermittedSubject) -> Holder {
-        let subject = Subject::parse(&able.subject).ok();
+    pub fn other(&self, permitted: &PermittedSubject) -> Holder {
+        let subject = Subject::parse(&permitted.subject).ok();
         let described = match subject {
-            Some(Subject::Application(id)) => self.application(id, able.decision),
-            Some(subject) => self.store_or_till(subject, able.decision),
+            Some(Subject::Application(id)) => self.application(id, permitted.decision),
+            Some(subject) => self.store_or_till(subject, permitted.decision),
             None => None,
         };
         let (name, grants) = described.unwrap_or_default();
-        Holder { grants, ..holder(able.subject.to_string(), name, able.decision) }
+        Holder { grants, ..holder(permitted.subject.to_string(), name, permitted.decision) }
     }
 
     fn application(&self, id: &str, decision: Decision) -> Option<(&'a str, Vec<HeldGrant>)> {
