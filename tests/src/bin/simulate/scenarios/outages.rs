@@ -31,6 +31,11 @@ pub async fn majority_lost(world: &'static World, workload: &Workload) {
         for fault in &faults {
             fault.begin(world).await;
         }
+
+        // A follower notices the leader's death within a few milliseconds. Until then it forwards
+        // changes, whose outcome is unknown.
+        sleep(Duration::from_millis(10)).await;
+
         let client = world.direct(alone);
         let with_id =
             |command| Change { request_id: Some(client.new_request_id()), ..Change::new(command) };
