@@ -9,7 +9,7 @@ use bailiwick_rpc::call::NamesRequest;
 use crate::{Callers, Context, Read, Snapshot};
 
 impl Read for NamesRequest {
-    /// [`look_up`] admits the credentials that may send checks.
+    /// `look_up` admits the credentials that may send checks.
     fn callers(&self) -> Callers {
         Callers::Any
     }

@@ -131,8 +131,8 @@ impl Storage {
         snapshot::backup(&self.shared()?).await
     }
 
-    /// Adds the audit log entries that another node's [`AuditReader::encode_older`] returned for
-    /// `as_of`. Returns `false` if they must be fetched again.
+    /// Adds the audit log entries that another node's [`crate::AuditReader::encode_older`] returned
+    /// for `as_of`. Returns `false` if they must be fetched again.
     pub async fn prepend_audit(&self, encoded: Vec<u8>, as_of: Revision) -> Result<bool, Fault> {
         older_rows::prepend(&*self.shared()?, encoded, as_of).await
     }

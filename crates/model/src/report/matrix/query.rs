@@ -102,7 +102,8 @@ impl MatrixKind {
 pub struct Span {
     /// The index of the first one.
     pub offset: usize,
-    /// How many are requested. A window may contain fewer: see [`super::MatrixWindow`].
+    /// How many are requested. A window may contain fewer: see
+    /// [`MatrixWindow`](super::window::MatrixWindow).
     pub count: usize,
 }
 
