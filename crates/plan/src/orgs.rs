@@ -176,13 +176,7 @@ pub(super) fn set_default(
             draft.read(ObjectId::Group(org.clone(), group.id.clone()));
             Some(group.id.clone())
         }
-        None => {
-            draft.warn(
-                "without a default group, stores that have no allocated group are denied all \
-                 access",
-            );
-            None
-        }
+        None => None,
     };
     draft.put(Stored::Org(Arc::new(record)));
     Ok(())

@@ -85,6 +85,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     let Some(org) = Transition::of_changes(before, after, changes) else { return all };
     all.extend(periods::warn_of_utc_dates(org, written));
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
+    all.extend(groups::warn_of_cleared_default(org.old, org.new));
     all.extend(groups::warn_of_stores_without_group(after, org.new, changes));
     all.extend(sets::no_effect::warnings(org.new, changes, after.clock));
     all.extend(rules::widening::warnings(org, written, actor));

@@ -377,6 +377,13 @@ pub(crate) fn invalid_cell_warnings(
     warnings.take(EXAMPLES_MAX).collect()
 }
 
+/// Warns that the organisation has lost its default group (AG-23).
+pub(crate) fn warn_of_cleared_default(old: &OrgState, new: &OrgState) -> Option<Arc<str>> {
+    let is_cleared = old.org.default_group.is_some() && new.org.default_group.is_none();
+    let text = "without a default group, stores that have no allocated group are denied all access";
+    is_cleared.then(|| text.into())
+}
+
 /// Warns of the stores that the changes leave with neither a group nor a default (AG-26).
 pub(crate) fn warn_of_stores_without_group(
     state: &State,

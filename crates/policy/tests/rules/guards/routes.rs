@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_fixtures::attachments::compound;
-use bailiwick_fixtures::world::id;
+use bailiwick_fixtures::world::{World, default, id, operator, undo};
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Mutation;
@@ -83,4 +83,19 @@ fn changed_objects(changes: &[Delta]) -> BTreeSet<ObjectId> {
 fn about_the_result(warnings: &[Arc<str>]) -> BTreeSet<&str> {
     let all = warnings.iter().map(|warning| &**warning);
     all.filter(|warning| !ABOUT_THE_REQUEST.iter().any(|part| warning.contains(part))).collect()
+}
+
+#[test]
+fn every_route_that_clears_the_default_group_warns() {
+    let mut world = World::acme();
+    world.ok(default(None));
+    let row = world.try_as(operator(), default(Some("POS"))).row.expect("a change");
+
+    let changes = world.clone().try_as(operator(), default(None)).changes;
+    let file = Mutation::Apply { org: id("acme"), changes }.into_command();
+    for command in [default(None), file, undo(&row)] {
+        let warnings = world.clone().ok_as(operator(), command).warnings;
+        let of_default = warnings.iter().filter(|it| it.starts_with("without a default group"));
+        assert_eq!(of_default.count(), 1, "{warnings:?}");
+    }
 }
