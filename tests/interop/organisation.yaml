@@ -41,7 +41,9 @@ user-groups:
     permission-sets: [{ id: membercare-explore, at: [org] }]
   temps: { name: Temps }
 rules:
-  till: { group: temps, allow: refund/issue }
+  till: { group: temps, allow: refund/issue, if: [resource.amount in 0..50] }
+limits:
+  till: { "store:s3": [{ up-to: 30 }] }
 hours:
   "store:s3": { weekly: [] }
 permission-sets:
