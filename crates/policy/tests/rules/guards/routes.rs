@@ -30,10 +30,7 @@ const ABOUT_THE_REQUEST: &[&str] = &[
     "replacing the roles removes",
     "policy files contain no keys",
     // A transfer moves only the holders, and names what stays behind.
-    "no longer restricts the transferred holders",
     "these rules stay with user group",
-    "may assign these groups, but",
-    "these groups may assign user group",
 ];
 
 /// How many changes were repeated by each route.
