@@ -1,6 +1,7 @@
 //! Scripted runs, for behaviour that the invariants do not describe and for rare sequences of
 //! faults. The seed still chooses all delays, and the invariants still apply.
 
+mod determinism;
 mod failover;
 mod followers;
 mod openraft;
@@ -54,6 +55,8 @@ pub enum Scenario {
     FollowerOffline,
     /// An erasure, a restore and a revocation reach a follower's disk
     FollowerErasure,
+    /// No lock is handed to its waiters, which would make the run depend on its address
+    NoLockHandoff,
 }
 
 impl Scenario {
@@ -95,6 +98,7 @@ impl Scenario {
             Self::InterruptedRemoval => openraft::interrupted_removal(world, workload).await,
             Self::UncommittedPromotion => openraft::uncommitted_promotion(world).await,
             Self::DeafLeader => openraft::deaf_leader(world, workload).await,
+            Self::NoLockHandoff => determinism::no_lock_handoff(),
         }
     }
 }
