@@ -503,6 +503,7 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     let file = text(&cluster.directory().join("backup"));
     cluster.cli(ORG).expect(0, &["cluster", "backup", &file]);
+    cluster.directories_recorded().await;
 
     progress.phase("two nodes lose their data; the backup is restored while the third runs on");
     for id in [1, 2] {

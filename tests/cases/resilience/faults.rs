@@ -92,6 +92,7 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     cluster.equal().await;
+    cluster.directories_recorded().await;
 
     progress.phase("node 3 is down, and a change is acknowledged by 1 and 2");
     cluster.stop(3);
@@ -132,6 +133,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     let progress = Progress::begin();
     progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
+    cluster.directories_recorded().await;
     let node = cluster.others(cluster.leader().await)[0];
 
     progress.phase(&format!(

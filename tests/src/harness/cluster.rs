@@ -9,6 +9,7 @@ use bailiwick_client::Client;
 use bailiwick_node::config::{Config, InitialMember, RaftTiming, Shares, Tls};
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::NodeStatus;
+use bailiwick_rpc::call::FailedNodesRequest;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::tls::KeyFiles;
 use bailiwick_storage::Planted;
@@ -432,6 +433,21 @@ impl Cluster {
         for node in self.nodes.iter().filter(|node| node.process.pid().is_some()) {
             self.fresh_node(node.id).await;
         }
+    }
+
+    /// Waits until every node has recorded the data directory of every other. In the first second
+    /// of a cluster, two followers may not have been in contact yet.
+    pub async fn directories_recorded(&self) {
+        let client = self.client();
+
+        // This request makes each node probe all others.
+        until("contact between all nodes", BOUND, async || {
+            match client.call(FailedNodesRequest::new()).await {
+                Ok(failed) if failed.is_empty() => Ok(()),
+                other => Err(format!("{other:?}")),
+            }
+        })
+        .await;
     }
 
     /// Waits until one node answers, knows a leader, and is fresh.
