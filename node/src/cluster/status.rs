@@ -95,8 +95,12 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
 
     nodes.push(own);
     nodes.sort_by_key(|node| node.id);
+
+    // A voter without data responds, but cannot stand in for a failed one.
+    let is_absent =
+        |node: &&NodeStatus| node.error.is_some() || node.role == Role::Waiting.as_str();
     let unreachable =
-        nodes.iter().filter(|node| node.error.is_some() && voters.contains(&node.id)).count();
+        nodes.iter().filter(is_absent).filter(|node| voters.contains(&node.id)).count();
     ClusterStatus {
         answered_by: consensus.id,
         nodes,

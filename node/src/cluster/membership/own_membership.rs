@@ -80,6 +80,15 @@ impl Membership {
             {
                 None
             }
+            Role::Waiting
+                if self.exclusion.load().is_none() && self.config.own_member().is_some() =>
+            {
+                Some(format!(
+                    "this node has no data, and waits for a leader: start the other members. If it \
+                     is not a member of the cluster yet, add it with {}",
+                    self.config.add_command()
+                ))
+            }
             Role::Waiting => Some(format!(
                 "this node is not a member of the cluster yet: add it with {}",
                 self.config.add_command()
