@@ -129,6 +129,55 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_lost_its_directory_does_not_elect_one_that_has_never_seen_it() {
+    let progress = Progress::begin();
+    progress.phase("nodes 1 and 3 form the cluster");
+    let cluster = Cluster::start_without(2, settings()).await;
+    seed::retailer(&cluster.node(1).caller, ORG, 4).await;
+    let leader = cluster.leader().await;
+    let follower = if leader == 1 { 3 } else { 1 };
+
+    progress.phase("the follower is down, and node 2 starts and acknowledges a change");
+    cluster.node(follower).process.kill();
+    cluster.start_node(2).await;
+    cluster.fresh().await;
+    let (receipt, revision) =
+        cluster.node(leader).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
+
+    progress.phase("both lose power, and node 2 its disk; the leader stays down");
+    cluster.node(leader).process.kill();
+    cluster.node(2).process.kill();
+    std::fs::remove_dir_all(cluster.data(2)).expect("removed");
+    cluster.start_node(follower).await;
+    cluster.start_node(2).await;
+    until("a refused vote", BOUND, async || {
+        let elected = cluster.running(false).await.iter().any(|node| node.state == "leader");
+        assert!(!elected, "a node that lacks the change was elected");
+
+        let process = &cluster.node(follower).process;
+        process.log_text().contains("node 2 has no data").then_some(()).ok_or(process.tail())
+    })
+    .await;
+
+    let status = cluster.node(follower).caller.cluster_status(false).await.expect("a status");
+    assert!(status.quorum.contains("writes are unavailable"), "{status:?}");
+    let mut alarms = status.nodes.iter().flat_map(|node| &node.alarms);
+    assert!(alarms.any(|alarm| alarm.contains("start the other members")), "{status:?}");
+
+    progress.phase("with the leader back, the change is there, and node 2 is refused");
+    cluster.start_node(leader).await;
+    cluster.fresh_node(follower).await;
+    cluster.reached_by(&[leader, follower], revision).await;
+    let check = check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", At::AtLeast(receipt));
+    let reply = cluster.node(follower).caller.check(check).await.expect("an answer");
+    assert_eq!(reply.reason, "permit_group");
+    until("node 2 ended", BOUND, async || {
+        cluster.node(2).process.ended().map(drop).ok_or("it runs".to_owned())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     let progress = Progress::begin();
     progress.phase("establish");
