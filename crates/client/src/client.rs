@@ -54,6 +54,9 @@ const SILENCE_MIN: Duration = Duration::from_millis(100);
 /// The timeout of a small write on one node. The node itself reports a timeout after 5 s.
 const SMALL_WRITE_WAIT: Duration = Duration::from_secs(6);
 
+/// The most time that a write reserves for the reply to its last attempt.
+const REPLY_RESERVE_MAX: Duration = Duration::from_secs(1);
+
 /// The size in bytes from which a command may take long to send.
 const LARGE_COMMAND: usize = 64 * 1024;
 
@@ -517,6 +520,7 @@ impl Client {
         time: Duration,
     ) -> Result<WriteOutcome, ClientError> {
         let until = Instant::now() + time.min(TIME_MAX);
+        let last_retry = until - (time / 10).min(REPLY_RESERVE_MAX);
         let mut write = Write::new(request.request_id);
         let mut round = Round::new(&self.inner);
         let mut next = Next::Send;
@@ -530,7 +534,9 @@ impl Client {
                 Next::NotMade(NotMade::NotSent(_)) => return Err(round.error()),
             };
 
-            let left = until.saturating_duration_since(Instant::now());
+            // A retry that the deadline cuts off would turn a refusal into an unknown outcome.
+            let give_up = if write.may_have_happened() { until } else { last_retry };
+            let left = give_up.saturating_duration_since(Instant::now());
             let purpose = if asks_outcome { Purpose::Read } else { Purpose::Write };
             let Some(index) = round.next(purpose, left).await else {
                 next = write.on(Heard::TimeIsUp);

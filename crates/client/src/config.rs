@@ -41,7 +41,8 @@ pub struct ClientConfig {
     /// How long one node may be silent before the next is tried. For a check, this limits the whole
     /// attempt; other reads continue while data arrives. At most half of `read_timeout` is used.
     pub attempt_timeout: Duration,
-    /// The timeout of a write, including failover and queries for its outcome.
+    /// The timeout of a write, including failover and queries for its outcome. A write that no node
+    /// has accepted is not retried in the last tenth of this time, up to one second.
     pub write_timeout: Duration,
     /// The interval at which every node is probed, to report its health and to find the nearest
     /// one. Use `None` for short-lived programs. Without probes, reads stay on a slow node as long

@@ -58,6 +58,8 @@ pub enum Mood {
     Slow,
     /// Answers `unavailable`.
     Unavailable,
+    /// Answers `unavailable` after 100 ms.
+    UnavailableSlowly,
     /// Answers `overloaded`.
     Overloaded,
     /// Applies writes, and answers that their outcome is unknown.
@@ -296,6 +298,10 @@ impl Mind {
                 Ok(mood)
             }
             Mood::Unavailable => Err(ApiError::new(ApiError::UNAVAILABLE, "no leader")),
+            Mood::UnavailableSlowly => {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                Err(ApiError::new(ApiError::UNAVAILABLE, "no leader"))
+            }
             Mood::Overloaded => Err(ApiError::new(ApiError::OVERLOADED, "too many changes")),
             Mood::Well
             | Mood::CutOff
@@ -383,6 +389,7 @@ impl Admin for Mind {
             | Mood::Slow
             | Mood::Hangs
             | Mood::Unavailable
+            | Mood::UnavailableSlowly
             | Mood::Overloaded => Ok(self.apply(request.request_id)),
         }
     }

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use bailiwick_client::failover::Settings;
 use bailiwick_client::pool::Browsing;
 use bailiwick_client::{
     Change, Client, ClientConfig, ClientError, TimeLimits, WriteOutcome, new_request_id,
@@ -143,16 +142,19 @@ async fn while_no_leader_is_there_it_is_tried_until_there_is_one() {
 #[tokio::test]
 async fn what_nobody_took_is_an_error_and_certainly_not_made() {
     let fakes = Fakes::start(2).await;
-    // Each node is asked once, and time runs out in the pause after that. In the middle of a call,
-    // the outcome would be unknown.
-    let failover = Settings { retry_ms_min: 10_000, retry_ms_max: 10_000, ..Settings::default() };
-    let client = Client::connect(ClientConfig { failover, ..fakes.config() }).unwrap();
-    fakes.nodes.iter().for_each(|node| node.set(Mood::Unavailable));
-    let id = new_request_id();
-    let change = Change { timeout: Some(Duration::from_secs(2)), ..change(id) };
-    match client.submit(change).await {
-        Err(ClientError::Api(no)) => assert_eq!(no.code, "unavailable"),
-        other => panic!("{other:?}"),
+    let client = fakes.client();
+    fakes.nodes.iter().for_each(|node| node.set(Mood::UnavailableSlowly));
+
+    // The retries have random pauses, so some of these writes are due shortly before the deadline.
+    let writes = (0..16).map(|_| {
+        client.submit(Change { timeout: Some(Duration::from_secs(6)), ..change(new_request_id()) })
+    });
+
+    for outcome in futures::future::join_all(writes).await {
+        assert_eq!(
+            outcome,
+            Err(ClientError::Api(ApiError::new(ApiError::UNAVAILABLE, "no leader")))
+        );
     }
     assert_eq!(fakes.truth().revision, 0);
 }
