@@ -67,6 +67,9 @@ fn fingerprint(data: &Path) -> BTreeMap<String, u64> {
     copy_directory(data, copy.path());
     let mut hashes = BTreeMap::new();
     hash_entry(copy.path(), "", &mut hashes);
+
+    // A kill can leave a partly written snapshot, which is never read and any start deletes.
+    hashes.retain(|name, _| !(name.starts_with("/snapshots/") && name.ends_with(".tmp")));
     hashes
 }
 
