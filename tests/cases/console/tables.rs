@@ -7,6 +7,9 @@ use crate::support::{Demo, settings};
 /// Enough for the longest output, so that nothing scrolls away.
 const LINES: u16 = 1500;
 const WIDE_NAME: &str = "東京駅前八重洲地下街店 🚀 서울특별시";
+/// A resource that does not fit beside its subject, at least in the narrower terminals.
+const LONG_PATH: &str =
+    "/v2/customers/01JD3ZK5V8ABCDEFGHJKMNPQRS/orders/01JD3ZK5V8ABCDEFGHJKMNPQRT";
 
 /// Changes that put the wide name into the tables, and fill those that the demo leaves empty.
 const CHANGES: &[&str] = &[
@@ -80,7 +83,10 @@ fn no_line_of_a_table_overflows_the_terminal() {
         cli.expect(0, &Vec::from_iter(words.iter().map(String::as_str)));
     }
 
-    cli.expect(3, &["--dev", "check", "north-7/t1", "DELETE", "/v2/customers/42"]);
+    // The demo's own traffic adds denials at any time, some of them with long paths.
+    for path in ["/v2/customers/42", LONG_PATH] {
+        cli.expect(3, &["--dev", "check", "north-7/t1", "DELETE", path]);
+    }
 
     let mut problems = Vec::new();
     for columns in [60, 80, 120] {

@@ -33,6 +33,8 @@ const INCIDENTAL: [&str; 11] = [
 ];
 /// The column whose text contains a remedy. If it does not fit, it follows its row in full.
 const FINDING: &str = "finding";
+/// The key that can be of any length. If it does not fit beside the other keys, it follows its row.
+const PATH: &str = "path";
 
 /// How much a reader needs a column, the most first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,13 +70,12 @@ pub(crate) fn layout(header: &[String], rows: &[Vec<String>], room: Option<usize
     );
 
     let mut hidden = Vec::new();
-    let mut finding = None;
+    let mut moved = None;
     let mut is_shortened = false;
     let room = room.unwrap_or(usize::MAX);
     if total_width(columns.iter().map(|column| column.width)) > room {
-        finding = header.iter().position(|title| title == FINDING);
-        columns
-            .retain(|column| column.priority != Priority::Empty && Some(column.index) != finding);
+        moved = column_to_move(header, &columns, room);
+        columns.retain(|column| column.priority != Priority::Empty && Some(column.index) != moved);
 
         (columns, hidden) = choose(columns, room);
         is_shortened = shrink(&mut columns, room);
@@ -83,7 +84,7 @@ pub(crate) fn layout(header: &[String], rows: &[Vec<String>], room: Option<usize
     let mut lines = vec![format_row(&titles, &columns)];
     for row in &body {
         lines.push(format_row(row, &columns));
-        let below = finding.map(|index| wrap(cell(row, index), room.saturating_sub(GAP)));
+        let below = moved.map(|index| wrap(cell(row, index), room.saturating_sub(GAP)));
         lines.extend(below.into_iter().flatten().map(|line| format!("  {line}")));
     }
 
@@ -126,6 +127,19 @@ impl Priority {
 /// Whether a cell may be an ID, an address or a time, of which a part would be useless.
 fn is_id(cell: &str) -> bool {
     cell.is_ascii() && !cell.contains(' ')
+}
+
+/// The index of the column whose cells follow their rows, in a table that is too wide.
+fn column_to_move(header: &[String], columns: &[Column], room: usize) -> Option<usize> {
+    let keys = columns.iter().filter(|column| column.priority == Priority::Key);
+    let do_keys_fit = total_width(keys.map(|column| column.min_width)) <= room;
+
+    // The first column stays, so that each row has a line to start with.
+    (1..header.len()).find(|index| match cell(header, *index) {
+        FINDING => true,
+        PATH => !do_keys_fit,
+        _ => false,
+    })
 }
 
 /// Divides the columns into those that fit at their narrowest and the others, both in their order.
@@ -251,6 +265,21 @@ mod tests {
         assert_eq!(fitted(10).lines, ["ID", ID]);
         assert!(fitted(75).note.unwrap().starts_with("long texts are shortened;"));
         assert_eq!(fitted(82).note, None, "an empty column is not missed");
+    }
+
+    #[test]
+    fn a_path_that_does_not_fit_beside_the_other_keys_follows_its_row_in_full() {
+        let row = ["user:kit", "approval", "module:Member Care/Group Goodwill", "no_grant"];
+        let fitted = |room| table(&["subject", "method", "path", "reason"], &[&row], Some(room));
+
+        assert_eq!(
+            fitted(53).lines[1..],
+            ["user:kit  approval  module:Member Care/Group Goodwill"]
+        );
+        assert_eq!(
+            fitted(52).lines[1..],
+            ["user:kit  approval  no_grant", "  module:Member Care/Group Goodwill"]
+        );
     }
 
     #[test]
