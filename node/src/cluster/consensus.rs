@@ -56,8 +56,9 @@ impl Consensus {
         storage: &Arc<Storage>,
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
-        let network = Network::new(peers.clone(), storage.clone());
         let views = machine.views();
+        let network = Network::new(peers.clone(), storage.clone(), views.clone());
+
         // Raft recovers here: it replays the entries that the log marks as committed, and that the
         // state on disk lacks. Later entries are applied once a leader has committed them.
         let raft = Raft::new(config.node, raft_config(config)?, network, log, machine).await?;

@@ -20,6 +20,7 @@ mod damaged_files;
 mod discovery;
 mod disk_space;
 mod divergence;
+mod empty_voters;
 mod erasure;
 mod failover;
 mod incoming_snapshots;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_rpc::peer::{PeerClient, PeerFault, SnapshotChunk};
-use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, Storage, TypeConfig, Vote};
+use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, Storage, TypeConfig, Views, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, Stream, StreamExt};
@@ -17,6 +17,7 @@ use openraft::raft::{
 };
 
 use super::commits::piggyback;
+use super::empty_voters;
 use super::peers::{PeerError, Peers, Purpose};
 use super::raft_wire::{self, Message, SnapshotHeader};
 
@@ -39,16 +40,17 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 pub struct Network {
     peers: Peers,
     storage: Arc<Storage>,
+    views: Views,
 }
 
 impl Network {
-    pub fn new(peers: Peers, storage: Arc<Storage>) -> Self {
-        Self { peers, storage }
+    pub fn new(peers: Peers, storage: Arc<Storage>, views: Views) -> Self {
+        Self { peers, storage, views }
     }
 
     fn link(&self, target: u64, node: &PeerNode, appends: Purpose) -> Link {
-        let Self { peers, storage } = self.clone();
-        Link { peers, storage, target, addr: node.peer.clone(), appends }
+        let Self { peers, storage, views } = self.clone();
+        Link { peers, storage, views, target, addr: node.peer.clone(), appends }
     }
 }
 
@@ -72,6 +74,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 pub struct Link {
     peers: Peers,
     storage: Arc<Storage>,
+    views: Views,
     target: u64,
     addr: String,
     /// Which connection carries this client's appends.
@@ -122,6 +125,17 @@ impl Link {
             reply => reply?,
         };
         R::decode(&reply).map_err(network_error)
+    }
+
+    /// Passes the reply to a vote or a pre-vote on to Raft, unless it must not count.
+    fn accept_vote(
+        &self,
+        request: &VoteRequest<TypeConfig>,
+        reply: VoteResponse<TypeConfig>,
+    ) -> Rpc<VoteResponse<TypeConfig>> {
+        empty_voters::check_reply(&self.views.load(), request, (self.target, &reply))
+            .map_err(|reason| network_error(std::io::Error::other(reason)))?;
+        Ok(reply)
     }
 
     /// Sends a snapshot file in chunks, each from the offset that the receiver reports. A broken
@@ -246,10 +260,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
         let bytes = raft_wire::encode_vote(&request).map_err(network_error)?;
-        self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
+        let reply = self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.vote(ctx, bytes).await
-        })
-        .await
+        });
+        self.accept_vote(&request, reply.await?)
     }
 
     async fn pre_vote(
@@ -258,10 +272,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
         let bytes = raft_wire::encode_vote(&request).map_err(network_error)?;
-        self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
+        let reply = self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.pre_vote(ctx, bytes).await
-        })
-        .await
+        });
+        self.accept_vote(&request, reply.await?)
     }
 
     async fn full_snapshot(

@@ -15,7 +15,7 @@ use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_rpc::peer::*;
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
-use bailiwick_storage::{Fault, FaultKind, LogId, Snapshot, TypeConfig, Vote};
+use bailiwick_storage::{Fault, FaultKind, Snapshot, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::raft::{AppendError, TransferLeaderRequest};
@@ -232,28 +232,6 @@ impl PeerConnection {
         self.cluster.membership.check_removal(self.from).map_or(Ok(()), Err)
     }
 
-    /// Rejects a candidate that may lack changes which this node acknowledged before it lost its
-    /// data. A node with an empty log cannot tell whether it is new, and a former follower may
-    /// never have seen it. A candidate that wrote its own last entry has formed, restored or led
-    /// the cluster, and has recorded the data directory of each node that it replicated to.
-    fn ensure_may_vote(&self, candidate_last: Option<LogId>) -> Result<(), PeerFault> {
-        let (_purged, own_last) = self.cluster.storage.log_ends();
-        let (Some(candidate_last), None) = (candidate_last, own_last) else { return Ok(()) };
-
-        let leader = candidate_last.leader_id.node_id;
-        if leader == self.from {
-            return Ok(());
-        }
-
-        let message = format!(
-            "node {} has no data, and does not vote because it may have lost changes that it \
-             acknowledged: start node {leader}, which was the leader. If that is lost, run \
-             `bailiwick-node force-new-cluster` on a node that has data",
-            self.cluster.config.node
-        );
-        Err(PeerFault::new(PeerFaultCode::UNAVAILABLE, message))
-    }
-
     /// Sends a chunk of a backup to a member whose state is damaged.
     async fn send_state(&self, request: &[u8]) -> Result<Bytes, PeerFault> {
         self.ensure_member()?;
@@ -311,7 +289,6 @@ impl Peer for PeerConnection {
         let own_vote = raft.with_raft_state(|state| *state.vote_ref()).await.map_err(stopped)?;
         let request = raft_wire::decode_vote(&request, Some(own_vote)).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
-        self.ensure_may_vote(request.last_log_id)?;
 
         // Raft syncs a vote before granting it, so a restarted node still honours the vote.
         let reply = raft.vote(request).await.map_err(stopped)?;
@@ -321,8 +298,6 @@ impl Peer for PeerConnection {
     async fn pre_vote(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
         let request = raft_wire::decode_vote(&request, None).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
-        self.ensure_may_vote(request.last_log_id)?;
-
         let reply = self.cluster.consensus.raft.pre_vote(request).await.map_err(stopped)?;
         reply.encode().map_err(malformed)
     }

@@ -48,7 +48,7 @@ pub async fn change_members(world: &World, change: MemberChange) -> bool {
     result.is_ok()
 }
 
-/// Loses the data of a node on a healthy cluster, and starts the node again.
+/// Loses the data of a node, and starts the node again. Restoring a copy needs a healthy cluster.
 pub async fn lose_data(world: &'static World, machine: usize, loss: DataLoss) {
     trace::event(format_args!("the data directory on machine {machine} is {loss:?}"));
     world.history.borrow_mut().count_fault(&format!("{loss:?}"));

@@ -40,7 +40,9 @@ pub fn settings() -> Settings {
     if random_ratio(3, 4) {
         config += "freshness_interval_ms = 500\n";
     }
-    Settings { nodes: if random_ratio(1, 3) { 5 } else { 3 }, version: random_range(1..=4), config }
+
+    let nodes = if random_ratio(1, 3) { 5 } else { 3 };
+    Settings { nodes, late_nodes: 0, version: random_range(1..=4), config }
 }
 
 pub async fn run(world: &'static World, workload: &'static Workload) {

@@ -34,6 +34,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub nodes: usize,
+    /// How many of the initial members are left for the run to install.
+    pub late_nodes: usize,
     /// The cluster version at the start.
     pub version: u32,
     /// More lines for each node's configuration file, in which `{machine}` is its machine's index.
@@ -103,7 +105,7 @@ impl World {
             settings,
         }));
         spawn_local(network::time_out_connections());
-        for machine in 1..=world.settings.nodes {
+        for machine in 1..=world.settings.nodes - world.settings.late_nodes {
             world.install(machine);
         }
         world.converge().await;
@@ -207,13 +209,14 @@ impl World {
         }
     }
 
-    /// Waits until all nodes are fresh and have contacted each other.
+    /// Waits until all nodes that have ever run are fresh and have contacted each other.
     pub async fn converge(&self) {
         for machine in self.installed() {
             eventually(&format!("machine {machine} is fresh"), async || {
                 let status = self.direct(machine).status(false).await.map_err(|e| e.to_string())?;
                 let is_fresh = |node: &NodeStatus| node.staleness_ms.is_some_and(|ms| ms < 1_000);
-                match status.nodes.iter().find(|node| !is_fresh(node)) {
+                let has_run = |node: &NodeStatus| node.id <= self.last_id.get();
+                match status.nodes.iter().find(|node| has_run(node) && !is_fresh(node)) {
                     Some(node) => Err(format!("{node:?}")),
                     None => Ok(()),
                 }
@@ -257,7 +260,7 @@ impl World {
     }
 
     fn config(&self, machine: usize, id: u64) -> Config {
-        let Settings { nodes, version, config } = &self.settings;
+        let Settings { nodes, version, config, .. } = &self.settings;
         let member = |index| {
             let (peer, client) = addresses(index);
             format!(r#"{{ peer = "{peer}", client = "{client}" }}"#)

@@ -4,6 +4,7 @@
 mod determinism;
 mod failover;
 mod followers;
+mod lost_data;
 mod openraft;
 mod outages;
 mod schedules;
@@ -37,6 +38,8 @@ pub enum Scenario {
     FalseAlarm,
     /// A restarted node that its peers cannot reach is not ready
     UnreachableNode,
+    /// A member that started late loses its disk, and does not elect the former leader
+    LateMember,
     /// Schedules run once across a leader change, unless their author has lost the right
     Schedules,
     /// A follower acknowledges a snapshot of entries that it has not synced, and loses power
@@ -73,7 +76,8 @@ impl Scenario {
         };
         let nodes =
             if matches!(self, Self::KilledLeaderOfFive | Self::SlowFailover) { 5 } else { 3 };
-        Settings { nodes, version: 4, config: config.to_owned() }
+        let late_nodes = usize::from(self == Self::LateMember);
+        Settings { nodes, late_nodes, version: 4, config: config.to_owned() }
     }
 
     pub async fn run(self, world: &'static World, workload: &'static Workload) {
@@ -89,6 +93,7 @@ impl Scenario {
             Self::ShorterLog => failover::shorter_log(world, workload).await,
             Self::FalseAlarm => failover::false_alarm(world, workload).await,
             Self::UnreachableNode => outages::unreachable_node(world, workload).await,
+            Self::LateMember => lost_data::late_member(world, workload).await,
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,
             Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
             Self::FailedTransfer => openraft::failed_transfer(world, workload).await,
