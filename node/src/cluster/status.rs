@@ -97,15 +97,14 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
     nodes.sort_by_key(|node| node.id);
 
     // A voter without data responds, but cannot stand in for a failed one.
-    let is_absent =
-        |node: &&NodeStatus| node.error.is_some() || node.role == Role::Waiting.as_str();
-    let unreachable =
-        nodes.iter().filter(is_absent).filter(|node| voters.contains(&node.id)).count();
-    ClusterStatus {
-        answered_by: consensus.id,
-        nodes,
-        quorum: quorum_line(voters.len(), unreachable),
-    }
+    let (unreachable, responding): (Vec<_>, Vec<_>) = nodes
+        .iter()
+        .filter(|node| voters.contains(&node.id))
+        .partition(|node| node.error.is_some());
+    let empty = responding.iter().filter(|node| node.role == Role::Waiting.as_str()).count();
+    let quorum = quorum_line(voters.len(), unreachable.len(), empty);
+
+    ClusterStatus { answered_by: consensus.id, nodes, quorum }
 }
 
 /// Whether this node knows a leader that has recently confirmed its quorum. Raft keeps naming the

@@ -160,7 +160,8 @@ async fn a_node_that_lost_its_directory_does_not_elect_one_that_has_never_seen_i
     .await;
 
     let status = cluster.node(follower).caller.cluster_status(false).await.expect("a status");
-    assert!(status.quorum.contains("writes are unavailable"), "{status:?}");
+    let quorum = "1 unreachable, 1 without data: writes are unavailable";
+    assert!(status.quorum.contains(quorum), "{status:?}");
     let mut alarms = status.nodes.iter().flat_map(|node| &node.alarms);
     assert!(alarms.any(|alarm| alarm.contains("start the other members")), "{status:?}");
 

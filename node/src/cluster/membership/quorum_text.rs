@@ -48,22 +48,22 @@ pub(super) fn effect(before: usize, after: usize) -> Vec<String> {
     lines
 }
 
-/// Describes the quorum of `count` voters, of which some are unreachable. Empty if there are no
-/// voters yet.
-pub fn quorum_line(count: usize, unreachable: usize) -> String {
-    let quorum = quorum(count);
-    match (count, unreachable, tolerated(count).checked_sub(unreachable)) {
+/// Describes the quorum of `count` voters, of which some are unreachable and others respond but are
+/// `empty`. Returns an empty text if there are no voters yet.
+pub fn quorum_line(count: usize, unreachable: usize, empty: usize) -> String {
+    let mut summary = quorum(count);
+    for (number, condition) in [(unreachable, "unreachable"), (empty, "without data")] {
+        if number > 0 {
+            summary += &format!(", {number} {condition}");
+        }
+    }
+
+    let absent = unreachable + empty;
+    match (count, absent, tolerated(count).checked_sub(absent)) {
         (0, ..) => String::new(),
-        (_, 0, _) => format!("{quorum}; tolerates {}", failures(tolerated(count))),
-        (_, _, Some(remaining)) => {
-            format!("{quorum}, {unreachable} unreachable; tolerates {} now", failures(remaining))
-        }
-        (_, _, None) => {
-            format!(
-                "{quorum}, {unreachable} unreachable: writes are unavailable until quorum is \
-                 restored"
-            )
-        }
+        (_, 0, _) => format!("{summary}; tolerates {}", failures(tolerated(count))),
+        (_, _, Some(remaining)) => format!("{summary}; tolerates {} now", failures(remaining)),
+        (_, _, None) => format!("{summary}: writes are unavailable until quorum is restored"),
     }
 }
 
