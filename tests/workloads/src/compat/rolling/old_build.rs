@@ -17,7 +17,7 @@ pub async fn check_data_is_refused(run: &Run) {
     let id = 3;
     let (process, data) = (&run.cluster.node(id).process, run.cluster.data(id));
     run.shut_down(id);
-    let before = fingerprint(&data);
+    let mut before = fingerprint(&data);
     assert!(before.contains_key("/raft/log"), "the Raft log was not found: {before:#?}");
 
     run.spawn(id, Build::Old).await;
@@ -28,7 +28,12 @@ pub async fn check_data_is_refused(run: &Run) {
     process.kill();
     assert!(status.code().is_some_and(|code| code != 0), "the old build ended with {status}");
     eprintln!("   the old build says: {}", process.tail().lines().last().unwrap_or_default());
-    assert_eq!(fingerprint(&data), before, "the old build modified the data directory");
+
+    // A kill can leave a partly written snapshot, which is never read and any start may delete.
+    let after = fingerprint(&data);
+    let is_partial = |name: &str| name.starts_with("/snapshots/") && name.ends_with(".tmp");
+    before.retain(|name, _| after.contains_key(name) || !is_partial(name));
+    assert_eq!(after, before, "the old build modified the data directory");
 
     run.start_node(id, Build::New).await;
 }
@@ -67,9 +72,6 @@ fn fingerprint(data: &Path) -> BTreeMap<String, u64> {
     copy_directory(data, copy.path());
     let mut hashes = BTreeMap::new();
     hash_entry(copy.path(), "", &mut hashes);
-
-    // A kill can leave a partly written snapshot, which is never read and any start deletes.
-    hashes.retain(|name, _| !(name.starts_with("/snapshots/") && name.ends_with(".tmp")));
     hashes
 }
 
