@@ -124,7 +124,7 @@ mod tests {
         assert!(others < 50 * SILENCE, "answers to others say nothing about this one: {others:?}");
         let (arrivals, part) = (Arrivals::default(), SILENCE / 5);
         let arriving = async {
-            for parts in 1.. {
+            for parts in 1..=u32::MAX {
                 sleep(part).await;
                 arrivals.bytes.fetch_add(1, Ordering::Relaxed);
                 if parts % 5 == 4 {

@@ -48,7 +48,7 @@ impl Inner {
     pub(super) fn probe_failed_nodes(self: &Arc<Self>) {
         let now = self.now_ms();
         let next = |due: u64| (due <= now).then_some(now.saturating_add(PROBE_INTERVAL_MS));
-        if self.probe_at_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next).is_err() {
+        if self.probe_at_ms.try_update(Ordering::Relaxed, Ordering::Relaxed, next).is_err() {
             return;
         }
         let nodes = self.lock().failover.nodes().to_vec();

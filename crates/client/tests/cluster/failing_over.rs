@@ -43,9 +43,9 @@ async fn reads_stay_with_one_node_and_go_on_with_another_when_it_dies() {
     assert!(!health.failing_over);
     // Heal: once the others are gone too, the client finds the first node at its old address.
     fakes.restart(first as usize - 1).await;
-    for place in 0..3 {
+    for (place, node) in fakes.nodes.iter_mut().enumerate() {
         if place != first as usize - 1 {
-            fakes.nodes[place].kill().await;
+            node.kill().await;
         }
     }
     assert_eq!(within("the first is found again", client.whoami()).await.unwrap().node, first);

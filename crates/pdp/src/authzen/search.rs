@@ -173,7 +173,8 @@ impl SearchRequest {
         let mut is_incomplete = false;
         let (found, ids, has_more): (_, Vec<String>, _) = match &self.search.criteria {
             Criteria::Filter { subject, action, resource, lists_stores, supports_operands } => {
-                let usage = Some(usage).filter(|_| !matches!(self.at(), At::AtExactly(_)));
+                let is_historical = matches!(self.at(), At::AtExactly(_));
+                let usage = (!is_historical).then_some(usage);
                 let mut clauses = scan.filter(subject, action, resource, usage).unwrap_or_default();
                 if !supports_operands {
                     is_incomplete = clauses.iter().any(FilterClause::has_operands);

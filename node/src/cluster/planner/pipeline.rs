@@ -123,7 +123,7 @@ impl<L: Log> Pipeline<L> {
 
         if batch.is_empty() {
             // With no entry in flight, the next batch starts from the published view.
-            self.tip = Some(batch.into_tip()).filter(|_| !self.tip_entries.is_empty());
+            self.tip = (!self.tip_entries.is_empty()).then_some(batch.into_tip());
             return;
         }
 

@@ -57,7 +57,7 @@ pub fn run(first: u64, options: &Options) -> ExitCode {
         let has_time = minutes.is_none_or(|it| began.elapsed() < Duration::from_mins(it));
         let goes_on = has_time && failed.lock().unwrap().len() < FAILURES_MAX;
         let next = |count| (goes_on && seeds.is_none_or(|it| count < it)).then_some(count + 1);
-        started.fetch_update(SeqCst, SeqCst, next).ok().map(|count| first.wrapping_add(count))
+        started.try_update(SeqCst, SeqCst, next).ok().map(|count| first.wrapping_add(count))
     };
     let work = |cpu: usize| {
         while let Some(seed) = next_seed() {

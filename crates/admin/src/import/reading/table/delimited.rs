@@ -16,7 +16,7 @@ use crate::import::recognising::search::{Candidate, HeaderSearch};
 use crate::import::recognising::wrong_file;
 
 /// The delimiters to try if neither the caller nor the file specifies one.
-const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// Reads a file. If that fails and the file is recognisably not CSV, the error says so instead.
 pub(super) fn read(

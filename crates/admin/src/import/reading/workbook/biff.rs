@@ -147,7 +147,7 @@ fn erase_expression(stream: &mut [u8], kind: u16, data: &Range<usize>) {
 fn record_at(stream: &[u8], offset: usize) -> Option<(u16, Range<usize>)> {
     let start = offset + HEADER_BYTES;
     let end = start + usize::from(word(stream, offset + 2)?);
-    Some((word(stream, offset)?, start..end)).filter(|_| end <= stream.len())
+    (end <= stream.len()).then_some((word(stream, offset)?, start..end))
 }
 
 /// The length of each shared string, in characters.
