@@ -64,6 +64,7 @@ impl Http {
         } else {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
+        #[expect(deprecated, reason = "only because ring has no post-quantum key exchange")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let tls = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

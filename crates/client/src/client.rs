@@ -141,7 +141,7 @@ impl Change {
 /// Returns a new request ID with the time of the local clock. The cluster rejects it if that clock
 /// is wrong; [`Client::new_request_id`] uses the cluster's time.
 pub fn new_request_id() -> RequestId {
-    RequestId(ulid::Ulid::new().0)
+    RequestId(ulid::Ulid::generate().0)
 }
 
 /// The time limits of a read.

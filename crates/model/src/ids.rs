@@ -165,102 +165,150 @@ text_id!(
 );
 text_id!(
     /// An organisation: lower-case letters, digits, `.`, `_`, `-`.
-    OrgCode, "organisation code", |what, text| check_code(what, text, false)
+    OrgCode,
+    "organisation code",
+    |what, text| check_code(what, text, false)
 );
 text_id!(
     /// A store, unique in its org (AG-38).
-    StoreCode, "store code", |what, text| check_code(what, text, false)
+    StoreCode,
+    "store code",
+    |what, text| check_code(what, text, false)
 );
 text_id!(
     /// A till, unique in its store.
-    TillCode, "till code", |what, text| check_code(what, text, true)
+    TillCode,
+    "till code",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A zone, unique in its org.
-    ZoneCode, "zone code", |what, text| check_code(what, text, true)
+    ZoneCode,
+    "zone code",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A concept, unique in its org.
-    ConceptCode, "concept code", |what, text| check_code(what, text, true)
+    ConceptCode,
+    "concept code",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An access group: made from its first name, kept when the name changes.
-    GroupId, "access group ID", |what, text| check_code(what, text, true)
+    GroupId,
+    "access group ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An access review, unique in its org.
-    ReviewId, "review ID", |what, text| check_code(what, text, true)
+    ReviewId,
+    "review ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An exclusion, unique in its org.
-    ExclusionId, "exclusion ID", |what, text| check_code(what, text, true)
+    ExclusionId,
+    "exclusion ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A rule, unique in its org.
-    RuleId, "rule ID", |what, text| check_code(what, text, true)
+    RuleId,
+    "rule ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A user of an org.
-    UserId, "user ID", |what, text| check_code(what, text, true)
+    UserId,
+    "user ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A credential, unique in the cluster.
-    CredentialId, "credential ID", |what, text| check_code(what, text, true)
+    CredentialId,
+    "credential ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An application of an org: its internal id.
-    ApplicationId, "application ID", |what, text| check_code(what, text, true)
+    ApplicationId,
+    "application ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An issuer of tokens, unique in its org.
-    IssuerId, "issuer ID", |what, text| check_code(what, text, true)
+    IssuerId,
+    "issuer ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A user group: made from its first name.
-    UserGroupId, "user group ID", |what, text| check_code(what, text, true)
+    UserGroupId,
+    "user group ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An access control: made from its first name.
-    ControlId, "access control ID", |what, text| check_code(what, text, true)
+    ControlId,
+    "access control ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A permission set: made from its first name.
-    SetId, "permission set ID", |what, text| check_code(what, text, true)
+    SetId,
+    "permission set ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A role, predefined or of an org.
-    RoleId, "role ID", |what, text| check_code(what, text, true)
+    RoleId,
+    "role ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A privilege, functional or of one endpoint.
-    PrivilegeId, "privilege ID", |what, text| check_code(what, text, true)
+    PrivilegeId,
+    "privilege ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// An entity, custom or the platform's: the middle of its scopes' names.
-    EntityId, "entity ID", |what, text| check_code(what, text, true)
+    EntityId,
+    "entity ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A domain of the platform: a node of the navigation tree, and the beginning of its scopes'
     /// names.
-    DomainId, "domain ID", |what, text| check_code(what, text, true)
+    DomainId,
+    "domain ID",
+    |what, text| check_code(what, text, true)
 );
 text_id!(
     /// A scope, spelled exactly as its source spells it. Real scopes contain blanks; the lint
     /// reports those.
-    ScopeId, "scope", |what, text| check_text_id(what, text)
+    ScopeId,
+    "scope",
+    |what, text| check_text_id(what, text)
 );
 text_id!(
     /// A sub-module of the back office: `Module/Sub-module`, or `Module` for the module itself.
-    ModuleId, "module", |what, text| check_text_id(what, text)
+    ModuleId,
+    "module",
+    |what, text| check_text_id(what, text)
 );
 text_id!(
     /// A resource of an org's API catalogue, spelled exactly as its source spells it. Case matters:
     /// "User groups" and "User Groups" are two resources, and the lint reports them.
-    ResourceId, "resource name", |what, text| check_text_id(what, text)
+    ResourceId,
+    "resource name",
+    |what, text| check_text_id(what, text)
 );
 text_id!(
     /// An endpoint: its method, a blank, and its template with `{}` for every parameter.
-    EndpointId, "endpoint", |what, text| match text.split_once(' ') {
+    EndpointId,
+    "endpoint",
+    |what, text| match text.split_once(' ') {
         Some((method, path)) if !method.is_empty() && !path.is_empty() => Ok(()),
         Some(_) | None => Err(bad(what, text, "expected a method, a space and a path template")),
     }

@@ -377,6 +377,7 @@ pub fn server_name_of(addr: &str) -> Result<ServerName<'static>, TlsError> {
     })
 }
 
+#[expect(deprecated, reason = "only because ring has no post-quantum key exchange")]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }

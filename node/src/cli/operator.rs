@@ -111,7 +111,7 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
         id: options.id.clone(),
         lasts_ms: options.lasts,
         token_hash: token.hash(),
-        request_id: RequestId(ulid::Ulid::new().0),
+        request_id: RequestId(ulid::Ulid::generate().0),
     };
     let reply = client
         .ask(context_within(REQUEST_TIMEOUT), OPERATOR_TOPIC.to_owned(), wire::encode(&request)?)

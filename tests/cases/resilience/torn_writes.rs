@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bailiwick_tests::harness::*;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::support::settings;
 

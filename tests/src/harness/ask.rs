@@ -5,7 +5,7 @@ use bailiwick_rpc::api::{At, CheckRequest};
 
 /// Returns a new request id.
 pub fn new_id() -> RequestId {
-    RequestId(ulid::Ulid::new().0)
+    RequestId(ulid::Ulid::generate().0)
 }
 
 /// Parses an identifier.

@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use rand::Rng;
+use rand::{Rng, RngExt};
 
 /// The unit that a disk writes atomically.
 const SECTOR: usize = 512;

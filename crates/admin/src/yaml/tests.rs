@@ -48,6 +48,7 @@ fn ordinary_variants_give_the_result_of_the_clean_file() {
         CLEAN.replace('\n', " \t\n\n"),
         CLEAN.replace(": ", ":\t").replace("\n  no", "\n# Norway\n  no"),
         CLEAN.replace("shops:\n", &format!("shops:\n{comments}")),
+        CLEAN.replace("true", "\"true\""),
         CLEAN.trim_end().to_owned(),
         format!("%YAML 1.1\n---\n{CLEAN}...\n"),
         format!("# Reviewed\n\u{feff}--- # Shops\n{CLEAN}---\n"),

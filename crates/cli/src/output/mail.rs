@@ -295,7 +295,7 @@ fn compose(from: &Mailbox, mail: Mail) -> Result<Message, lettre::error::Error> 
         .from(from.clone())
         .to(with_ascii_domain(mail.to))
         .subject(one_line(&mail.subject).chars().take(SUBJECT_CHARS_MAX).collect::<String>())
-        .message_id(Some(format!("<{}@{}>", Ulid::new(), from.email.domain())))
+        .message_id(Some(format!("<{}@{}>", Ulid::generate(), from.email.domain())))
         .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()));
     let body: String = mail.lines.iter().map(|line| one_line(line) + "\n").collect();
     match mail.attachment {

@@ -216,7 +216,7 @@ impl<'a> Holder<'a> {
                 limits.push(Reach::of_places(&places));
             }
         }
-        limits.iter().tuple_combinations().all(|(one, other)| one.may_meet(org, other))
+        limits.iter().array_combinations().all(|[one, other]| one.may_meet(org, other))
     }
 
     /// Where the holder may use an assignment, including the temporary places that start later.

@@ -229,7 +229,7 @@ pub(super) async fn submit_at(
     now: Tick,
 ) -> Result<Option<RejectionBody>, BoxError> {
     let request = SubmitRequest {
-        request_id: RequestId(ulid::Ulid::new().0).remade_at(now),
+        request_id: RequestId(ulid::Ulid::generate().0).remade_at(now),
         command: encode_command(command)?,
         reads: Vec::new(),
         expect: None,

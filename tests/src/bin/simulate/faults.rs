@@ -59,7 +59,7 @@ impl Fault {
         let one = world.leader().filter(|_| random_ratio(1, 3)).unwrap_or_else(any);
         let some = match random_range(0..5) {
             0 => all.clone(),
-            1 => all.iter().copied().choose_multiple(&mut rng(), all.len() / 2 + 1),
+            1 => all.iter().copied().sample(&mut rng(), all.len() / 2 + 1),
             _ => vec![one],
         };
         let millis = |choices: &[u64]| Duration::from_millis(pick(choices));

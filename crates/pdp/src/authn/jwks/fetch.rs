@@ -181,6 +181,7 @@ pub(super) fn tls_config(ca_file: Option<&Path>) -> Result<ClientConfig, IssuerC
         // A system without CAs still works for issuers whose keys are given as files.
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     }
+    #[expect(deprecated, reason = "only because ring has no post-quantum key exchange")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

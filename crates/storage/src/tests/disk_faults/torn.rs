@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::fixture::{copy, file, scratch};
 use crate::engine::rocks::record_log;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bailiwick_rpc::api::{CheckClient, CheckContext, CheckRequest};
 use bailiwick_rpc::codec::context_within;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tracing::debug;
 
