@@ -188,7 +188,7 @@ typescript_packages=(typescript@5.9.3 @types/node@20.19.25)
 need_script_linters() {
     local installed
     need_commands python3:python3 npm:npm
-    need_pinned pip_install python-linters ruff==0.17.5 mypy==2.4.1
+    need_pinned pip_install python-linters ruff==0.17.9 mypy==2.5.0
     PATH="$installed/bin:$PATH"
     need_pinned npm_install typescript "${typescript_packages[@]}" @biomejs/biome@2.6.9
     PATH="$installed/node_modules/.bin:$PATH"

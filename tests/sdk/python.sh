@@ -15,9 +15,9 @@ python_tools() {
     local installed
     need_commands git:git
     need_python_build_tools
-    need_pinned pip_install sdk-python anyio==4.17.0 fastapi==0.170.4 gevent==26.9.0 \
+    need_pinned pip_install sdk-python anyio==4.17.0 fastapi==0.171.0 gevent==26.9.0 \
         gunicorn==27.0.1 hatchling==1.33.0 httpx==0.29.0 jinja2==3.1.6 'psycopg[binary]==3.3.11' \
-        pytest==9.2.0 python-multipart==0.0.37 sqlalchemy==2.1.10 trio==0.35.0 uvicorn==0.58.0
+        pytest==9.2.0 python-multipart==0.0.38 sqlalchemy==2.1.11 trio==0.35.0 uvicorn==0.59.1
     python_libraries=$installed
 }
 

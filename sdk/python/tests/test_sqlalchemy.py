@@ -46,7 +46,8 @@ def create_table(database: sa.Connection, rows: Sequence[Json], **types: object)
         for name, value in row.items()
         if value is not None
     }
-    columns = [sa.Column(name, kind) for name, kind in (kinds | types).items()]
+    kinds |= types
+    columns = [sa.Column(name, kind) for name, kind in kinds.items()]
     table = sa.Table(
         "items", sa.MetaData(), sa.Column("id", sa.Integer), *columns, prefixes=["TEMPORARY"]
     )
