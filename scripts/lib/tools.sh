@@ -113,6 +113,17 @@ need_commands() {
     [ ${#missing[@]} = 0 ] || install_packages --no-install-recommends "${missing[@]}"
 }
 
+# Puts Node.js and npm on the PATH. Debian's are too old, so a missing one comes from conda-forge.
+need_node() {
+    local oldest=26 version installed
+    version=$(node --print 'parseInt(process.versions.node)' 2>/dev/null) || version=0
+    [ "$version" -lt "$oldest" ] || return 0
+
+    need_pinned conda_install nodejs "nodejs=$oldest" ||
+        fail "Node.js $oldest or later is required: install it from https://nodejs.org"
+    export PATH="$installed/bin:$PATH"
+}
+
 # Installs Cerbos from its makers' npm package, pinned by hash, and puts it on the PATH.
 need_cerbos() {
     local version=0.55.0 sum=dab3152a1530bec16b945473e9aea9af493fee123c477c4196a990fad58656d1 archive
@@ -120,7 +131,7 @@ need_cerbos() {
     export PATH="$prefix:$PATH"
     [ ! -x "$prefix/cerbos" ] || return 0
     [ "$(uname -sm)" = 'Linux x86_64' ] || fail "Cerbos is installed only on x86-64 Linux: pass \`--only gateways\`"
-    need_commands npm:npm
+    need_node
     say "installing Cerbos $version from npm"
     mkdir -p "$prefix"
     archive=$(cd "$prefix" && npm pack --silent --ignore-scripts "@cerbos/cerbos-linux-x64@$version") ||
@@ -180,17 +191,19 @@ npm_install() {
         --no-update-notifier --no-package-lock --save-exact "$@" >&2 9>&-
 }
 
-typescript_packages=(typescript@5.9.3 @types/node@20.19.25)
+node_types_package=@types/node@26.6.13
+typescript_packages=(typescript@7.1.2 "$node_types_package")
 
 # Puts the linters and type checkers for Python and TypeScript on the PATH. Sets `node_types` to the
 # directory that has the type definitions of Node.js.
 # shellcheck disable=SC2034 # `node_types` is read by the caller.
 need_script_linters() {
     local installed
-    need_commands python3:python3 npm:npm
+    need_commands python3:python3
+    need_node
     need_pinned pip_install python-linters ruff==0.17.9 mypy==2.5.0
     PATH="$installed/bin:$PATH"
-    need_pinned npm_install typescript "${typescript_packages[@]}" @biomejs/biome@2.6.9
+    need_pinned npm_install typescript "${typescript_packages[@]}" @biomejs/biome@2.6.13
     PATH="$installed/node_modules/.bin:$PATH"
     node_types="$installed/node_modules/@types"
 }
@@ -203,7 +216,8 @@ need_openapi_tools() {
     need_pinned pip_install openapi-python schemathesis==4.32.5 openapi-spec-validator==0.9.0 \
         openapi-python-client==0.29.1
     PATH="$installed/bin:$PATH"
-    need_pinned npm_install openapi-node "${typescript_packages[@]}" @redocly/cli@2.77.0 \
+    # openapi-typescript supports only TypeScript 5.
+    need_pinned npm_install openapi-node typescript@5.9.3 "$node_types_package" @redocly/cli@2.101.1 \
         openapi-typescript@7.13.0 openapi-fetch@0.17.0
     api_modules="$installed/node_modules"
     PATH="$api_modules/.bin:$PATH"
@@ -221,8 +235,8 @@ need_scim_tester() {
 need_oidc_provider() {
     local installed
     need_commands openssl:openssl
-    need_pinned npm_install oidc-provider "${typescript_packages[@]}" oidc-provider@9.16.1 \
-        @types/oidc-provider@9.13.1
+    need_pinned npm_install oidc-provider "${typescript_packages[@]}" oidc-provider@9.17.0 \
+        @types/oidc-provider@9.16.1
     sso_modules="$installed/node_modules"
 }
 

@@ -5,7 +5,8 @@
 # Installs the versions that package.json names, and sets `typescript_modules` to their directory.
 typescript_tools() {
     local installed packages
-    need_commands npm:npm jq:jq
+    need_commands jq:jq
+    need_node
     mapfile -t packages < <(jq -r '.devDependencies | to_entries[] | "\(.key)@\(.value)"' \
         "$top/sdk/typescript/package.json")
     need_pinned npm_install typescript-sdk "${packages[@]}"

@@ -9,9 +9,7 @@ const LOOPBACK_HOST = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 
 /** The URL of a node or a follower. With `caFile`, it trusts that CA instead of the public ones. */
 export type Endpoint =
-  | string
-  | URL
-  | { readonly url: string | URL; readonly caFile?: string | URL | undefined };
+  string | URL | { readonly url: string | URL; readonly caFile?: string | URL | undefined };
 
 /** A strict call needs a more current policy than the endpoint's own copy, and may wait for it. */
 export type Level = "local" | "strict";

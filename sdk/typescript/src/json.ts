@@ -8,14 +8,7 @@ const DEPTH_MAX = 32;
 const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 
 export type Value =
-  | string
-  | number
-  | bigint
-  | boolean
-  | Decimal
-  | null
-  | readonly Value[]
-  | Properties;
+  string | number | bigint | boolean | Decimal | null | readonly Value[] | Properties;
 
 /** Named values. Those that are `undefined` are not sent. */
 export interface Properties {

@@ -11,8 +11,7 @@ const BATCH_BYTES_MAX = 1024 * 1024 - 1024;
 export type Subject = string | { readonly type: string; readonly id: string };
 
 export type Action =
-  | string
-  | { readonly name: string; readonly properties?: Properties | undefined };
+  string | { readonly name: string; readonly properties?: Properties | undefined };
 
 export interface Resource {
   readonly type: string;
@@ -30,10 +29,7 @@ export interface Check {
 
 /** How current the policy behind an answer must be. */
 export type Consistency =
-  | "local"
-  | "linearizable"
-  | `max_staleness=${string}`
-  | `at_least=${string}`;
+  "local" | "linearizable" | `max_staleness=${string}` | `at_least=${string}`;
 
 /** Returns a check as an AuthZEN evaluation. */
 export function toEvaluation(check: Check, enforces: readonly string[]) {

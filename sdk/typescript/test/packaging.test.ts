@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import * as imported from "bailiwick";
@@ -43,11 +43,9 @@ function project(t: TestContext, name: string, source: string) {
   writeFileSync(join(cwd, "package.json"), "{}");
   writeFileSync(join(cwd, name), source);
 
-  // Only recent versions of Node.js can require an ES module.
-  const flag = "--no-experimental-require-module";
-  const flags = process.allowedNodeEnvironmentFlags.has(flag) ? [flag] : [];
+  // Node.js can require an ES module, which would hide a broken CommonJS build.
   const node = (...args: string[]) =>
-    execFileSync(process.execPath, [...flags, ...args], {
+    execFileSync(process.execPath, ["--no-require-module", ...args], {
       cwd,
       encoding: "utf8",
       stdio: "pipe",
@@ -56,12 +54,18 @@ function project(t: TestContext, name: string, source: string) {
   return { cwd, node };
 }
 
-for (const module of ["commonjs", "node16"]) {
-  test(`TypeScript compiles a program with the module setting ${module}`, (t) => {
+// With `commonjs`, TypeScript 5 ignores the package's `exports`, and reads its `typesVersions`.
+for (const [compiler, module] of [
+  ["typescript5", "commonjs"],
+  ["typescript", "commonjs"],
+  ["typescript", "node16"],
+]) {
+  test(`${compiler} compiles a program with the module setting ${module}`, (t) => {
     const { node } = project(t, "main.ts", PROGRAM);
     const options = `--strict --skipLibCheck --types node --target es2022 --module ${module}`;
+    const tsc = join(dirname(require.resolve(`${compiler}/package.json`)), "bin/tsc");
 
-    node(require.resolve("typescript/bin/tsc"), ...options.split(" "), "main.ts");
+    node(tsc, ...options.split(" "), "main.ts");
     assert.equal(node("main.js"), OUTPUT);
   });
 }
