@@ -14,7 +14,7 @@ use std::{fmt, fs};
 use rcgen::string::Ia5String;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, SanType,
+    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType,
 };
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -108,7 +108,7 @@ impl Authority {
     /// Creates a CA with a new key.
     pub fn create(cluster: &str) -> Result<Self, CertError> {
         check_cluster(cluster).map_err(|e| CertError::Name(e.to_string()))?;
-        Self::with_key(cluster, KeyPair::generate()?)
+        Self::with_key(cluster, generate_key()?)
     }
 
     /// A new CA for followers' listeners. No node, client or follower trusts it, so a stolen
@@ -260,7 +260,7 @@ impl Authority {
         usages: Vec<ExtendedKeyUsagePurpose>,
         validity: (SystemTime, SystemTime),
     ) -> Result<Issued, CertError> {
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         let mut params = CertificateParams::default();
         params.distinguished_name = distinguished_name(common_name);
         params.subject_alt_names = names;
@@ -291,6 +291,11 @@ pub fn staged_path(path: &Path) -> PathBuf {
 fn cluster_of<'a>(ca: &'a X509Certificate<'_>) -> Option<&'a str> {
     let common_name = ca.subject().iter_common_name().next()?.as_str().ok()?;
     common_name.strip_prefix(CA_NAME_PREFIX).filter(|cluster| check_cluster(cluster).is_ok())
+}
+
+/// The curve is P-256, because Envoy by default refuses a server with rcgen's default, P-384.
+fn generate_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }
 
 fn ca_params(cluster: &str) -> CertificateParams {
@@ -427,6 +432,16 @@ mod tests {
 
     fn der(issued: &Issued) -> CertificateDer<'static> {
         CertificateDer::from_pem_slice(issued.certificate_pem.as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn the_ca_and_its_certificates_have_p256_keys() {
+        let authority = Authority::create("demo").unwrap();
+        let node = authority.issue_node(1, &[]).unwrap();
+
+        let node_key = KeyPair::from_pem(&node.key_pem).unwrap();
+        assert_eq!(node_key.algorithm(), &PKCS_ECDSA_P256_SHA256);
+        assert_eq!(authority.issuer.key().algorithm(), &PKCS_ECDSA_P256_SHA256);
     }
 
     #[test]
