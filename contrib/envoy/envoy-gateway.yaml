@@ -39,8 +39,8 @@ spec:
           numRetries: 2
           retryOn: { triggers: [connect-failure, refused-stream, reset] }
           # Keep `maxInterval`: without it the controller drops the whole update, and the proxy runs
-          # without authorization.
-          perRetry: { backOff: { baseInterval: 1ms, maxInterval: 10ms } }
+          # without authorization. Envoy also uses it as the timeout of each attempt.
+          perRetry: { backOff: { baseInterval: 1ms, maxInterval: 500ms } }
 ---
 # Prevent callers from spoofing their address. If the gateway is behind a load balancer, take
 # `X-Forwarded-For` out of this list and configure `clientIPDetection`. A Gateway can have only one

@@ -68,12 +68,15 @@ static_resources:
                 retry_policy:
                   retry_on: connect-failure,refused-stream,reset
                   num_retries: 2
-                  retry_back_off: { base_interval: 0.001s }
+                  # Envoy also uses `max_interval` as the timeout of each attempt. Its default, ten
+                  # times the base, would abandon every check that takes longer than 10 ms.
+                  retry_back_off: { base_interval: 0.001s, max_interval: 0.1s }
                   retry_host_predicate:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
-                  host_selection_retry_max_attempts: 5
+                  # Selection is random, and must find the last node that has not been tried.
+                  host_selection_retry_max_attempts: 20
           - name: envoy.filters.http.router
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router

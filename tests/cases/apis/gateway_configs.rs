@@ -50,6 +50,23 @@ fn envoy_gateway_fails_closed_and_has_a_complete_backoff() {
     assert!(backoff["baseInterval"].is_string() && backoff["maxInterval"].is_string(), "{backoff}");
 }
 
+/// Envoy takes the longest backoff as the timeout of each attempt.
+#[test]
+fn envoy_gives_each_attempt_half_of_the_timeout() {
+    let envoy = documents("contrib/envoy/envoy.yaml");
+    let manager = &envoy[0]["static_resources"]["listeners"][0]["filter_chains"][0]["filters"][0];
+    let service = &manager["typed_config"]["http_filters"][0]["typed_config"]["grpc_service"];
+    assert_eq!(service["timeout"], "0.2s");
+    assert_eq!(service["retry_policy"]["retry_back_off"]["max_interval"], "0.1s");
+
+    let gateway = documents("contrib/envoy/envoy-gateway.yaml");
+    let policy = gateway.iter().find(|document| document["kind"] == "SecurityPolicy");
+    let ext_auth = &policy.expect("a SecurityPolicy")["spec"]["extAuth"];
+    let retry = &ext_auth["grpc"]["backendSettings"]["retry"];
+    assert_eq!(ext_auth["timeout"], "1s");
+    assert_eq!(retry["perRetry"]["backOff"]["maxInterval"], "500ms");
+}
+
 #[test]
 fn kongs_function_retries_until_a_node_decides() {
     let progress = Progress::begin();
