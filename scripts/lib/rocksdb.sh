@@ -107,6 +107,6 @@ compile_rocksdb() {
     say "compiling RocksDB, once: 15 to 30 minutes on two cores"
     env -u ROCKSDB_LIB_DIR -u ROCKSDB_STATIC cargo build --release --quiet --package librocksdb-sys --target-dir "$build_dir" 9>&-
     mkdir -p "$ROCKSDB_LIB_DIR"
-    mv "$build_dir"/release/build/librocksdb-sys-*/out/librocksdb.a "$ROCKSDB_LIB_DIR/librocksdb.a"
+    mv "$build_dir"/release/build/librocksdb-sys/*/out/librocksdb.a "$ROCKSDB_LIB_DIR/librocksdb.a"
     rm -r "$build_dir"
 }
