@@ -61,11 +61,12 @@ for (const [compiler, module] of [
   ["typescript", "node16"],
 ]) {
   test(`${compiler} compiles a program with the module setting ${module}`, (t) => {
-    const { node } = project(t, "main.ts", PROGRAM);
-    const options = `--strict --skipLibCheck --types node --target es2022 --module ${module}`;
+    const { cwd, node } = project(t, "main.ts", PROGRAM);
+    const options = { strict: true, skipLibCheck: true, types: ["node"], target: "es2022", module };
+    writeFileSync(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions: options }));
     const tsc = join(dirname(require.resolve(`${compiler}/package.json`)), "bin/tsc");
 
-    node(tsc, ...options.split(" "), "main.ts");
+    node(tsc);
     assert.equal(node("main.js"), OUTPUT);
   });
 }

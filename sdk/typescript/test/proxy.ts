@@ -68,7 +68,7 @@ export class FaultyProxy {
       socket.setNoDelay().on("error", close).on("close", close);
 
     client.on("data", (data) => upstream.write(data));
-    upstream.on("data", (data) => this.#respond(client, data));
+    upstream.on("data", (data: Buffer) => this.#respond(client, data));
     if (this.#isStalled) upstream.pause();
   }
 
