@@ -42,7 +42,7 @@ test_each! {
     run_scenario for scenario_names() =>
     covered_snapshot deaf_leader failed_transfer false_alarm follower_erasure follower_faults
     follower_offline freed_disk hung_disk interrupted_removal killed_leader killed_leader_of_five
-    late_member majority_lost no_lock_handoff schedules shorter_log slow_disks slow_failover
+    late_member majority_lost schedules shorter_log slow_disks slow_failover
     uncommitted_promotion unreachable_node
 }
 

@@ -77,22 +77,6 @@ pub fn start(seed: u64, process: &'static Process) {
         switches: 0,
     });
     with(|scheduler| scheduler.add(process)).adopt();
-    disable_lock_handoff();
-}
-
-/// Keeps the addresses of locks from affecting the run. Every thread calls this when it starts.
-///
-/// `parking_lot` hands a lock directly to a waiter whenever a timer has expired, and picks the timer
-/// from a table by the lock's address. The timers start when the table is replaced by a larger one,
-/// which can happen when a thread first waits. That wait takes place here, at the end of time, so
-/// no timer ever expires.
-pub fn disable_lock_handoff() {
-    let present = NOW.swap(u64::MAX, SeqCst);
-
-    let lock = parking_lot::Mutex::new(());
-    parking_lot::Condvar::new().wait_for(&mut lock.lock(), Duration::ZERO);
-
-    NOW.store(present, SeqCst);
 }
 
 /// The virtual time since the start of the simulation.

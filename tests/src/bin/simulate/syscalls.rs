@@ -166,7 +166,6 @@ unsafe extern "C" fn pthread_create(
         let Start(thread, routine, argument) = *unsafe { Box::from_raw(start.cast()) };
         thread.enter();
         EXIT.with(|_| ());
-        scheduler::disable_lock_handoff();
         routine(argument)
     }
 

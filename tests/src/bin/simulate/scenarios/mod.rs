@@ -1,7 +1,6 @@
 //! Scripted runs, for behaviour that the invariants do not describe and for rare sequences of
 //! faults. The seed still chooses all delays, and the invariants still apply.
 
-mod determinism;
 mod failover;
 mod followers;
 mod lost_data;
@@ -58,8 +57,6 @@ pub enum Scenario {
     FollowerOffline,
     /// An erasure, a restore and a revocation reach a follower's disk
     FollowerErasure,
-    /// No lock is handed to its waiters, which would make the run depend on its address
-    NoLockHandoff,
 }
 
 impl Scenario {
@@ -103,7 +100,6 @@ impl Scenario {
             Self::InterruptedRemoval => openraft::interrupted_removal(world, workload).await,
             Self::UncommittedPromotion => openraft::uncommitted_promotion(world).await,
             Self::DeafLeader => openraft::deaf_leader(world, workload).await,
-            Self::NoLockHandoff => determinism::no_lock_handoff(),
         }
     }
 }
