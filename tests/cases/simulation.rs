@@ -40,9 +40,9 @@ fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
 
 test_each! {
     run_scenario for scenario_names() =>
-    covered_snapshot deaf_leader failed_transfer false_alarm follower_erasure follower_faults
-    follower_offline freed_disk hung_disk interrupted_removal killed_leader killed_leader_of_five
-    late_member majority_lost schedules shorter_log slow_disks slow_failover
+    allocator_randomness covered_snapshot deaf_leader failed_transfer false_alarm follower_erasure
+    follower_faults follower_offline freed_disk hung_disk interrupted_removal killed_leader
+    killed_leader_of_five late_member majority_lost schedules shorter_log slow_disks slow_failover
     uncommitted_promotion unreachable_node
 }
 

@@ -4,7 +4,7 @@
 //! runs next, and the clock jumps to the next timer when none can. Only the running thread ever
 //! touches the scheduler, so its lock is never contended.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
@@ -32,7 +32,7 @@ static SCHEDULER: Mutex<Option<Scheduler>> = Mutex::new(None);
 
 thread_local! {
     static CURRENT: Cell<Option<&'static Thread>> = const { Cell::new(None) };
-    static RANDOM: Cell<Option<SmallRng>> = const { Cell::new(None) };
+    static RANDOM: RefCell<Option<SmallRng>> = const { RefCell::new(None) };
     static CLOCK_READINGS: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -92,6 +92,11 @@ pub fn current() -> Option<&'static Thread> {
 /// How many times another thread has run. Any difference between two runs soon shows here.
 pub fn switches() -> u64 {
     with(|scheduler| scheduler.switches)
+}
+
+/// Whether the calling thread has used its sequence of random numbers.
+pub fn has_drawn_random() -> bool {
+    RANDOM.with_borrow(Option::is_some)
 }
 
 /// Registers a thread that is ready to run. The operating system's thread calls [`Thread::enter`].

@@ -125,7 +125,11 @@ unsafe extern "C" fn syscall(
                 let timeout = d as *const timespec;
                 futex(thread, a as *mut u32, b as c_int, c as u32, timeout).into()
             }
-            (Some(_), libc::SYS_getrandom) => getrandom(a as *mut u8, b as usize, 0) as c_long,
+            // Only mimalloc passes flags. It gets the kernel's numbers, because the moment at which
+            // it asks depends on addresses, and would shift the thread's sequence.
+            (Some(_), libc::SYS_getrandom) if c as c_uint == 0 => {
+                getrandom(a as *mut u8, b as usize, 0) as c_long
+            }
             _ => original_syscall(number, [a, b, c, d, e, f]),
         }
     }

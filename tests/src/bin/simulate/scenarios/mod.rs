@@ -1,6 +1,7 @@
 //! Scripted runs, for behaviour that the invariants do not describe and for rare sequences of
 //! faults. The seed still chooses all delays, and the invariants still apply.
 
+mod determinism;
 mod failover;
 mod followers;
 mod lost_data;
@@ -57,6 +58,8 @@ pub enum Scenario {
     FollowerOffline,
     /// An erasure, a restore and a revocation reach a follower's disk
     FollowerErasure,
+    /// The allocator takes none of the seed's random numbers
+    AllocatorRandomness,
 }
 
 impl Scenario {
@@ -100,6 +103,7 @@ impl Scenario {
             Self::InterruptedRemoval => openraft::interrupted_removal(world, workload).await,
             Self::UncommittedPromotion => openraft::uncommitted_promotion(world).await,
             Self::DeafLeader => openraft::deaf_leader(world, workload).await,
+            Self::AllocatorRandomness => determinism::allocator_randomness(),
         }
     }
 }
