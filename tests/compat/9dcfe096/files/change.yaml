@@ -1,0 +1,6 @@
+users:
+  dan:
+    name: Dan Renamed
+stores:
+  east-2:
+    group: instore

@@ -1,0 +1,2 @@
+entities:
+  warranty: Warranties

@@ -1,0 +1,3 @@
+stores:
+  west-2:
+    labels: { format: express }

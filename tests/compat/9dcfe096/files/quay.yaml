@@ -1,0 +1,2 @@
+zones:
+  pier: { name: Pier }
