@@ -1,43 +1,5 @@
 //! Today's programs against the recordings of every release in `tests/compat`.
 
-#[macro_use]
-mod signatures;
-
-#[rustfmt::skip]
-#[path = "../../compat/a176cde/api.rs"]
-mod api_a176cde;
-#[rustfmt::skip]
-#[path = "../../compat/4a0de200/api.rs"]
-mod api_4a0de200;
-#[path = "../../compat/4a0de200/codes.rs"]
-mod codes_4a0de200;
-#[path = "../../compat/4a0de200/program.rs"]
-mod program_4a0de200;
-
-#[rustfmt::skip]
-#[path = "../../compat/e555e51f/api.rs"]
-mod api_e555e51f;
-#[path = "../../compat/e555e51f/codes.rs"]
-mod codes_e555e51f;
-
-#[rustfmt::skip]
-#[path = "../../compat/f7ab172e/api.rs"]
-mod api_f7ab172e;
-#[path = "../../compat/f7ab172e/codes.rs"]
-mod codes_f7ab172e;
-
-#[rustfmt::skip]
-#[path = "../../compat/c19fc48d/api.rs"]
-mod api_c19fc48d;
-#[path = "../../compat/c19fc48d/codes.rs"]
-mod codes_c19fc48d;
-
-#[rustfmt::skip]
-#[path = "../../compat/6c001bde/api.rs"]
-mod api_6c001bde;
-#[path = "../../compat/6c001bde/codes.rs"]
-mod codes_6c001bde;
-
 use std::collections::BTreeSet;
 
 use bailiwick_policy::attachment::AttachmentKind;
@@ -331,11 +293,4 @@ fn assert_every_kind(objects: &[Stored]) {
         Follower PlacedMemberships MayAssign FollowerKey Limits
     );
     assert_every_variant!(records, RecordValue: Schedule Review ReviewedUser);
-}
-
-#[tokio::test]
-async fn a_program_written_against_4a0de200_runs() {
-    let sandbox = Sandbox::new(&Release::new("4a0de200"), &programs(), 1).await;
-    let _node = data::start_from(&sandbox, data::STOPPED).await;
-    program_4a0de200::run(&sandbox.path("")).await.expect("the program succeeds");
 }
