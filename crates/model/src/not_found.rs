@@ -3,7 +3,7 @@
 
 use crate::ids::*;
 use crate::name::abbreviate;
-use crate::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::outcome::{Rejection, RejectionCode};
 use crate::place::Place;
 
 #[doc(hidden)]
@@ -90,7 +90,7 @@ pub fn application(id: &ApplicationId) -> Rejection {
 
 #[doc(hidden)]
 pub fn directory(id: &ApplicationId) -> Rejection {
-    Rejection::new(NewerCode::DirectoryUnknown, format!("directory `{id}` not found"))
+    Rejection::new(RejectionCode::DirectoryUnknown, format!("directory `{id}` not found"))
 }
 
 #[doc(hidden)]
@@ -128,10 +128,10 @@ pub fn attachment_target(target: &ObjectId) -> Rejection {
 
 #[doc(hidden)]
 pub fn review(id: &ReviewId) -> Rejection {
-    Rejection::new(NewerCode::ReviewUnknown, format!("review `{id}` not found"))
+    Rejection::new(RejectionCode::ReviewUnknown, format!("review `{id}` not found"))
 }
 
 #[doc(hidden)]
 pub fn rule(id: &RuleId) -> Rejection {
-    Rejection::new(NewerCode::RuleUnknown, format!("rule `{id}` not found"))
+    Rejection::new(RejectionCode::RuleUnknown, format!("rule `{id}` not found"))
 }

@@ -41,7 +41,7 @@ macro_rules! codes {
 }
 
 codes! {
-    /// Why a command was refused.
+    /// Why a command was refused. The error code reference explains each code.
     RejectionCode {
         /// The actor may not do this.
         Forbidden = "forbidden",
@@ -239,14 +239,6 @@ codes! {
         IssuerInvalid = "issuer_invalid",
         /// Nodes may not call this host: no operator has allowed it.
         HostNotAllowed = "host_not_allowed",
-    }
-}
-
-codes! {
-    /// The codes that were added after [`RejectionCode`] was released. The error code reference
-    /// explains each.
-    #[non_exhaustive]
-    NewerCode {
         ActionTableInvalid = "action_table_invalid",
         DirectoryInUse = "directory_in_use",
         DirectoryInvalid = "directory_invalid",
@@ -292,8 +284,7 @@ codes! {
 #[serde(from = "Arc<str>", into = "Arc<str>")]
 #[doc(hidden)]
 pub enum Code {
-    Released(RejectionCode),
-    Newer(NewerCode),
+    Known(RejectionCode),
     /// A code from outside planning, or from a newer leader.
     Other(Arc<str>),
 }
@@ -302,8 +293,7 @@ impl Code {
     /// The code as the API spells it.
     pub fn as_str(&self) -> &str {
         match self {
-            Self::Released(code) => code.as_str(),
-            Self::Newer(code) => code.as_str(),
+            Self::Known(code) => code.as_str(),
             Self::Other(code) => code,
         }
     }
@@ -317,21 +307,14 @@ impl fmt::Display for Code {
 
 impl From<RejectionCode> for Code {
     fn from(code: RejectionCode) -> Self {
-        Self::Released(code)
-    }
-}
-
-impl From<NewerCode> for Code {
-    fn from(code: NewerCode) -> Self {
-        Self::Newer(code)
+        Self::Known(code)
     }
 }
 
 impl From<Arc<str>> for Code {
     fn from(text: Arc<str>) -> Self {
-        let released = RejectionCode::ALL.iter().copied().map(Self::Released);
-        let mut known = released.chain(NewerCode::ALL.iter().copied().map(Self::Newer));
-        known.find(|code| code.as_str() == &*text).unwrap_or(Self::Other(text))
+        let known = RejectionCode::ALL.iter().find(|code| code.as_str() == &*text);
+        known.map_or(Self::Other(text), |code| Self::Known(*code))
     }
 }
 
@@ -343,13 +326,7 @@ impl From<Code> for Arc<str> {
 
 impl PartialEq<RejectionCode> for Code {
     fn eq(&self, other: &RejectionCode) -> bool {
-        *self == Self::Released(*other)
-    }
-}
-
-impl PartialEq<NewerCode> for Code {
-    fn eq(&self, other: &NewerCode) -> bool {
-        *self == Self::Newer(*other)
+        *self == Self::Known(*other)
     }
 }
 

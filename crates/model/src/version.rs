@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::outcome::{NewerCode, Rejection};
+use crate::outcome::{Rejection, RejectionCode};
 
 /// The rules version of cluster version 1, where every node plans each command. At that cluster
 /// version, `plan` must keep producing the same objects and rejection codes, so this number never
@@ -99,7 +99,7 @@ impl Feature {
             "{name} requires cluster version {version}, but the cluster is at version {cluster}: \
              upgrade every node, then raise the cluster version, or {alternative}"
         );
-        Err(Rejection::new(NewerCode::VersionRequired, message))
+        Err(Rejection::new(RejectionCode::VersionRequired, message))
     }
 }
 

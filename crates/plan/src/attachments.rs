@@ -12,7 +12,7 @@ use bailiwick_model::ids::{ExclusionId, ModuleId, ObjectId, OrgCode};
 use bailiwick_model::name::abbreviate;
 use bailiwick_model::not_found;
 use bailiwick_model::object::Meta;
-use bailiwick_model::outcome::{Code, NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Code, Rejection, RejectionCode};
 use bailiwick_model::permission::Actions;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{
@@ -112,7 +112,7 @@ fn with_exclusion(
     if let Some(exclusion) = exclusion {
         all.insert(id.clone(), exclusion.clone());
     } else if all.remove(id).is_none() {
-        return Err(unknown(NewerCode::ExclusionInvalid, "exclusion", id.as_str()));
+        return Err(unknown(RejectionCode::ExclusionInvalid, "exclusion", id.as_str()));
     }
     Ok(AttachmentValue::Exclusions(all))
 }
@@ -378,7 +378,7 @@ fn taken(own: &ObjectId, text: &str) -> Rejection {
         abbreviate(text),
         own.kind()
     );
-    Rejection::new(NewerCode::ExternalIdTaken, message)
+    Rejection::new(RejectionCode::ExternalIdTaken, message)
 }
 
 fn exists_in(state: &State, org: &OrgCode, target: &ObjectId) -> bool {

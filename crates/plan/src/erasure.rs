@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bailiwick_model::erasure::{Erasure, Redactor};
 use bailiwick_model::ids::{ObjectId, OrgCode, UserId};
 use bailiwick_model::name::Name;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Stored, Tombstone};
 use bailiwick_model::version::ClusterVersion;
@@ -18,7 +18,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     let org = org_of(draft.state, code)?;
     if org.erasures.contains_key(id) {
         let message = format!("`user:{id}` is the pseudonym of a user who has been erased already");
-        return Err(Rejection::new(NewerCode::UserErased, message));
+        return Err(Rejection::new(RejectionCode::UserErased, message));
     }
 
     // The state that a plan leaves is not redacted yet, so it still knows an erased user.
@@ -35,7 +35,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     match org.users.get(id) {
         Some(user) if user.active => {
             let message = format!("`user:{id}` is active: suspend or remove the user first");
-            return Err(Rejection::new(NewerCode::UserActive, message));
+            return Err(Rejection::new(RejectionCode::UserActive, message));
         }
         Some(_) => removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)?,
         None => {}
@@ -89,7 +89,7 @@ fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<
     let message = "the user was invited under the name of an operator or of another user, so an \
                    erasure would also rewrite their changes: raise the cluster version to 3, or \
                    remove the user instead";
-    Err(Rejection::new(NewerCode::ErasureAmbiguous, message))
+    Err(Rejection::new(RejectionCode::ErasureAmbiguous, message))
 }
 
 /// Turns the plan of an erasure into what every node will apply: the state is redacted first, and

@@ -155,12 +155,6 @@ codes! {
         IssuerEmailAssumed = "issuer_email_assumed",
         /// The node that answers cannot fetch an issuer's keys.
         IssuerKeysUnavailable = "issuer_keys_unavailable",
-    }
-}
-
-codes! {
-    /// Further kinds of finding. [`LintCode`] is released, so it cannot gain variants.
-    NewerLintCode {
         /// A credential is valid, but the user who created it is inactive or removed (UM-23).
         CredentialCreatorInactive = "credential_creator_inactive",
         /// Every active owner is linked to a directory.
@@ -191,12 +185,6 @@ codes! {
         HoursMissing = "hours_missing",
         /// Opening hours overlap, or seem to be on the 12-hour clock.
         HoursSuspicious = "hours_suspicious",
-    }
-}
-
-impl NewerLintCode {
-    fn at(self, place: String, text: impl Into<String>) -> Finding {
-        Finding { code: self.as_str().into(), place, text: text.into() }
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{OrgCode, Tick};
-use bailiwick_policy::outcome::{Code, NewerCode, Outcome, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId};
 use bailiwick_rpc::api::ApiError;
 use bailiwick_storage::Views;
@@ -95,8 +95,8 @@ fn outcome_of(proposed: Proposed, org: &OrgCode, id: ScheduleId) -> Option<Outco
 /// Whether a rejection is about the attempt rather than about the scheduled change.
 fn is_transient(rejection: &Rejection) -> bool {
     use RejectionCode::{RequestAhead, RequestExpired, RequestIdTaken};
-    rejection.code == NewerCode::ScheduleNotDue
-        || matches!(rejection.code, Code::Released(RequestAhead | RequestExpired | RequestIdTaken))
+    rejection.code == RejectionCode::ScheduleNotDue
+        || matches!(rejection.code, Code::Known(RequestAhead | RequestExpired | RequestIdTaken))
 }
 
 #[cfg(test)]

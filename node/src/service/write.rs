@@ -274,7 +274,7 @@ impl DeniedWriteLog {
         let code = &rejection.code;
         let is_denial = matches!(
             code,
-            Code::Released(Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
+            Code::Known(Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
         );
         if is_denial && self.should_log(tenant.org) {
             warn!(

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Obligations, Reason, Verdict};
-use bailiwick_policy::model::outcome::{NewerCode, RejectionCode};
-use bailiwick_policy::report::lint::{LintCode, NewerLintCode};
+use bailiwick_policy::model::outcome::RejectionCode;
+use bailiwick_policy::report::lint::LintCode;
 
 use super::page::{Page, rows};
 use super::source;
@@ -16,12 +16,8 @@ const PAGE: &str = "error-codes.md";
 fn policy_codes_are_listed() {
     let page = Page::read(PAGE);
 
-    let released = RejectionCode::ALL.iter().map(|code| code.as_str());
-    let newer = NewerCode::ALL.iter().map(|code| code.as_str());
-    page.assert_lists("Rejection codes", released.chain(newer));
-    let released = LintCode::ALL.iter().map(|code| code.as_str());
-    let newer = NewerLintCode::ALL.iter().map(|code| code.as_str());
-    page.assert_lists("Lint codes", released.chain(newer));
+    page.assert_lists("Rejection codes", RejectionCode::ALL);
+    page.assert_lists("Lint codes", LintCode::ALL);
     page.assert_lists("Obligations", Obligations::all().names());
     for (heading, verdict) in [
         ("Permit reasons", Verdict::Permit),

@@ -8,7 +8,7 @@ use bailiwick_model::command::Actor;
 use bailiwick_model::directory::{Directory, Link};
 use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId};
 use bailiwick_model::object::{CredentialKind, Membership, User, UserMore, UserType};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::permanent;
@@ -222,7 +222,7 @@ fn check_linked_object(state: &State, change: &Delta) -> Result<(), Rejection> {
              first",
             link.directory
         );
-        return Err(Rejection::new(NewerCode::DirectoryOwned, message));
+        return Err(Rejection::new(RejectionCode::DirectoryOwned, message));
     };
 
     let field = match (before, after) {
@@ -273,5 +273,5 @@ fn managed_by_directory(link: &Link, field: &str, target: &ObjectId) -> Rejectio
          unlink it first",
         link.directory
     );
-    Rejection::new(NewerCode::DirectoryOwned, message)
+    Rejection::new(RejectionCode::DirectoryOwned, message)
 }

@@ -20,7 +20,7 @@ use crate::limits::{
     REQUEST_AHEAD_MS, REQUESTS_OF_ORG_MAX, REQUESTS_OF_PLATFORM_MAX, REQUESTS_OF_USER_MAX,
 };
 use crate::object::CredentialKind;
-use crate::outcome::{NewerCode, Outcome, Recorded, Rejection};
+use crate::outcome::{Outcome, Recorded, Rejection, RejectionCode};
 use crate::version::ClusterVersion;
 
 /// Returns the number of outcomes that are kept for an org or for the platform.
@@ -50,7 +50,7 @@ impl State {
             return Some(earlier.outcome.clone());
         }
         let message = "this idempotency key was used for a different request: choose a new key";
-        Some(Outcome::Rejected(Rejection::new(NewerCode::IdempotencyKeyReused, message)))
+        Some(Outcome::Rejected(Rejection::new(RejectionCode::IdempotencyKeyReused, message)))
     }
 
     /// The org that an actor belongs to; none for the platform. It never changes: credentials are

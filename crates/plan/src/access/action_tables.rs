@@ -11,7 +11,7 @@ use bailiwick_model::limits::{
     NAME_CHARS_MAX, ROW_TESTS_MAX,
 };
 use bailiwick_model::name::abbreviate;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::scopes::canonical;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
@@ -36,7 +36,7 @@ pub(crate) fn validate(
 ) -> Result<(), Rejection> {
     let invalid = |fault: String| {
         let message = format!("invalid action table of `{entity}`: {fault}");
-        Rejection::new(NewerCode::ActionTableInvalid, message)
+        Rejection::new(RejectionCode::ActionTableInvalid, message)
     };
     check_outline(table).map_err(invalid)?;
 

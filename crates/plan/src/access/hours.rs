@@ -6,7 +6,7 @@ use bailiwick_model::condition::Date;
 use bailiwick_model::hours::{Hours, HoursCommand, Opening};
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_model::limits::{HOURS_DATES_MAX, HOURS_WINDOWS_MAX};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
 
@@ -82,7 +82,7 @@ fn check_place(org: &OrgState, place: &Place) -> Result<(), Rejection> {
         let message = format!(
             "{place} cannot have opening hours: set them on a store, a zone or the organisation"
         );
-        return Err(Rejection::new(NewerCode::HoursInvalid, message));
+        return Err(Rejection::new(RejectionCode::HoursInvalid, message));
     }
     users::check_place_known(org, place)
 }
@@ -99,7 +99,7 @@ fn unknown(org: &OrgState, place: &Place, date: Option<Date>) -> Rejection {
         None => "check the place and the date".to_owned(),
     };
     let message = format!("{place} has no {} of its own: {remedy}", entry_name(date));
-    Rejection::new(NewerCode::HoursUnknown, message)
+    Rejection::new(RejectionCode::HoursUnknown, message)
 }
 
 fn entry_name(date: Option<Date>) -> String {

@@ -20,7 +20,7 @@ use bailiwick_model::local_limits::{LimitCommand, LocalLimit, LocalLimits, copie
 use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::not_found;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{AttachmentValue, Delta, Stored};
 
@@ -129,7 +129,7 @@ pub(crate) fn check_not_derived(org: &OrgState, id: &RuleId) -> Result<(), Rejec
          that limit instead, and in a policy file list it under `limits` instead of `rules`",
         list_items(places.map(ToString::to_string))
     );
-    Err(Rejection::new(NewerCode::RuleInvalid, message))
+    Err(Rejection::new(RejectionCode::RuleInvalid, message))
 }
 
 /// Refuses an exception of a place that has a limit. It could not be told from a derived one.
@@ -184,7 +184,7 @@ fn unchanged(id: &RuleId, command: &LimitCommand, all: &LocalLimits) -> Rejectio
             list_items(own)
         ),
     };
-    Rejection::new(NewerCode::LimitUnchanged, message)
+    Rejection::new(RejectionCode::LimitUnchanged, message)
 }
 
 /// Warns of the pending schedules that change limits within a new limit's place before it ends.

@@ -13,7 +13,7 @@ use bailiwick_model::access_rule::{
 use bailiwick_model::command::{Actor, Reference};
 use bailiwick_model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
 use bailiwick_model::local_limits::{LimitCommand, LocalLimit};
-use bailiwick_model::outcome::{NewerCode, Rejection};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
@@ -49,7 +49,7 @@ pub(crate) fn plan(
         (RuleCommand::Set(terms), _) | (RuleCommand::Create(terms), None) => resolve(org, terms)?,
         (RuleCommand::Create(_), Some(_)) => {
             let message = format!("rule `{id}` already exists: review it, and start again");
-            return Err(Rejection::new(NewerCode::RuleExists, message));
+            return Err(Rejection::new(RejectionCode::RuleExists, message));
         }
         (RuleCommand::Edit(edit), Some(old)) => apply_edit(org, old, edit)?,
         (RuleCommand::Amend(amendment), Some(old)) => amend(org, id, old, amendment)?,
@@ -187,7 +187,7 @@ fn amend(
     amendment: &Amendment,
 ) -> Result<RuleTerms, Rejection> {
     let edit = (amendment.to_edit(id, &old.tests))
-        .map_err(|message| Rejection::new(NewerCode::RuleInvalid, message))?;
+        .map_err(|message| Rejection::new(RejectionCode::RuleInvalid, message))?;
     apply_edit(org, old, &edit)
 }
 

@@ -11,7 +11,7 @@ use bailiwick_model::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
 use bailiwick_model::name::{abbreviate, check_text, is_visible};
 use bailiwick_model::not_found;
 use bailiwick_model::object::{Audience, User};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
@@ -164,7 +164,7 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
             link.directory,
             abbreviate(user_name)
         );
-        return Err(Rejection::new(NewerCode::UserNameTaken, message));
+        return Err(Rejection::new(RejectionCode::UserNameTaken, message));
     }
 
     check_active(user, link)
@@ -224,7 +224,7 @@ fn check_removal(org: &OrgState, change: &Delta) -> Result<(), Rejection> {
     let users = linked.users.iter().map(|user| format!("user:{user}"));
     let groups = linked.groups.iter().map(|group| format!("user-group:{group}"));
     let message = format!("directory `{id}` has linked users or user groups: unlink them first");
-    Rejection::new(NewerCode::DirectoryInUse, message).if_any(users.chain(groups))
+    Rejection::new(RejectionCode::DirectoryInUse, message).if_any(users.chain(groups))
 }
 
 /// Checks that a user is active exactly if the link says so.
@@ -243,11 +243,11 @@ fn check_active(user: &User, link: &Link) -> Result<(), Rejection> {
             user.id
         )
     };
-    Err(Rejection::new(NewerCode::DirectoryOwned, message))
+    Err(Rejection::new(RejectionCode::DirectoryOwned, message))
 }
 
 fn invalid(message: String) -> Rejection {
-    Rejection::new(NewerCode::DirectoryInvalid, message)
+    Rejection::new(RejectionCode::DirectoryInvalid, message)
 }
 
 /// Warns of newly linked administrators without an external ID, which their directory cannot set.

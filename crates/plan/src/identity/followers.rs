@@ -11,7 +11,7 @@ use bailiwick_model::limits::{
     FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
 };
 use bailiwick_model::object::{CredentialKind, Secret};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
@@ -157,5 +157,5 @@ fn changed_follower(
 }
 
 pub(crate) fn invalid(message: String) -> Rejection {
-    Rejection::new(NewerCode::FollowerInvalid, message)
+    Rejection::new(RejectionCode::FollowerInvalid, message)
 }

@@ -14,7 +14,7 @@ use bailiwick_model::limits::MEMBERS_MAX;
 use bailiwick_model::name::{Name, fold};
 use bailiwick_model::not_found;
 use bailiwick_model::object::{Audience, Membership, User, UserGroup, UserMore, UserType};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{EMAIL, OrgState};
 use bailiwick_model::stored::{AttachmentKind, Stored};
@@ -299,7 +299,7 @@ fn check_identity_kept(
          must unlink `user:{}`, and link them again with the new value",
         user.id
     );
-    Err(Rejection::new(NewerCode::DirectoryProtected, message))
+    Err(Rejection::new(RejectionCode::DirectoryProtected, message))
 }
 
 fn name_of(attributes: &DirectoryUser) -> Result<Name, Rejection> {

@@ -8,7 +8,7 @@ use bailiwick_model::limits::{LEEWAY_S_MAX, SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX
 use bailiwick_model::name::Name;
 use bailiwick_model::not_found;
 use bailiwick_model::object::{Credential, CredentialKind, Secret};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::provider_session::{ProviderSession, ProviderSessions, SessionId};
 use bailiwick_model::sign_in::*;
@@ -100,7 +100,7 @@ fn check_token_unused(
     if existing.iter().any(|(_, earlier)| earlier.issued_at >= token.issued_at) {
         let message = "the ID token was already used, or is not newer than the last one that was: \
                        sign in again";
-        return Err(Rejection::new(NewerCode::IdTokenUsed, message));
+        return Err(Rejection::new(RejectionCode::IdTokenUsed, message));
     }
     Ok(())
 }
@@ -116,7 +116,7 @@ fn check_session_not_revoked(
     if sessions.is_revoked(session) || sessions.predates_revocation(session, token.issued_at) {
         let message = "a sign-in of this user was revoked after the session at the identity \
                        provider began: sign out there, and sign in again";
-        return Err(Rejection::new(NewerCode::SessionRevoked, message));
+        return Err(Rejection::new(RejectionCode::SessionRevoked, message));
     }
     Ok(())
 }
@@ -152,7 +152,7 @@ fn refresh(
         .filter(|(_, record)| record.issuer == token.issuer)
         .filter(|_| !sessions_of(state, &kind).is_revoked(session))
         .ok_or_else(|| {
-            Rejection::new(NewerCode::SignInEnded, "the sign-in was revoked or replaced")
+            Rejection::new(RejectionCode::SignInEnded, "the sign-in was revoked or replaced")
         })?;
 
     // Only a newer token shows that the provider still accepts the user.

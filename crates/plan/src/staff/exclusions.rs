@@ -11,7 +11,7 @@ use bailiwick_model::exclusion::{Bypass, BypassSearch, Conflict, Exclusions, Ext
 use bailiwick_model::group_sets::group_of_sets;
 use bailiwick_model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use bailiwick_model::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
-use bailiwick_model::outcome::{NewerCode, Rejection};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Grants, Stored};
@@ -77,7 +77,7 @@ fn exists(state: &State, member: &ObjectId) -> bool {
 }
 
 fn invalid(message: String) -> Result<(), Rejection> {
-    Err(Rejection::new(NewerCode::ExclusionInvalid, message))
+    Err(Rejection::new(RejectionCode::ExclusionInvalid, message))
 }
 
 /// Takes an object that is removed by force out of the exclusions, if the actor may edit them. An
@@ -155,7 +155,7 @@ impl Growth {
                  longer period: take one away first"
             ),
         };
-        Rejection::new(NewerCode::ExclusionViolated, message)
+        Rejection::new(RejectionCode::ExclusionViolated, message)
     }
 }
 

@@ -10,7 +10,7 @@ use bailiwick_model::limits::MAY_ASSIGN_MAX;
 use bailiwick_model::memberships::EditMayAssign;
 use bailiwick_model::not_found;
 use bailiwick_model::object::Audience;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::OrgState;
 use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta};
 
@@ -85,7 +85,7 @@ pub(crate) fn validate(
             "user group `{group}` would assign {} groups: specify between 1 and {MAY_ASSIGN_MAX}",
             targets.len()
         );
-        return Err(Rejection::new(NewerCode::MayAssignInvalid, message));
+        return Err(Rejection::new(RejectionCode::MayAssignInvalid, message));
     }
     if let Some(assigner) = assigners(org.new, group).next() {
         return Err(chained(assigner, group));
@@ -139,5 +139,5 @@ fn chained(assigner: &UserGroupId, target: &UserGroupId) -> Rejection {
         "user group `{target}` cannot both assign groups and be assignable by `{assigner}`, because \
          that would pass on the right to assign: give that right to a separate group"
     );
-    Rejection::new(NewerCode::MayAssignInvalid, message)
+    Rejection::new(RejectionCode::MayAssignInvalid, message)
 }

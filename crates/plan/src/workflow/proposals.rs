@@ -15,7 +15,7 @@ use bailiwick_model::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
 use bailiwick_model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, Submission};
 use bailiwick_model::not_found;
 use bailiwick_model::object::*;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{AttachmentValue, Stored};
@@ -426,7 +426,7 @@ fn check_is_person(state: &State, reviewer: &Viewer) -> Result<(), Rejection> {
     let message = format!(
         "`user:{user}` is a service account, which cannot approve or decline proposals: ask a person"
     );
-    Err(Rejection::new(NewerCode::ServiceAccountForbidden, message))
+    Err(Rejection::new(RejectionCode::ServiceAccountForbidden, message))
 }
 
 fn self_approval(proposal: &Proposal, remedy: &str) -> Rejection {

@@ -16,7 +16,7 @@ use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::name::{Name, check_text};
 use bailiwick_model::not_found;
 use bailiwick_model::object::{User, UserType};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::review::{
     Decision, Review, ReviewCommand, ReviewScope, ReviewStatus, ReviewedRight, ReviewedUser,
@@ -109,7 +109,7 @@ impl<'a> Request<'a> {
         }
         if self.org.records.review(id).is_some() {
             let message = format!("review `{id}` already exists: choose another ID");
-            return Err(Rejection::new(NewerCode::ReviewExists, message));
+            return Err(Rejection::new(RejectionCode::ReviewExists, message));
         }
         if let Some(due) = due.filter(|due| *due <= draft.now()) {
             let message = format!("the due date {} has passed: choose a later one", moment(due));
@@ -143,12 +143,12 @@ impl<'a> Request<'a> {
             let message = format!(
                 "`user:{own}` is a service account, which cannot review rights: ask a person"
             );
-            return Err(Rejection::new(NewerCode::ServiceAccountForbidden, message));
+            return Err(Rejection::new(RejectionCode::ServiceAccountForbidden, message));
         }
         if rights.iter().any(|right| right.user == *own) {
             let message = "you cannot review your own rights: ask another owner or a platform \
                            operator";
-            return Err(Rejection::new(NewerCode::SelfReview, message));
+            return Err(Rejection::new(RejectionCode::SelfReview, message));
         }
         Ok(())
     }
@@ -337,7 +337,7 @@ impl<'a> Request<'a> {
         let (_, review) = self.find(id)?;
         if review.status == ReviewStatus::Open {
             let message = format!("review `{id}` is still open: close it first");
-            return Err(Rejection::new(NewerCode::ReviewOpen, message));
+            return Err(Rejection::new(RejectionCode::ReviewOpen, message));
         }
 
         let mut users = self.org.records.reviewed_users(id, None);
@@ -386,7 +386,7 @@ impl<'a> Request<'a> {
             return Ok((record, review));
         }
         let message = format!("review `{id}` is closed, and cannot change: open a new review");
-        Err(Rejection::new(NewerCode::ReviewClosed, message))
+        Err(Rejection::new(RejectionCode::ReviewClosed, message))
     }
 
     fn put(&self, draft: &mut Draft<'_>, value: RecordValue) {
@@ -437,7 +437,7 @@ fn current<'i>(
     let SeenRight { user, right, fingerprint, .. } = seen;
     let Some(item) = items.iter().find(|item| item.key == *right && item.is_held()) else {
         let message = format!("`user:{user}` does not have `{right}` within review `{id}`");
-        return Err(Rejection::new(NewerCode::RightNotHeld, message));
+        return Err(Rejection::new(RejectionCode::RightNotHeld, message));
     };
     if item.fingerprint != *fingerprint {
         let message =

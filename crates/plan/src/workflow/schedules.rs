@@ -22,7 +22,7 @@ use bailiwick_model::mutation::{
 use bailiwick_model::name::{Name, abbreviate};
 use bailiwick_model::not_found;
 use bailiwick_model::object::Proposal;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{
@@ -354,7 +354,7 @@ pub(crate) fn run(draft: &mut Draft<'_>, code: &OrgCode, id: ScheduleId) -> Resu
     // Time limits take effect first, because one of them may end the author's rights.
     if draft.now() < schedule.due || draft.state.flipping(draft.now()).next().is_some() {
         return Err(Rejection::new(
-            NewerCode::ScheduleNotDue,
+            RejectionCode::ScheduleNotDue,
             format!("schedule {id} is not due yet"),
         ));
     }
@@ -468,7 +468,7 @@ fn put(draft: &mut Draft<'_>, org: &OrgCode, schedule: Schedule) {
 }
 
 fn unknown(id: ScheduleId) -> Rejection {
-    Rejection::new(NewerCode::ScheduleUnknown, format!("schedule {id} not found"))
+    Rejection::new(RejectionCode::ScheduleUnknown, format!("schedule {id} not found"))
 }
 
 fn not_pending(org: &OrgState, schedule: &Schedule) -> Rejection {
@@ -479,7 +479,7 @@ fn not_pending(org: &OrgState, schedule: &Schedule) -> Rejection {
         }
         Some(_) | None => format!("schedule {id} is not pending, but {}", schedule.status.as_str()),
     };
-    Rejection::new(NewerCode::ScheduleFinished, message)
+    Rejection::new(RejectionCode::ScheduleFinished, message)
 }
 
 fn not_schedulable(name: &str, why: &str) -> Rejection {

@@ -13,7 +13,7 @@ use bailiwick_model::issuer::Issuer;
 use bailiwick_model::limits::{SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::CredentialKind;
-use bailiwick_model::outcome::{NewerCode, RejectionCode};
+use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::provider_session::{ProviderSession, SessionId};
 use bailiwick_model::sign_in::{SignInCommand, VerifiedToken};
 use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
@@ -146,7 +146,7 @@ fn only_a_live_sign_in_of_the_same_user_is_refreshed() {
     // Secret 60 is Bob's ordinary credential.
     for (byte, user) in [(200, "ann"), (201, "bob"), (202, "bob"), (60, "bob")] {
         let rejection = world.rejection_as(node(), refresh(byte, token(&world, user)));
-        assert_eq!(rejection.code, NewerCode::SignInEnded, "{byte}");
+        assert_eq!(rejection.code, RejectionCode::SignInEnded, "{byte}");
     }
     assert!(!world.ok_as(node(), end(60)).changed);
 }
@@ -288,7 +288,7 @@ fn a_refresh_records_the_session_of_an_older_sign_in() {
     world.ok(revoke("sso-200"));
     pass(&mut world, MINUTE);
     let rejection = world.rejection_as(node(), start_in(&world, "bob", 201, session));
-    assert_eq!(rejection.code, NewerCode::SessionRevoked);
+    assert_eq!(rejection.code, RejectionCode::SessionRevoked);
 }
 
 #[test]

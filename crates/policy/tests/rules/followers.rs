@@ -14,7 +14,7 @@ use bailiwick_policy::follower;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::outcome::NewerCode;
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::plan::plan;
 use bailiwick_policy::report::fleet;
@@ -84,7 +84,7 @@ fn shops() -> World {
 #[track_caller]
 fn assert_invalid(world: &mut World, command: Command) {
     let rejection = world.rejection(command);
-    assert!(rejection.code == NewerCode::FollowerInvalid, "{rejection}");
+    assert!(rejection.code == RejectionCode::FollowerInvalid, "{rejection}");
 }
 
 #[test]

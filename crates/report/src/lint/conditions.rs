@@ -13,13 +13,16 @@ use bailiwick_model::rule_lint::{self, RuleFlaw};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::temporary_places::has_time_left;
 
-use super::NewerLintCode;
+use super::{LintCode, finding};
 use crate::cancel;
 
 pub(super) fn violations(state: &State, org: &OrgState) -> impl Iterator<Item = Finding> {
     org.violations(org.exclusions(), state.tick).into_iter().map(|(subject, conflict)| {
-        NewerLintCode::ExclusionViolated
-            .at(subject.to_string(), format!("{conflict}: take one away"))
+        finding(
+            LintCode::ExclusionViolated,
+            subject.to_string(),
+            format!("{conflict}: take one away"),
+        )
     })
 }
 
@@ -32,13 +35,13 @@ pub(super) fn time_zones(state: &State, org: &OrgState) -> impl Iterator<Item = 
     stores.retain(|store| !org.time_zone(store.code()).is_some_and(is_time_zone));
 
     let text = "the store has no valid time zone, so no test of the time holds there: set one";
-    stores.into_iter().map(move |store| NewerLintCode::TimeZoneMissing.at(store.to_string(), text))
+    stores.into_iter().map(move |store| finding(LintCode::TimeZoneMissing, store.to_string(), text))
 }
 
 pub(super) fn fixed_time_zones(org: &OrgState) -> impl Iterator<Item = Finding> {
     org.stores.values().filter_map(|store| {
         let advice = fixed_offset_advice(store.details.as_ref()?.time_zone.as_deref()?)?;
-        Some(NewerLintCode::TimeZoneFixed.at(format!("store:{}", store.code), advice))
+        Some(finding(LintCode::TimeZoneFixed, format!("store:{}", store.code), advice))
     })
 }
 
@@ -48,13 +51,13 @@ pub(super) fn missing_hours(state: &State, org: &OrgState) -> impl Iterator<Item
 
     let text = "the store has no weekly hours, so it counts as closed for rules that test `store \
                 is open`: set the hours of the store, its zone or the organisation";
-    stores.into_iter().map(move |store| NewerLintCode::HoursMissing.at(store.to_string(), text))
+    stores.into_iter().map(move |store| finding(LintCode::HoursMissing, store.to_string(), text))
 }
 
 pub(super) fn flawed_hours(org: &OrgState) -> impl Iterator<Item = Finding> {
     org.hours.values().flat_map(|hours| {
         let flaws = hours.opening.flaws().into_iter();
-        flaws.map(|flaw| NewerLintCode::HoursSuspicious.at(hours.place.to_string(), flaw))
+        flaws.map(|flaw| finding(LintCode::HoursSuspicious, hours.place.to_string(), flaw))
     })
 }
 
@@ -64,10 +67,14 @@ pub(super) fn flawed_rows(org: &OrgState) -> Vec<Finding> {
         for (number, row) in (1..).zip(&table.rows) {
             for flaw in row.flaws() {
                 let code = match flaw {
-                    RowFlaw::MisleadingValue(_) => NewerLintCode::TestMisleading,
-                    RowFlaw::LowerLimitMissing(_) => NewerLintCode::LowerLimitMissing,
+                    RowFlaw::MisleadingValue(_) => LintCode::TestMisleading,
+                    RowFlaw::LowerLimitMissing(_) => LintCode::LowerLimitMissing,
                 };
-                found.push(code.at(format!("entity:{entity}"), format!("row {number} {flaw}")));
+                found.push(finding(
+                    code,
+                    format!("entity:{entity}"),
+                    format!("row {number} {flaw}"),
+                ));
             }
         }
     }
@@ -80,20 +87,18 @@ pub(super) fn flawed_rules(state: &State, org: &OrgState) -> Vec<Finding> {
         cancel::checkpoint();
         for flaw in rule_lint::flaws(state, org, rule) {
             let code = match flaw {
-                RuleFlaw::LowerLimitMissing(_) => NewerLintCode::LowerLimitMissing,
+                RuleFlaw::LowerLimitMissing(_) => LintCode::LowerLimitMissing,
                 RuleFlaw::Ineffective { .. } | RuleFlaw::LimitExceeded { .. } => {
-                    NewerLintCode::LimitIneffective
+                    LintCode::LimitIneffective
                 }
-                RuleFlaw::UnlinkedCopy { .. } | RuleFlaw::DriftedCopy(_) => {
-                    NewerLintCode::LimitUnlinked
-                }
-                RuleFlaw::LeavesGap(_) => NewerLintCode::LimitExpires,
+                RuleFlaw::UnlinkedCopy { .. } | RuleFlaw::DriftedCopy(_) => LintCode::LimitUnlinked,
+                RuleFlaw::LeavesGap(_) => LintCode::LimitExpires,
                 RuleFlaw::MisleadingValue(..) | RuleFlaw::MisleadingProperty(_) => {
-                    NewerLintCode::TestMisleading
+                    LintCode::TestMisleading
                 }
             };
             let id = org.written_id(&rule.id);
-            found.push(code.at(format!("rule:{id}"), format!("the rule {flaw}")));
+            found.push(finding(code, format!("rule:{id}"), format!("the rule {flaw}")));
         }
     }
 

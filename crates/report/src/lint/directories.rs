@@ -6,7 +6,7 @@ use bailiwick_model::object::{Application, UserType};
 use bailiwick_model::report::lint::Finding;
 use bailiwick_model::state::{OrgState, State};
 
-use super::{LintCode, NewerLintCode, finding, listed};
+use super::{LintCode, finding, listed};
 
 /// Returns the findings about an organisation's directories and leavers.
 pub fn directories(state: &State, org: &OrgState) -> Vec<Finding> {
@@ -39,7 +39,7 @@ fn credentials_of_leavers(state: &State, org: &OrgState) -> Vec<Finding> {
              rotate or revoke it"
         );
         let place = format!("credential:{}", credential.id);
-        Some(NewerLintCode::CredentialCreatorInactive.at(place, text))
+        Some(finding(LintCode::CredentialCreatorInactive, place, text))
     })
     .collect()
 }
@@ -58,7 +58,7 @@ fn linked_owners(org: &OrgState) -> Option<Finding> {
                 one owner unlinked";
     owners
         .all(|owner| org.attachments.link(&owner).is_some())
-        .then(|| NewerLintCode::OwnersAllLinked.at(format!("org:{code}"), text))
+        .then(|| finding(LintCode::OwnersAllLinked, format!("org:{code}"), text))
 }
 
 fn unlinked_members(org: &OrgState, directory: &Application) -> Vec<Finding> {
@@ -73,7 +73,7 @@ fn unlinked_members(org: &OrgState, directory: &Application) -> Vec<Finding> {
                  linked to it: link or remove {named}",
                 directory.id
             );
-            found.push(NewerLintCode::MemberUnlinked.at(format!("user-group:{group}"), text));
+            found.push(finding(LintCode::MemberUnlinked, format!("user-group:{group}"), text));
         }
     }
     found

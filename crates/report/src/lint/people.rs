@@ -17,7 +17,7 @@ use bailiwick_model::platform::StandardSet;
 use bailiwick_model::report::lint::Finding;
 use bailiwick_model::state::{OrgState, State};
 
-use super::{LintCode, NewerLintCode, dropped, finding, first_of};
+use super::{LintCode, dropped, finding, first_of};
 use crate::cancel;
 
 /// Words in a name that suggest that the set only lets its users view data.
@@ -56,7 +56,7 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
                  the user's place, or remove them",
                 first_of(inactive)
             );
-            found.push(NewerLintCode::SetInactive.at(format!("user:{}", user.id), text));
+            found.push(finding(LintCode::SetInactive, format!("user:{}", user.id), text));
         }
     }
 
@@ -87,7 +87,7 @@ fn bypassed_exclusions(state: &State, org: &OrgState) -> Vec<Finding> {
                 "other assignments give {bypass}: take one side away, or add what grants it to \
                  the exclusion"
             );
-            found.push(NewerLintCode::ExclusionBypassed.at(subject.to_string(), text));
+            found.push(finding(LintCode::ExclusionBypassed, subject.to_string(), text));
         }
     }
     found

@@ -8,7 +8,7 @@ use bailiwick_client::home::Lookup;
 use bailiwick_client::profile::{Profile, Profiles};
 use bailiwick_client::{Client, ClientConfig, ClientError};
 use bailiwick_policy::ids::{CredentialId, OrgCode, UserId};
-use bailiwick_policy::outcome::NewerCode;
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::{SignInIssuer, SignInReply, SignInRequest};
 use bailiwick_rpc::token::Token;
 use serde::Serialize;
@@ -94,7 +94,7 @@ pub(crate) async fn login(
         match exchange(&cluster, &provider, &org, tokens).await {
             // The device flow has no standard way to force an authentication.
             Err(CliError::Call(error))
-                if error.code() == NewerCode::SessionRevoked.as_str()
+                if error.code() == RejectionCode::SessionRevoked.as_str()
                     && !is_forced
                     && uses_browser =>
             {
@@ -286,7 +286,7 @@ async fn exchange(
     // Issue times have a resolution of one second, so a new token counts as used if the same user
     // signed in or refreshed elsewhere in that second.
     if let (Err(ClientError::Api(error)), Some(current)) = (&reply, &refresh_token)
-        && error.code == NewerCode::IdTokenUsed.as_str()
+        && error.code == RejectionCode::IdTokenUsed.as_str()
     {
         sleep(Duration::from_secs(1)).await;
         let later = provider.refresh(current, &scopes).await?;

@@ -8,7 +8,7 @@ use bailiwick_model::condition::Decimal;
 use bailiwick_model::ids::Tick;
 use bailiwick_model::local_limits::{LimitCommand, LocalLimits, copies};
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::outcome::{NewerCode, Rejection};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
 
@@ -124,7 +124,7 @@ impl<'a> Family<'a> {
                 copy.id,
                 self.general.id
             );
-            return Err(Rejection::new(NewerCode::LimitUnlinked, message));
+            return Err(Rejection::new(RejectionCode::LimitUnlinked, message));
         }
         Ok(())
     }
@@ -188,6 +188,6 @@ impl<'a> Family<'a> {
             self.general.id,
             list_items(self.copies.iter().filter(there).map(|copy| &copy.id))
         );
-        Rejection::new(NewerCode::LimitUnlinked, message)
+        Rejection::new(RejectionCode::LimitUnlinked, message)
     }
 }

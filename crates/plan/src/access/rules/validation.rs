@@ -11,7 +11,7 @@ use bailiwick_model::limits::{
 };
 use bailiwick_model::name::{abbreviate, is_bidirectional_control, is_visible};
 use bailiwick_model::not_found;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
 use bailiwick_model::stored::Delta;
@@ -191,7 +191,7 @@ fn check_table(org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
             let action = RuleAction { entity: entity.into(), action: action.clone() };
             org.check_property_types(&action).map_err(|fault| {
                 let message = format!("invalid action table of `entity:{id}`: {fault}");
-                Rejection::new(NewerCode::ActionTableInvalid, message)
+                Rejection::new(RejectionCode::ActionTableInvalid, message)
             })?;
         }
     }
@@ -199,5 +199,5 @@ fn check_table(org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
 }
 
 pub(crate) fn invalid(id: &RuleId, fault: impl Display) -> Rejection {
-    Rejection::new(NewerCode::RuleInvalid, format!("invalid rule `{id}`: {fault}"))
+    Rejection::new(RejectionCode::RuleInvalid, format!("invalid rule `{id}`: {fault}"))
 }

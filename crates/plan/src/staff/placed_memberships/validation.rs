@@ -6,7 +6,7 @@ use bailiwick_model::ids::{ObjectId, UserId};
 use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
 use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
 use bailiwick_model::not_found;
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for};
 
@@ -83,7 +83,7 @@ fn check_linked_groups(org: Transition<'_>, id: &UserId) -> Result<(), Rejection
                  {place} only during an ordinary membership: add the user to the group first, or \
                  use another group at that place"
             );
-            return Err(Rejection::new(NewerCode::DirectoryOwned, message));
+            return Err(Rejection::new(RejectionCode::DirectoryOwned, message));
         }
     }
     Ok(())

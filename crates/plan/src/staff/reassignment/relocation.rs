@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_model::memberships::PlacedMembership;
 use bailiwick_model::object::{User, UserMore, UserType};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Place, cover};
 use bailiwick_model::state::OrgState;
 use bailiwick_model::stored::Stored;
@@ -74,7 +74,7 @@ fn move_user(
             "`{holder}` neither acts at {from} nor has a permission set there: specify one of the \
              user's places"
         );
-        return Err(Rejection::new(NewerCode::RightNotHeld, message));
+        return Err(Rejection::new(RejectionCode::RightNotHeld, message));
     }
 
     // Assign those sets at `to`. A wider assignment also stays if the user still acts within it.

@@ -8,7 +8,7 @@ use bailiwick_model::command::Reference;
 use bailiwick_model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
 use bailiwick_model::memberships::PlacedMembership;
 use bailiwick_model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
-use bailiwick_model::outcome::{NewerCode, Rejection, RejectionCode};
+use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::reassignment::Transferable;
 use bailiwick_model::state::{OrgState, State};
@@ -59,13 +59,13 @@ pub(super) fn plan<'a>(
         }
     }
     let message = format!("`{old}` is not assigned directly to these users: leave them out");
-    Rejection::new(NewerCode::RightNotHeld, message).if_any(non_holders)?;
+    Rejection::new(RejectionCode::RightNotHeld, message).if_any(non_holders)?;
 
     if is_for_all {
         exchange.transfer_other_holders(draft, org)?;
     }
     if draft.changes().is_empty() {
-        return Err(Rejection::new(NewerCode::RightNotHeld, format!("`{old}` has no holders")));
+        return Err(Rejection::new(RejectionCode::RightNotHeld, format!("`{old}` has no holders")));
     }
 
     warn_of_exclusions(draft, org, &exchange);

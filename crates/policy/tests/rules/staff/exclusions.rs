@@ -14,7 +14,7 @@ use bailiwick_policy::directory::Provision;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::lint;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::outcome::NewerCode;
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::reassignment::Transferable;
@@ -50,7 +50,7 @@ fn take_buy() -> Command {
 #[track_caller]
 fn assert_violates(world: &mut World, command: Command) {
     let rejection = world.rejection(command);
-    assert!(rejection.code == NewerCode::ExclusionViolated, "{rejection}");
+    assert!(rejection.code == RejectionCode::ExclusionViolated, "{rejection}");
 }
 
 #[test]
@@ -90,7 +90,8 @@ fn an_undo_an_approval_and_a_schedule_are_checked_when_they_apply() {
     let mut undoing = world.clone();
     join(&mut world, "sid", "payers");
     assert!(
-        world.rejection_as(by("acme-bob"), approve(proposal)).code == NewerCode::ExclusionViolated
+        world.rejection_as(by("acme-bob"), approve(proposal)).code
+            == RejectionCode::ExclusionViolated
     );
     assert!(rejection_of_run(&mut world, scheduled).contains("exclusion"));
 
@@ -178,7 +179,7 @@ fn with_member_of_both_groups() -> World {
 #[track_caller]
 fn assert_extends(world: &World, command: Command) {
     let rejection = world.clone().rejection(command);
-    assert!(rejection.code == NewerCode::ExclusionViolated, "{rejection}");
+    assert!(rejection.code == RejectionCode::ExclusionViolated, "{rejection}");
     assert!(rejection.message.contains("extends an existing violation"), "{rejection}");
 }
 
@@ -356,7 +357,7 @@ fn nobody_else_weakens_an_exclusion_by_removing_a_member() {
     world.ok(apply(&world, json!({"exclusions": {"teams": exclusion}})));
 
     let rejection = world.rejection_as(by("acme-adm"), forced(group_id("nobody")));
-    assert!(rejection.code == NewerCode::ExclusionInvalid, "{rejection}");
+    assert!(rejection.code == RejectionCode::ExclusionInvalid, "{rejection}");
     assert!(rejection.message.contains("take it away from its holders"), "{rejection}");
 }
 

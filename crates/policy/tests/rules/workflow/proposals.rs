@@ -633,7 +633,7 @@ proptest! {
                         prop_assert!(on.acme_state().proposals.is_empty());
                     }
                     // Bob would lock himself out.
-                    Outcome::Rejected(Rejection { code: Code::Released(RejectionCode::SelfLockout), .. }) => {}
+                    Outcome::Rejected(Rejection { code: Code::Known(RejectionCode::SelfLockout), .. }) => {}
                     Outcome::Rejected(other) => prop_assert!(false, "{other}"),
                 }
             }

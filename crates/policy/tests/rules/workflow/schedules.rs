@@ -17,7 +17,7 @@ use bailiwick_policy::limits::{
 };
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::outcome::{NewerCode, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::schedule::{Failure, ScheduleCommand, ScheduleId, ScheduleStatus};
@@ -73,7 +73,7 @@ fn a_right_that_expires_before_the_due_time_does_not_count() {
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     world.now += HOUR;
     let before_tick = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
-    assert_eq!(before_tick.code, NewerCode::ScheduleNotDue);
+    assert_eq!(before_tick.code, RejectionCode::ScheduleNotDue);
     assert_eq!(rejection_of_run(&mut world, id), "forbidden");
 }
 
