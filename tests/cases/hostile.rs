@@ -10,7 +10,7 @@ use bailiwick_client::{Client, ClientConfig};
 use bailiwick_node::config::Shares;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::{ApiError, At, OutcomeReply, SubmitReply, SubmitRequest};
 
 use bailiwick_rpc::token::Token;
@@ -86,7 +86,7 @@ async fn an_org_at_full_speed_stops_no_other() {
             })
             .await
     };
-    let parts = vec![Change { before: None, after: None }; 400_000];
+    let parts = vec![Delta { before: None, after: None }; 400_000];
     let refused =
         submit(new_id(), Command::Apply { org: code(HOSTILE), changes: parts.clone() }).await;
     assert!(

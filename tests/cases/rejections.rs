@@ -8,7 +8,8 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{ALLOCATE_STORES_MAX, IMPORT_ROWS_MAX};
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::{SubmitReply, SubmitRequest};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
@@ -263,10 +264,7 @@ fn cases() -> Vec<(RejectionCode, Command)> {
         (IdRetired, with_mode(seed::stores(ORG, ["gone"]), PutMode::Create)),
         (
             NotUndoable,
-            Command::Revert {
-                of: Revision(1),
-                changes: vec![Change { before: None, after: None }],
-            },
+            Command::Revert { of: Revision(1), changes: vec![Delta { before: None, after: None }] },
         ),
         (UserUnknown, Command::Suspend { target: ObjectId::User(org(), code("nobody")) }),
         (UserUnknown, owner_credential("nobody-1", "nobody", &Token::generate())),

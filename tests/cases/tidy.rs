@@ -242,39 +242,22 @@ fn the_policy_is_pure() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// The ways to write or read a released encoding, or to call the released methods that do.
-const ENCODINGS: [&str; 24] = [
-    "Object::Retired",
+/// The ways to write or read an encoding.
+const ENCODINGS: [&str; 7] = [
     "ObjectId::Retired(",
-    "Extended::",
     "PLATFORM_ORG",
-    "kind.role()",
     "\"attachment:",
     "\"command:",
     "\"erasure:",
     "\"record:",
     "\"selector:",
-    ".as_attachment(",
-    ".as_compound(",
-    ".as_erasure",
-    ".as_extended(",
-    ".as_labelled_import(",
-    ".as_new_schedule(",
-    ".as_record(",
-    ".as_review_command(",
-    ".as_schedule_command(",
-    ".as_widening(",
-    "Attachment::from_object(",
-    ".split_expiry(",
-    ".split_idempotency(",
-    ".to_object(",
 ];
 
 #[test]
-fn only_the_codec_knows_the_released_encodings() {
+fn only_the_codec_knows_the_encodings() {
     let is_source = |path: &str| {
         path.ends_with(".rs") && path.contains("/src/") && !path.contains("tests")
-            // It stores every variant of `Object` under its key, and reads none of them.
+            // It makes a key of every ID, and reads none of them.
             && path != "crates/storage/src/keys/object.rs"
     };
     // These match or re-export without reading the encoded text.

@@ -346,7 +346,7 @@ async fn read_state(context: &Context<'_>, code: &OrgCode) -> Result<(State, Rev
     let rules = rows::read_at_revision(context.api, code, RuleFilter::written(), revision).await?;
     let hours = rows::read_at_revision(context.api, code, HoursFilter::All, revision).await?;
     for object in rules.rows.into_iter().chain(hours.rows) {
-        state.put(&object.into());
+        state.put(&object);
     }
     Ok((state, revision))
 }

@@ -1,5 +1,5 @@
-//! The released commands, in which every change travels and is stored. They are frozen: the engine
-//! works with [`Mutation`](super::mutation::Mutation), which can grow.
+//! The commands in which every change travels and is stored. A new kind of change is a variant of
+//! [`Mutation`](super::mutation::Mutation), which the codec wraps in one of these.
 
 use std::sync::Arc;
 
@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::access::{Class, Grant};
-pub use crate::codec::released::{Compound, Extended};
 use crate::ids::*;
 use crate::issuer::Issuer;
 use crate::name::Name;
@@ -15,6 +14,7 @@ use crate::object::{ApplicationType, Audience, CredentialKind, Secret};
 use crate::permission::{ModuleGrant, Permission};
 use crate::place::Bounds;
 use crate::platform::Platform;
+use crate::stored::Delta;
 pub use parts::*;
 
 mod parts;
@@ -243,13 +243,13 @@ pub enum Command {
         /// Revision of the entry.
         of: Revision,
         /// The inverted changes of the entry, the last one first.
-        changes: Vec<crate::outcome::Change>,
+        changes: Vec<Delta>,
     },
     /// Applies a policy file: the differences between the file and the state (see `document`).
     Apply {
         org: OrgCode,
         /// The differences, ordered so that an object comes before those that refer to it.
-        changes: Vec<crate::outcome::Change>,
+        changes: Vec<Delta>,
     },
     /// Retires the id of a node that is being removed from the cluster, so that it is never used
     /// again.

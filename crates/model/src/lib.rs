@@ -3,7 +3,7 @@
 //!
 //! Read in this order: `ids`, `name`, `access`, `path`, `place`, `object` and `stored` define what
 //! exists; `mutation` defines the requests, `outcome` their results, and `state` the data that they
-//! change. `codec` converts between these types and the released encodings. `request` and
+//! change. `codec` converts between these types and their encodings. `request` and
 //! `report` define what clients ask and receive.
 //!
 //! The other modules lie in a directory for each subject, and are all named from the crate's root.
@@ -61,5 +61,3 @@ pub use staff::{exclusion, memberships, modules, right};
 #[doc(hidden)]
 pub use workflow::intent;
 pub use workflow::{proposal, review, schedule};
-
-pub use codec::released::{attachment, record};

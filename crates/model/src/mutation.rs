@@ -34,7 +34,7 @@ pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 /// each rule has classified it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Mutation {
-    /// A released command other than `Apply`, `Revert` and `Propose`. Planning rejects those here.
+    /// A command other than `Apply`, `Revert` and `Propose`. Planning rejects those here.
     Basic(Command),
     /// Applies the differences between a policy file and the state.
     Apply { org: OrgCode, changes: Vec<Delta> },
@@ -119,7 +119,7 @@ impl<'a> Submission<'a> {
 }
 
 impl Mutation {
-    /// The released command, if the mutation is one, with or without an expiry.
+    /// The plain command, if the mutation is one, with or without an expiry.
     pub fn command(&self) -> Option<&Command> {
         match self {
             Self::Basic(command) | Self::Expiring { command, .. } => Some(command),
@@ -130,6 +130,22 @@ impl Mutation {
     /// The proposed mutation if this is a proposal, or else the mutation itself.
     pub fn without_proposal(&self) -> &Self {
         if let Self::Propose { proposed, .. } = self { &proposed.mutation } else { self }
+    }
+}
+
+impl Command {
+    /// The command's name in the audit log and in metrics.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Apply { .. } => Mutation::from(self).operation().name,
+            plain => basic::operation(plain).name,
+        }
+    }
+
+    /// The organisation that the command is about. Commands about the cluster, about operators'
+    /// credentials, or with a credential's ID alone have none.
+    pub fn org(&self) -> Option<&OrgCode> {
+        basic::operation(self).org
     }
 }
 

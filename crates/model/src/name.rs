@@ -112,9 +112,6 @@ pub fn is_visible(text: &str) -> bool {
     text.chars().any(|c| !is_blank(c) && !is_combining_mark(c))
 }
 
-#[doc(hidden)]
-pub use abbreviate as shown;
-
 /// Shortens a text for a message. Invisible characters other than spaces become escapes.
 ///
 /// What `escape_debug` escapes depends on the version of the compiler, and nodes must store the

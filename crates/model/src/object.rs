@@ -8,7 +8,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::access::{Class, Grant, Level, Levels};
-pub use crate::codec::released::Object;
 use crate::ids::*;
 use crate::name::{Name, abbreviate};
 pub use crate::people::*;
@@ -437,9 +436,9 @@ pub struct Credential {
 /// The id of a deleted object. No other object of the org can get it, so that a new object can't
 /// inherit what still refers to the old one. The content hash leaves these records out.
 ///
-/// On disk and on the wire, this type also encodes attachments and records.
+/// On disk and on the wire, this type also encodes attachments, records, rules and hours.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Retired {
+pub struct Tombstone {
     pub org: OrgCode,
     /// The id, as `kind:id`.
     pub what: Arc<str>,

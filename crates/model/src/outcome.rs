@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::codec::released::Change;
 use crate::command::{Actor, Idempotency};
 use crate::ids::*;
 use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};

@@ -26,7 +26,7 @@ use crate::object::*;
 use crate::outcome::Recorded;
 use crate::place::Place;
 use crate::schedule::ScheduleId;
-use crate::stored::{ErasureMarker, Stored, Tombstone};
+use crate::stored::{ErasureMarker, Stored};
 use crate::version::ClusterVersion;
 #[doc(hidden)]
 pub use attachments::external_id_of;

@@ -1,4 +1,4 @@
-//! What the state stores, and how it changes. `codec` maps these types to the released encodings.
+//! What the state stores, and how it changes. `codec` encodes these types.
 
 mod attachment;
 mod fields;
@@ -52,9 +52,6 @@ pub enum Stored {
     Hours(Arc<Hours>),
 }
 
-/// The ID of a removed object, which no other object of the organisation can get.
-pub type Tombstone = Retired;
-
 /// Marks an erasure in the state and in its audit entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ErasureMarker {
@@ -74,40 +71,10 @@ pub struct Delta {
     pub after: Option<Stored>,
 }
 
-/// Implements the accessors of an enum of objects. Each row gives a variant's ID and organisation.
-/// The caller supplies the rows of the variants that only its enum has.
+/// Implements the accessors of [`Stored`]. Each row gives a variant's ID and organisation.
 macro_rules! object_accessors {
-    ($name:ident: $($own:tt)*) => {
-        $crate::stored::object_accessors! {
-            @rows $name:
-            Cluster(_o) => ObjectId::Cluster, None;
-            Org(o) => ObjectId::Org(o.org.clone()), Some(&o.org);
-            Zone(o) => ObjectId::Zone(o.org.clone(), o.code.clone()), Some(&o.org);
-            Concept(o) => ObjectId::Concept(o.org.clone(), o.code.clone()), Some(&o.org);
-            Store(o) => ObjectId::Store(o.org.clone(), o.code.clone()), Some(&o.org);
-            Till(o) => ObjectId::Till(o.org.clone(), o.store.clone(), o.code.clone()), Some(&o.org);
-            Resource(o) => ObjectId::Resource(o.org.clone(), o.id.clone()), Some(&o.org);
-            Endpoint(o) => ObjectId::Endpoint(o.org.clone(), o.id.clone()), Some(&o.org);
-            Group(o) => ObjectId::Group(o.org.clone(), o.id.clone()), Some(&o.org);
-            User(o) => ObjectId::User(o.org.clone(), o.id.clone()), Some(&o.org);
-            Credential(o) => ObjectId::Credential(o.id.clone()), o.kind.org();
-            Scope(o) => ObjectId::Scope(o.org.clone(), o.id.clone()), Some(&o.org);
-            Entity(o) => ObjectId::Entity(o.org.clone(), o.id.clone()), Some(&o.org);
-            Control(o) => ObjectId::Control(o.org.clone(), o.id.clone()), Some(&o.org);
-            UserGroup(o) => ObjectId::UserGroup(o.org.clone(), o.id.clone()), Some(&o.org);
-            Set(o) => ObjectId::Set(o.org.clone(), o.id.clone()), Some(&o.org);
-            Role(o) => ObjectId::Role(o.org.clone(), o.id.clone()), Some(&o.org);
-            Application(o) => ObjectId::Application(o.org.clone(), o.id.clone()), Some(&o.org);
-            Override(o) => ObjectId::Override(o.org.clone(), o.store.clone()), Some(&o.org);
-            Settings(o) => ObjectId::Settings(o.org.clone()), Some(&o.org);
-            Platform(_o) => ObjectId::Platform, None;
-            Clock(_o) => ObjectId::Clock, None;
-            Proposal(o) => ObjectId::Proposal(o.org.clone(), o.id), Some(&o.org);
-            $($own)*
-        }
-    };
-    (@rows $name:ident: $($kind:ident($object:ident) => $id:expr, $org:expr;)*) => {
-        impl $name {
+    ($($kind:ident($object:ident) => $id:expr, $org:expr;)*) => {
+        impl Stored {
             /// The object's ID.
             pub fn id(&self) -> ObjectId {
                 match self { $(Self::$kind($object) => $id,)* }
@@ -130,10 +97,31 @@ macro_rules! object_accessors {
         }
     };
 }
-pub(super) use object_accessors;
 
 object_accessors! {
-    Stored:
+    Cluster(_o) => ObjectId::Cluster, None;
+    Org(o) => ObjectId::Org(o.org.clone()), Some(&o.org);
+    Zone(o) => ObjectId::Zone(o.org.clone(), o.code.clone()), Some(&o.org);
+    Concept(o) => ObjectId::Concept(o.org.clone(), o.code.clone()), Some(&o.org);
+    Store(o) => ObjectId::Store(o.org.clone(), o.code.clone()), Some(&o.org);
+    Till(o) => ObjectId::Till(o.org.clone(), o.store.clone(), o.code.clone()), Some(&o.org);
+    Resource(o) => ObjectId::Resource(o.org.clone(), o.id.clone()), Some(&o.org);
+    Endpoint(o) => ObjectId::Endpoint(o.org.clone(), o.id.clone()), Some(&o.org);
+    Group(o) => ObjectId::Group(o.org.clone(), o.id.clone()), Some(&o.org);
+    User(o) => ObjectId::User(o.org.clone(), o.id.clone()), Some(&o.org);
+    Credential(o) => ObjectId::Credential(o.id.clone()), o.kind.org();
+    Scope(o) => ObjectId::Scope(o.org.clone(), o.id.clone()), Some(&o.org);
+    Entity(o) => ObjectId::Entity(o.org.clone(), o.id.clone()), Some(&o.org);
+    Control(o) => ObjectId::Control(o.org.clone(), o.id.clone()), Some(&o.org);
+    UserGroup(o) => ObjectId::UserGroup(o.org.clone(), o.id.clone()), Some(&o.org);
+    Set(o) => ObjectId::Set(o.org.clone(), o.id.clone()), Some(&o.org);
+    Role(o) => ObjectId::Role(o.org.clone(), o.id.clone()), Some(&o.org);
+    Application(o) => ObjectId::Application(o.org.clone(), o.id.clone()), Some(&o.org);
+    Override(o) => ObjectId::Override(o.org.clone(), o.store.clone()), Some(&o.org);
+    Settings(o) => ObjectId::Settings(o.org.clone()), Some(&o.org);
+    Platform(_o) => ObjectId::Platform, None;
+    Clock(_o) => ObjectId::Clock, None;
+    Proposal(o) => ObjectId::Proposal(o.org.clone(), o.id), Some(&o.org);
     Tombstone(o) => o.id(), Some(&o.org);
     Attachment(o) => o.id(), Some(&o.org);
     Record(o) => o.value.id().object_id(&o.org), Some(&o.org);

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use bailiwick_model::erasure::{Erasure, Redactor};
 use bailiwick_model::ids::{ObjectId, OrgCode, UserId};
 use bailiwick_model::name::Name;
+use bailiwick_model::object::Tombstone;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Stored, Tombstone};
+use bailiwick_model::stored::Stored;
 use bailiwick_model::version::ClusterVersion;
 
 use super::draft::Draft;

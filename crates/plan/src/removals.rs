@@ -11,7 +11,7 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Stored, Tombstone};
+use bailiwick_model::stored::Stored;
 
 use super::access::{hours, rules};
 use super::draft::Draft;

@@ -13,10 +13,9 @@ pub use bailiwick_report as report;
 // Shorter paths for the modules that other crates use most.
 pub use decide::index;
 pub use model::{
-    access, action_table, attachment, command, credential, directory, effects, erasure, group_sets,
-    ids, issuer, labels, moment, name, object, outcome, path, people, permission, place, platform,
-    proposal, reach, record, review, schedule, scopes, sign_in, state, temporary_places, tree,
-    version,
+    access, action_table, command, credential, directory, effects, erasure, group_sets, ids,
+    issuer, labels, moment, name, object, outcome, path, people, permission, place, platform,
+    proposal, reach, review, schedule, scopes, sign_in, state, temporary_places, tree, version,
 };
 #[doc(hidden)]
 pub use model::{
@@ -28,16 +27,3 @@ pub use report::{
     audit, compare, document, entitlements, explain, impact, lint, preview, selector, suggest,
     usage, whoami,
 };
-
-// Second names under which releases exported some modules.
-#[doc(hidden)]
-pub use self::{
-    authority::{rights as powers, visibility as view},
-    decide::{evaluate as reference, request as decision},
-    report::{list as query, what_can as whatcan, who_can as whocan},
-};
-
-#[doc(hidden)]
-pub mod holdings {
-    pub use crate::report::entitlements::Entitlement as Holding;
-}

@@ -2,7 +2,6 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::object::Object;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{AttachmentsReply, AttachmentsRequest};
@@ -28,10 +27,10 @@ fn page(snapshot: &Snapshot, request: AttachmentsRequest) -> Result<AttachmentsR
     let revision = snapshot.revision();
     let staleness_ms = snapshot.staleness_ms();
     let targets = request.targets;
-    let kind = request.kind.map(Into::into);
+    let kind = request.kind;
     let max = page_size(request.max);
     let found = visible_attachments(snapshot.state(), &viewer, &org, &targets, kind, skip, max + 1);
-    let found = found.into_iter().map(|attachment| Object::from(Stored::from(attachment)));
+    let found = found.into_iter().map(Stored::from);
     let (objects, next) = fill_page(found, revision, skip, max);
     Ok(AttachmentsReply { objects, next, revision, staleness_ms })
 }

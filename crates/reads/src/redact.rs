@@ -7,14 +7,13 @@ use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::SubmitReply;
 
-/// Encodes a change for a reply, with the hashes of secrets blanked.
-pub(super) fn secrets(mut change: Delta) -> Change {
+/// Blanks the hashes of secrets in a change.
+pub(super) fn secrets(mut change: Delta) -> Delta {
     for side in [&mut change.before, &mut change.after] {
         match side {
             Some(Stored::Credential(credential)) => {
@@ -25,7 +24,7 @@ pub(super) fn secrets(mut change: Delta) -> Change {
             Some(_) | None => {}
         }
     }
-    change.into()
+    change
 }
 
 /// Removes hidden objects from the examples of a rejected change.

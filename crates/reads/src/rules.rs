@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{RuleId, UserId};
 use bailiwick_policy::model::access_rule::{AccessRule, RuleAction};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::model::local_limits::LocalLimits;
-use bailiwick_policy::object::{Meta, Object};
+use bailiwick_policy::object::Meta;
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::state::OrgState;
@@ -63,7 +63,7 @@ fn rules(snapshot: &Snapshot, request: RowsRequest<RuleFilter>) -> Result<Object
     // A rule and its limits count as one row, so that no page separates them.
     let page = listing.page(rules, |rule| {
         let limits = as_written.then(|| written_limits(org, &rule)).flatten();
-        Vec::from_iter([Stored::Rule(rule)].into_iter().chain(limits).map(Object::from))
+        Vec::from_iter([Stored::Rule(rule)].into_iter().chain(limits))
     });
     Ok(RowsReply::new(page.rows.concat(), page.next, page.revision))
 }

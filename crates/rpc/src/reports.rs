@@ -7,7 +7,7 @@ use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_model::mutation::EntryKind;
 use bailiwick_model::name::fold;
-use bailiwick_model::outcome::{AuditRow, Change};
+use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::audit::who;
 use bailiwick_model::report::impact::Impact;
 use bailiwick_model::report::lint::Finding;
@@ -15,7 +15,7 @@ use bailiwick_model::report::what_can::WhatCan;
 use bailiwick_model::report::whoami::WhoAmI as Holdings;
 use bailiwick_model::scopes::HeldScope;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
+use bailiwick_model::stored::{Delta, Stored};
 use serde::{Deserialize, Serialize};
 
 use crate::api::{At, CheckContext};
@@ -98,7 +98,7 @@ pub struct AuditEntry {
     /// The changed objects. In a page, an entry has only its first few changes, or those to the
     /// query's object. An entry that is read alone has as many as fit into one message.
     #[serde(default)]
-    pub changes: Vec<Change>,
+    pub changes: Vec<Delta>,
     /// The total number of changed objects.
     #[serde(default)]
     pub changes_total: u64,
@@ -143,13 +143,13 @@ impl AuditEntry {
     /// Whether the command, the actor, the reason or one of the changed objects contains a text,
     /// which must be folded. An entry of a page has only some of its changes, so they are given
     /// separately.
-    pub fn mentions(&self, changes: &[Change], text: &str) -> bool {
+    pub fn mentions(&self, changes: &[Delta], text: &str) -> bool {
         let has = |field: &str| fold(field).contains(text);
         has(&self.command)
             || has(&self.actor_label)
             || self.actor.as_deref().is_some_and(has)
             || self.reason.as_deref().is_some_and(has)
-            || changes.iter().filter_map(Change::id).any(|id| has(&id.subject().to_string()))
+            || changes.iter().filter_map(Delta::id).any(|id| has(&id.subject().to_string()))
     }
 }
 
@@ -227,7 +227,7 @@ pub struct AuditReply {
 #[serde(default)]
 pub struct DiffReply {
     /// Up to a page of the objects that differ, each with its value at `from` and at `to`.
-    pub changes: Vec<Change>,
+    pub changes: Vec<Delta>,
     /// The total number of objects that differ.
     pub changes_total: u64,
     /// The access that subjects gain or lose between the revisions.

@@ -5,14 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_model::access::{Class, Grant, Level, Levels, Narrow};
-use bailiwick_model::codec;
 use bailiwick_model::command::{Actor, Command, Envelope};
 use bailiwick_model::effects::{AuditHeader, Effects, EntryId, Position, Step, Write};
 use bailiwick_model::ids::*;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
-use bailiwick_model::stored::{Delta, Stored, Tombstone};
+use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::version::ClusterVersion;
 
 use crate::codec::{EncodedStep, encode_effects, encode_envelope};
@@ -104,7 +103,7 @@ pub(crate) fn envelopes() -> Vec<Envelope> {
             kind: CredentialKind::EnforcementPoint { org: id("acme") },
             secret: Secret::TokenHash([1; 32]),
         }),
-        with(Command::Revert { of: Revision(7), changes: codec::changes(audit_row(7).changes) }),
+        with(Command::Revert { of: Revision(7), changes: audit_row(7).changes }),
         with(Command::MoveTill {
             org: id("acme"),
             store: id("north-7"),

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{
     Assign, Command, EndpointRow, Field, PutMode, StoreRow, UserRow, Verb, ZoneRow,
 };
@@ -176,10 +175,7 @@ async fn the_history_of_a_decision_names_the_last_change_that_led_to_it() {
     let reply = service.read(&admin, history_of("store:n1", denied)).await.unwrap();
     assert_eq!((reply.current.decision.as_str(), reply.changed_at), ("permit", Some(permitted)));
     let entry = reply.entry.unwrap();
-    assert_eq!(
-        (objects(&codec::deltas(&entry.changes)), entry.changes_total),
-        (vec!["store:n1".to_owned()], 1)
-    );
+    assert_eq!((objects(&entry.changes), entry.changes_total), (vec!["store:n1".to_owned()], 1));
 
     for hidden in ["store:s1", "store:none", "user:sid"] {
         let error = service.read(&admin, history_of(hidden, denied)).await.unwrap_err();

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bailiwick_node::config::RaftTiming;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::SubmitRequest;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::stream::write;
@@ -105,7 +105,7 @@ async fn a_large_change_holds_up_no_others() {
     let leader = cluster.leader().await;
     let large = Command::Apply {
         org: code(ORG),
-        changes: vec![Change { before: None, after: None }; 450_000],
+        changes: vec![Delta { before: None, after: None }; 450_000],
     };
     // Structs are encoded as lists. Nodes accept that too, and it takes a fifth of the bytes.
     let command = ByteBuf::from(rmp_serde::to_vec(&large).expect("a command"));

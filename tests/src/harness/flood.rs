@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::report::list::{List, ListQuery};
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::{
     ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest,
     Receipt, SubmitRequest, WatchRequest, encode_command,
@@ -180,7 +180,7 @@ impl Attack {
         }
         let check = |at| check_of(HOSTILE, "till:s1/t1", "GET", "/v2/customers/42", at);
         let default = seed::default(HOSTILE, Some("Admin"));
-        let empty = |count| vec![Change { before: None, after: None }; count];
+        let empty = |count| vec![Delta { before: None, after: None }; count];
         match self {
             Self::Checks => same(services::CheckRequest::Check { request: check(At::Local) }),
             Self::ChecksThatWait => {

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
-use bailiwick_policy::object::Object;
 use bailiwick_policy::report::list::{Item, ListQuery};
 use bailiwick_policy::report::overview::ChangeSummary;
-use bailiwick_policy::stored::Attachment;
+use bailiwick_policy::stored::{Attachment, Stored};
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
@@ -124,8 +123,8 @@ pub enum Response {
     Versions(VersionReport),
     LastBackup(Option<Tick>),
     FailedNodes(Vec<FailedNode>),
-    Rules(RowsReply<Object>),
-    Hours(RowsReply<Object>),
+    Rules(RowsReply<Stored>),
+    Hours(RowsReply<Stored>),
     PlacedMembers(RowsReply<PlacedMemberRow>),
     /// A preview, and the request ID with which the previewed change can be submitted.
     Preview(RequestId, PreviewReply),

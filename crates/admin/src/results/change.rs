@@ -6,7 +6,6 @@ use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
 use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
 use bailiwick_policy::model::local_limits::written_changes;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::stored::Delta;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -29,9 +28,9 @@ pub struct ChangeRecord {
     delta: Delta,
 }
 
-impl From<&Change> for ChangeRecord {
-    fn from(change: &Change) -> Self {
-        Delta::from(change.clone()).into()
+impl From<&Delta> for ChangeRecord {
+    fn from(change: &Delta) -> Self {
+        change.clone().into()
     }
 }
 

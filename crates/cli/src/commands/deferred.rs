@@ -3,7 +3,6 @@
 use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::schedule::ScheduleStatus;
 use bailiwick_policy::stored::{Delta, RecordId};
@@ -64,8 +63,7 @@ pub(crate) async fn warnings_of_entry(
     Ok(run.map(|run| run.preview.warnings).unwrap_or_default())
 }
 
-fn completed_schedule(change: &Change) -> Option<ObjectId> {
-    let delta = Delta::from(change.clone());
+fn completed_schedule(delta: &Delta) -> Option<ObjectId> {
     let schedule = delta.after.as_ref()?.record()?.as_schedule()?;
     delta.id().filter(|_| schedule.status == ScheduleStatus::Done)
 }

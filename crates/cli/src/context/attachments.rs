@@ -42,7 +42,7 @@ pub async fn read_all(
             }
             reply => reply?,
         };
-        all.extend(reply.decoded());
+        all.extend(reply.attachments());
         if reply.next.is_none() {
             return Ok(all);
         }

@@ -12,7 +12,7 @@ use crate::output::show;
 
 /// The request for the permission sets of all user groups that the caller sees.
 pub fn request(org: Option<OrgCode>, at: At) -> AttachmentsRequest {
-    let kind = AttachmentKind::PermissionSets.released();
+    let kind = Some(AttachmentKind::PermissionSets);
     AttachmentsRequest { org, kind, at, ..AttachmentsRequest::default() }
 }
 

@@ -82,7 +82,7 @@ pub(crate) async fn read_hours(
         Err(error) if error.is_unsupported() => Vec::new(),
         reply => reply?.rows,
     };
-    let hours = objects.into_iter().filter_map(|object| match Stored::from(object) {
+    let hours = objects.into_iter().filter_map(|object| match object {
         Stored::Hours(hours) => Some((*hours).clone()),
         _newer => None,
     });

@@ -50,7 +50,7 @@ pub(super) async fn preview(
     Ok(Some(PreviewReply {
         revision: *revision,
         digest: preview_digest(state, commands, &preview),
-        changes: preview.changes.iter().take(CHANGES_LISTED).cloned().map(Into::into).collect(),
+        changes: preview.changes.iter().take(CHANGES_LISTED).cloned().collect(),
         changes_total: preview.changes.len() as u64,
         impact: preview.impact,
         warnings,

@@ -1,12 +1,11 @@
 //! Whether an undo can restore what a change takes away. The CLI and the console both say so before
 //! they ask for confirmation.
 
-use bailiwick_policy::codec;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::object::{CredentialKind, Object};
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::plan::is_undoable;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::PreviewReply;
 
 pub(crate) const IRREVERSIBLE: &str = "warning: an undo cannot restore all of this access";
@@ -20,8 +19,7 @@ pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
         Command::RotateKey { overlap_ms: Some(1..), .. } => false,
         _ => {
             reply.changes.iter().any(ends_sign_in)
-                || (reply.impact.takes_access()
-                    && !is_undoable(command, &codec::deltas(&reply.changes)))
+                || (reply.impact.takes_access() && !is_undoable(command, &reply.changes))
         }
     }
 }
@@ -39,9 +37,9 @@ pub(crate) fn cannot_be_undone(command: &Command, preview: Option<&PreviewReply>
 }
 
 /// Whether a change revokes a key or a token. An unused invitation can simply be issued again.
-pub fn ends_sign_in(change: &Change) -> bool {
+pub fn ends_sign_in(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
+        (Some(Stored::Credential(before)), Some(Stored::Credential(after))) => {
             !before.revoked
                 && after.revoked
                 && !matches!(after.kind, CredentialKind::Invitation { .. })

@@ -488,9 +488,9 @@ mod tests {
             before: Some(store("Hexham", None)),
             after: Some(store("Hexham", Some("POS"))),
         };
-        assert_eq!(change_lines(&change.into()), ["~ store:north-7", "    group: none → POS"]);
+        assert_eq!(change_lines(&change), ["~ store:north-7", "    group: none → POS"]);
         let new = Delta { before: None, after: Some(store("Hexham", None)) };
-        assert_eq!(change_lines(&new.into()), ["+ store:north-7  active yes, name Hexham"]);
+        assert_eq!(change_lines(&new), ["+ store:north-7  active yes, name Hexham"]);
     }
 
     #[test]

@@ -3,8 +3,7 @@
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::object::Object;
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::PreviewReply;
 use serde::{Serialize, Serializer};
 
@@ -130,6 +129,6 @@ pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
     lines
 }
 
-fn removes_user(change: &Change) -> bool {
-    matches!((&change.before, &change.after), (Some(Object::User(_)), None))
+fn removes_user(change: &Delta) -> bool {
+    matches!((&change.before, &change.after), (Some(Stored::User(_)), None))
 }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::codec::released::action_table::{ActionRow, ActionTable};
 use crate::condition::{
     Clause, MinuteOfWeek, Operand, Properties, Property, PropertyType, Source, Test, Value,
 };
@@ -19,7 +18,7 @@ use crate::state::OrgState;
 #[doc(hidden)]
 pub const STAND_IN_PREFIX: &str = "authzen.";
 
-/// The action table of an entity. Without conditions, its JSON form is that of [`ActionTable`].
+/// The action table of an entity.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! Converts between [`Mutation`] and [`Command`].
 //!
-//! A change without a variant in `Command` is an `Apply` of one `Retired` object, whose `what` is a
+//! A change without a variant in `Command` is an `Apply` of one tombstone, whose `what` is a
 //! tag, a line break, and JSON. No policy file can contain that object, so a build without the
 //! feature rejects the command.
 
@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::credentials::{reserved_org, unwrap_expiry};
-use super::objects::{self, retired, with_value, without_decoding};
+use super::objects::{tombstone, with_value, without_decoding};
 use crate::access_rule::RuleCommand;
 use crate::audit_retention::Floor;
 use crate::command::{Command, Idempotency};
@@ -22,15 +22,15 @@ use crate::ids::{OrgCode, ReviewId, RuleId, Tick, UserId};
 use crate::memberships::{EditMayAssign, PlaceMembers};
 use crate::mutation::{Deferred, Mutation};
 use crate::name::abbreviate;
-use crate::object::{Meta, Object};
-use crate::outcome::{Change, Rejection, RejectionCode};
+use crate::object::Meta;
+use crate::outcome::{Rejection, RejectionCode};
 use crate::place::Place;
 use crate::provider_session::ProviderSession;
 use crate::reassignment::Reassignment;
 use crate::review::ReviewCommand;
 use crate::schedule::{NewSchedule, ScheduleCommand};
 use crate::sign_in::SignInCommand;
-use crate::stored::{AttachmentEdit, Delta};
+use crate::stored::{AttachmentEdit, Delta, Stored};
 use crate::temporary_places::Widening;
 use crate::version::{ClusterVersion, Feature};
 
@@ -117,10 +117,10 @@ impl Mutation {
         let (org, wrapped) = match self {
             Self::Basic(command) => return command,
             Self::Apply { org, changes } => {
-                return Command::Apply { org, changes: objects::changes(changes) };
+                return Command::Apply { org, changes };
             }
             Self::Revert { of, changes } => {
-                return Command::Revert { of, changes: objects::changes(changes) };
+                return Command::Revert { of, changes };
             }
             Self::Propose { org, proposed, lasts_ms } => {
                 return Command::Propose { org, command: proposed.into_sent(), lasts_ms };
@@ -180,6 +180,24 @@ impl Compound {
             return self.commands.remove(0);
         }
         wrap(&self.org, COMPOUND, &self)
+    }
+}
+
+impl ScheduleCommand {
+    pub fn into_command(self, org: &OrgCode) -> Command {
+        wrap(org, EXTENDED, &Wrapped::Schedule(self))
+    }
+}
+
+impl ReviewCommand {
+    pub fn into_command(self, org: &OrgCode) -> Command {
+        wrap(org, EXTENDED, &Wrapped::Review(self))
+    }
+}
+
+impl Widening {
+    pub fn into_command(self, org: &OrgCode) -> Command {
+        wrap(org, EXTENDED, &Wrapped::Widen(self))
     }
 }
 
@@ -312,19 +330,19 @@ impl Decoder {
         Self { levels: self.levels - 1, ..self }
     }
 
-    fn deltas(self, changes: &[Change]) -> Result<Vec<Delta>, Rejection> {
+    fn deltas(self, changes: &[Delta]) -> Result<Vec<Delta>, Rejection> {
         if !self.unwraps {
-            let plain = |Change { before, after }| Delta {
-                before: before.map(without_decoding),
-                after: after.map(without_decoding),
+            let plain = |change: &Delta| Delta {
+                before: change.before.as_ref().map(without_decoding),
+                after: change.after.as_ref().map(without_decoding),
             };
-            return Ok(changes.iter().cloned().map(plain).collect());
+            return Ok(changes.iter().map(plain).collect());
         }
-        let deltas = objects::deltas(changes);
-        let mut sides = deltas.iter().flat_map(|delta| delta.before.iter().chain(&delta.after));
+
+        let mut sides = changes.iter().flat_map(|delta| delta.before.iter().chain(&delta.after));
         match sides.find(|object| object.is_undecodable()).map(|object| object.id()) {
             Some(id) => Err(too_new(&format!("invalid object `{}`", abbreviate(&id.to_string())))),
-            None => Ok(deltas),
+            None => Ok(changes.to_vec()),
         }
     }
 }
@@ -348,8 +366,9 @@ fn invalid(cause: String) -> Rejection {
 }
 
 pub(super) fn wrap(org: &OrgCode, tag: &str, request: &impl Serialize) -> Command {
-    let after = Some(retired(org, with_value(tag.to_owned(), request), &Meta::default()));
-    Command::Apply { org: org.clone(), changes: vec![Change { before: None, after }] }
+    let wrapper = tombstone(org, with_value(tag.to_owned(), request), &Meta::default());
+    let after = Some(Stored::Tombstone(wrapper));
+    Command::Apply { org: org.clone(), changes: vec![Delta { before: None, after }] }
 }
 
 /// Decodes the JSON under a tag, and ignores unknown fields in the commands that it holds.
@@ -361,14 +380,14 @@ pub(super) fn unwrap_compound(command: &Command) -> Option<Compound> {
     unwrap_leniently(command, COMPOUND).filter(|it: &Compound| command.org() == Some(&it.org))
 }
 
-pub(super) fn split_key(command: &Command) -> Option<(Idempotency, Command)> {
+fn split_key(command: &Command) -> Option<(Idempotency, Command)> {
     unwrap_leniently(command, IDEMPOTENT)
         .filter(|(_, plain): &(Idempotency, Command)| payload(plain, IDEMPOTENT).is_none())
 }
 
 fn payload<'a>(command: &'a Command, tag: &str) -> Option<&'a str> {
     let Command::Apply { changes, .. } = command else { return None };
-    let [Change { before: None, after: Some(Object::Retired(record)) }] = &changes[..] else {
+    let [Delta { before: None, after: Some(Stored::Tombstone(record)) }] = &changes[..] else {
         return None;
     };
     record.what.strip_prefix(tag)?.strip_prefix('\n')

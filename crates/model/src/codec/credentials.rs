@@ -8,10 +8,10 @@ use std::sync::{Arc, LazyLock};
 use crate::command::Command;
 use crate::credential::{PlatformRole, Principal};
 use crate::ids::{OrgCode, Tick};
-use crate::object::{Credential, CredentialKind, Meta, Object};
-use crate::outcome::Change;
+use crate::object::{Credential, CredentialKind, Meta};
 use crate::place::Bounds;
 use crate::state::State;
+use crate::stored::{Delta, Stored};
 
 /// The reserved organisation code under which platform roles are stored.
 pub const PLATFORM_ORG: &str = "bailiwick.platform";
@@ -107,16 +107,15 @@ impl Command {
         let bounds = Bounds { not_before: None, not_after: Some(until) };
         let credential =
             Credential { id, label, kind, secret, revoked: false, meta: Meta::default(), bounds };
-        let after = Some(Object::Credential(Arc::new(credential)));
-        Self::Apply { org, changes: vec![Change { before: None, after }] }
+        let after = Some(Stored::Credential(Arc::new(credential)));
+        Self::Apply { org, changes: vec![Delta { before: None, after }] }
     }
 }
 
 /// Reverses [`Command::with_expiry`]. Returns `None` for any other command.
 pub(super) fn unwrap_expiry(wrapped: &Command) -> Option<(Command, Tick)> {
     let Command::Apply { changes, .. } = wrapped else { return None };
-    let [Change { before: None, after: Some(Object::Credential(credential)) }] = &changes[..]
-    else {
+    let [Delta { before: None, after: Some(Stored::Credential(credential)) }] = &changes[..] else {
         return None;
     };
     let Credential { id, label, kind, secret, bounds, .. } = Credential::clone(credential);
@@ -147,7 +146,7 @@ mod tests {
     #[test]
     fn a_role_is_recognised_only_under_the_reserved_code() {
         for role in PlatformRole::ALL {
-            assert_eq!((role.kind().role(), role.kind().org()), (Some(role), None));
+            assert_eq!((platform_role(&role.kind()), role.kind().org()), (Some(role), None));
             // This form is stored, so it must never change.
             let stored = format!("application:{}", role.name());
             let holder = role.kind().holder();
@@ -156,7 +155,7 @@ mod tests {
                 (stored, Some(&constant("bailiwick.platform")))
             );
             let (org, application) = (constant("acme"), constant(role.name()));
-            assert_eq!(CredentialKind::Application { org, application }.role(), None);
+            assert_eq!(platform_role(&CredentialKind::Application { org, application }), None);
         }
     }
 
@@ -175,13 +174,13 @@ mod tests {
             create(CredentialKind::EnforcementPoint { org: constant("acme") }),
             Command::RedeemInvitation { id: id(), label: label(), secret: secret.clone() },
         ] {
-            assert_eq!(command.split_expiry(), None);
+            assert_eq!(unwrap_expiry(&command), None);
             let mut wrapped = command.clone().with_expiry(Tick(9));
-            assert_eq!(wrapped.split_expiry(), Some((command, Tick(9))));
+            assert_eq!(unwrap_expiry(&wrapped), Some((command, Tick(9))));
             if let Command::Apply { org, .. } = &mut wrapped {
                 *org = constant("other");
             }
-            assert_eq!(wrapped.split_expiry(), None);
+            assert_eq!(unwrap_expiry(&wrapped), None);
         }
     }
 }

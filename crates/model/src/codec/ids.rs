@@ -2,8 +2,8 @@
 //! which are all an [`ObjectId::Retired`]. Its text is `KIND:ID`, `attachment:KIND:TARGET`,
 //! `record:KIND:ID`, `erasure:PSEUDONYM` or, in the reserved organisation, `audit-retention`.
 //!
-//! Rules and hours are `attachment:rule:ID` and `attachment:hours:PLACE:DAY`, because a released
-//! build would take any new prefix for a tombstone.
+//! Rules and hours are `attachment:rule:ID` and `attachment:hours:PLACE:DAY`, because
+//! cluster version 4 stored them so.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::audit_retention::AuditRetention;
 use crate::condition::Date;
 use crate::hours::Hours;
 use crate::ids::{ObjectId, OrgCode, RuleId, UserId};
-use crate::object::Retired;
+use crate::object::Tombstone;
 use crate::place::Place;
 use crate::stored::{AttachmentKind, ErasureMarker, RecordId};
 
@@ -154,7 +154,7 @@ impl AuditRetention {
     }
 }
 
-impl Retired {
+impl Tombstone {
     /// The ID is all of `what`, except for the value of an object that has one.
     #[doc(hidden)]
     pub fn id(&self) -> ObjectId {

@@ -1,7 +1,7 @@
-//! Converts between [`Stored`] and [`Object`].
+//! The encoding of a [`Stored`] object.
 //!
-//! An object of a kind that `Object` lacks is a [`Retired`] object, which released clients
-//! ignore. Its `what` is the text of its ID and, if it has a value, a line break and that as JSON.
+//! An object of a kind that [`Encoded`] lacks has the form of a [`Tombstone`]. Its `what` is the
+//! text of its ID and, if it has a value, a line break and that as JSON.
 
 use std::sync::Arc;
 
@@ -13,64 +13,82 @@ use crate::access_rule::AccessRule;
 use crate::audit_retention::AuditRetention;
 use crate::hours::Hours;
 use crate::ids::OrgCode;
-use crate::object::{Meta, Object, Retired};
-use crate::outcome::Change;
-use crate::stored::{Attachment, Delta, ErasureMarker, Record, Stored};
+use crate::object::*;
+use crate::stored::{Attachment, ErasureMarker, Record, Stored};
 
-macro_rules! conversions {
-    ($($kind:ident)*) => {
-        impl From<Stored> for Object {
-            fn from(stored: Stored) -> Self {
-                match stored {
-                    $(Stored::$kind(object) => Self::$kind(object),)*
-                    Stored::Tombstone(tombstone) => Self::Retired(tombstone),
+/// Serialises an object without its kind.
+pub struct Fields<'a>(pub &'a Stored);
+
+/// Declares the kinds that are encoded as themselves.
+macro_rules! plain_kinds {
+    ($($kind:ident($type:ty))*) => {
+        /// An object as it is stored and sent.
+        #[derive(Serialize, Deserialize)]
+        #[serde(rename = "Object", rename_all = "snake_case")]
+        enum Encoded {
+            $($kind(Arc<$type>),)*
+            Retired(Arc<Tombstone>),
+        }
+
+        impl From<&Stored> for Encoded {
+            fn from(object: &Stored) -> Self {
+                Self::Retired(match object {
+                    $(Stored::$kind(object) => return Self::$kind(object.clone()),)*
+                    Stored::Tombstone(tombstone) => tombstone.clone(),
                     Stored::Attachment(it) => {
                         let what = with_value(it.value.kind().key(&it.target), &it.value);
-                        retired(&it.org, what, &it.meta)
+                        tombstone(&it.org, what, &it.meta)
                     }
                     Stored::Record(it) => {
-                        retired(&it.org, with_value(it.value.id().key(), &it.value), &it.meta)
+                        tombstone(&it.org, with_value(it.value.id().key(), &it.value), &it.meta)
                     }
-                    Stored::Erasure(it) => retired(&it.org, it.key(), &it.meta),
+                    Stored::Erasure(it) => tombstone(&it.org, it.key(), &it.meta),
                     Stored::AuditRetention(it) => {
                         let what = with_value(AUDIT_RETENTION.to_owned(), &it.value);
-                        retired(reserved_org(), what, &it.meta)
+                        tombstone(reserved_org(), what, &it.meta)
                     }
                     Stored::Rule(it) => {
-                        retired(&it.org, with_value(AccessRule::key(&it.id), &it.terms), &it.meta)
+                        tombstone(&it.org, with_value(AccessRule::key(&it.id), &it.terms), &it.meta)
                     }
                     Stored::Hours(it) => {
                         let key = Hours::key(&it.place, it.opening.date());
-                        retired(&it.org, with_value(key, &it.opening), &it.meta)
+                        tombstone(&it.org, with_value(key, &it.opening), &it.meta)
                     }
-                }
+                })
             }
         }
 
-        /// Converts an object as cluster version 1 does, where every `Retired` is a tombstone.
-        pub(super) fn without_decoding(object: Object) -> Stored {
-            match object {
-                $(Object::$kind(object) => Stored::$kind(object),)*
-                Object::Retired(tombstone) => Stored::Tombstone(tombstone),
+        impl<'de> Deserialize<'de> for Stored {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                Ok(match Encoded::deserialize(deserializer)? {
+                    $(Encoded::$kind(object) => Self::$kind(object),)*
+                    Encoded::Retired(tombstone) => decode_tombstone(tombstone),
+                })
+            }
+        }
+
+        impl Serialize for Fields<'_> {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                match Encoded::from(self.0) {
+                    $(Encoded::$kind(object) => object.serialize(serializer),)*
+                    Encoded::Retired(tombstone) => tombstone.serialize(serializer),
+                }
             }
         }
     };
 }
 
-conversions! {
-    Cluster Org Zone Concept Store Till Resource Endpoint Group User Credential Scope Entity
-    Control UserGroup Set Role Application Override Settings Platform Clock Proposal
+plain_kinds! {
+    Cluster(Cluster) Org(Org) Zone(Zone) Concept(Concept) Store(Store) Till(Till)
+    Resource(Resource) Endpoint(Endpoint) Group(Group) User(User) Credential(Credential)
+    Scope(Scope) Entity(Entity) Control(Control) UserGroup(UserGroup) Set(PermissionSet)
+    Role(Role) Application(Application) Override(Override) Settings(Settings) Platform(Platform)
+    Clock(Clock) Proposal(Proposal)
 }
 
-impl From<Object> for Stored {
-    /// Loses nothing: what would not encode to the same bytes again becomes a tombstone.
-    fn from(object: Object) -> Self {
-        let decoded = match &object {
-            Object::Retired(retired) => decode(retired),
-            _ => None,
-        };
-        let exact = decoded.filter(|decoded| Object::from(decoded.clone()) == object);
-        exact.unwrap_or_else(|| without_decoding(object))
+impl Serialize for Stored {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Encoded::from(self).serialize(serializer)
     }
 }
 
@@ -85,45 +103,28 @@ impl Stored {
     }
 }
 
-impl Serialize for Stored {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Object::from(self.clone()).serialize(serializer)
+/// Decodes an object that is stored in the form of a tombstone. Nothing is lost, because what would
+/// not encode to the same bytes again remains a tombstone.
+pub fn decode_tombstone(tombstone: Arc<Tombstone>) -> Stored {
+    let is_exact = |decoded: &Stored| matches!(Encoded::from(decoded), Encoded::Retired(it) if it == tombstone);
+    decode_leniently(&tombstone).filter(is_exact).unwrap_or(Stored::Tombstone(tombstone))
+}
+
+/// Returns an object as cluster version 1 reads it, where whatever has the form of a tombstone is
+/// one.
+pub(super) fn without_decoding(object: &Stored) -> Stored {
+    match Encoded::from(object) {
+        Encoded::Retired(tombstone) => Stored::Tombstone(tombstone),
+        _plain => object.clone(),
     }
 }
 
-impl<'de> Deserialize<'de> for Stored {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Object::deserialize(deserializer).map(Self::from)
-    }
-}
-
-impl From<Change> for Delta {
-    fn from(Change { before, after }: Change) -> Self {
-        Self { before: before.map(Stored::from), after: after.map(Stored::from) }
-    }
-}
-
-impl From<Delta> for Change {
-    fn from(Delta { before, after }: Delta) -> Self {
-        Self { before: before.map(Object::from), after: after.map(Object::from) }
-    }
-}
-
-/// Decodes the changes of a reply or a command.
-pub fn deltas(changes: &[Change]) -> Vec<Delta> {
-    changes.iter().cloned().map(Delta::from).collect()
-}
-
-/// Encodes deltas for a reply or a command.
-pub fn changes(deltas: impl IntoIterator<Item = Delta>) -> Vec<Change> {
-    deltas.into_iter().map(Change::from).collect()
-}
-
-/// Decodes leniently. Returns `None` for a tombstone.
-pub(super) fn decode(retired: &Retired) -> Option<Stored> {
-    let (org, meta) = (retired.org.clone(), retired.meta.clone());
-    let json = || retired.what.split_once('\n').map(|(_, json)| json);
-    Some(match retired.id().classify() {
+/// Returns `None` for a real tombstone.
+fn decode_leniently(encoded: &Tombstone) -> Option<Stored> {
+    let org = encoded.org.clone();
+    let meta = encoded.meta.clone();
+    let json = || encoded.what.split_once('\n').map(|(_, json)| json);
+    Some(match encoded.id().classify() {
         IdKind::Attachment(_, target) => {
             Attachment { org, target, value: serde_json::from_str(json()?).ok()?, meta }.into()
         }
@@ -151,6 +152,6 @@ pub(super) fn with_value(key: String, value: &impl Serialize) -> String {
     key + "\n" + &serde_json::to_string(value).expect("all map keys are strings")
 }
 
-pub(super) fn retired(org: &OrgCode, what: String, meta: &Meta) -> Object {
-    Object::Retired(Arc::new(Retired { org: org.clone(), what: what.into(), meta: meta.clone() }))
+pub(super) fn tombstone(org: &OrgCode, what: String, meta: &Meta) -> Arc<Tombstone> {
+    Arc::new(Tombstone { org: org.clone(), what: what.into(), meta: meta.clone() })
 }

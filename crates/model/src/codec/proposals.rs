@@ -1,4 +1,4 @@
-//! A proposal's patch. Neither `Proposal` nor `Command` can gain a field, so the command becomes an
+//! A proposal's patch. The stored command is an
 //! `Apply` that lists the plain proposal and then the patch. No client can propose that, because
 //! planning rejects an `Apply` that contains a proposal.
 
@@ -6,11 +6,9 @@ use std::sync::Arc;
 
 use super::commands::unwrap_compound;
 use super::credentials::unwrap_expiry;
-use super::objects::{changes, deltas};
 use crate::command::Command;
-use crate::object::{Object, Proposal};
-use crate::outcome::Change;
-use crate::stored::Delta;
+use crate::object::Proposal;
+use crate::stored::{Delta, Stored};
 
 impl Proposal {
     /// Returns the proposal for clients: without its patch, and with the hashes of secrets blanked.
@@ -32,22 +30,21 @@ impl Proposal {
     /// The changes that the command would have made when it was proposed, if they are stored.
     #[doc(hidden)]
     pub fn patch(&self) -> Option<Vec<Delta>> {
-        self.unwrapped().map(|(_, patch)| deltas(patch))
+        self.unwrapped().map(|(_, patch)| patch.to_vec())
     }
 
     /// Stores a patch with the command.
     #[doc(hidden)]
-    pub fn with_patch(self, patch: Vec<Delta>) -> Self {
-        let mut changes = changes(patch);
-        let plain = Object::Proposal(Arc::new(self.clone()));
-        changes.insert(0, Change { before: None, after: Some(plain) });
+    pub fn with_patch(self, mut changes: Vec<Delta>) -> Self {
+        let plain = Stored::Proposal(Arc::new(self.clone()));
+        changes.insert(0, Delta { before: None, after: Some(plain) });
         Self { command: Arc::new(Command::Apply { org: self.org.clone(), changes }), ..self }
     }
 
-    fn unwrapped(&self) -> Option<(&Self, &[Change])> {
+    fn unwrapped(&self) -> Option<(&Self, &[Delta])> {
         let Command::Apply { changes, .. } = &*self.command else { return None };
         match changes.split_first()? {
-            (Change { after: Some(Object::Proposal(plain)), .. }, patch) => Some((plain, patch)),
+            (Delta { after: Some(Stored::Proposal(plain)), .. }, patch) => Some((plain, patch)),
             _ => None,
         }
     }

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_leniently, wrap};
-use super::objects;
 use crate::command::{Command, Field, UserRow};
 use crate::erasure::{Redactor, erased_name};
 use crate::memberships::PlaceMembers;
@@ -67,9 +66,7 @@ impl Redactor {
             | Command::Resume { target }
             | Command::Remove { target, .. } => self.id(target),
             Command::Apply { changes, .. } | Command::Revert { changes, .. } => {
-                let mut deltas = objects::deltas(changes);
-                self.changes(&mut deltas);
-                *changes = objects::changes(deltas);
+                self.changes(changes);
             }
             Command::PutUsers { rows, .. } => rows.iter_mut().for_each(|row| self.user_row(row)),
             Command::AssignMembers { users, .. } | Command::AssignControls { users, .. } => {

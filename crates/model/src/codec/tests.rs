@@ -6,15 +6,15 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 
 use super::commands::{COMPOUND, EXTENDED, IDEMPOTENT};
-use super::objects::retired;
+use super::objects::tombstone;
 use super::*;
 use crate::command::{Command, Idempotency};
 use crate::ids::{OrgCode, Tick};
 use crate::mutation::Mutation;
-use crate::object::{Meta, Object};
-use crate::outcome::{Change, RejectionCode};
+use crate::object::Meta;
+use crate::outcome::RejectionCode;
 use crate::schedule::{NewSchedule, ScheduleCommand};
-use crate::stored::{AttachmentKind, Stored};
+use crate::stored::{AttachmentKind, Delta, Stored};
 use crate::version::ClusterVersion;
 
 /// The ID and the value of each kind of attachment and record.
@@ -257,12 +257,25 @@ fn acme() -> OrgCode {
     "acme".parse().unwrap()
 }
 
-fn object(key: &str, json: &str) -> Object {
-    retired(&acme(), format!("{key}\n{json}"), &Meta::default())
+/// An object in its stored form.
+fn encoded(what: String) -> Stored {
+    Stored::Tombstone(tombstone(&acme(), what, &Meta::default()))
 }
 
-fn apply(object: Object) -> Command {
-    Command::Apply { org: acme(), changes: vec![Change { before: None, after: Some(object) }] }
+fn object(key: &str, json: &str) -> Stored {
+    encoded(format!("{key}\n{json}"))
+}
+
+/// The object as a node decodes it.
+fn received(object: Stored) -> Stored {
+    rmp_serde::from_slice(&bytes(&object)).unwrap()
+}
+
+fn apply(object: Stored) -> Command {
+    Command::Apply {
+        org: acme(),
+        changes: vec![Delta { before: None, after: Some(received(object)) }],
+    }
 }
 
 fn bytes(value: &impl serde::Serialize) -> Vec<u8> {
@@ -273,17 +286,15 @@ fn bytes(value: &impl serde::Serialize) -> Vec<u8> {
 fn the_stored_form_of_each_attachment_and_record_never_changes() {
     let mut kinds = BTreeSet::new();
     for (key, json) in OBJECTS {
-        let stored = Stored::from(object(key, json));
+        let stored = received(object(key, json));
         assert!(!matches!(stored, Stored::Tombstone(_)), "{key}");
         assert_eq!(bytes(&stored), bytes(&object(key, json)));
         assert_eq!(stored.id(), object(key, json).id());
         kinds.extend(stored.attachment().map(|attachment| attachment.value.kind()));
     }
     assert_eq!(Vec::from_iter(kinds), AttachmentKind::ALL);
-    let marker = retired(&acme(), "erasure:erased-7".to_owned(), &Meta::default());
-    assert!(
-        matches!(Stored::from(marker), Stored::Erasure(it) if it.pseudonym.as_str() == "erased-7")
-    );
+    let marker = encoded("erasure:erased-7".to_owned());
+    assert!(matches!(received(marker), Stored::Erasure(it) if it.pseudonym.as_str() == "erased-7"));
 }
 
 #[test]
@@ -298,12 +309,12 @@ fn an_object_that_would_not_encode_identically_is_not_decoded() {
         ("attachment:later:user:ann", r#""later""#),
         ("record:later:7", r#""later""#),
     ] {
-        assert!(Stored::from(object(key, json)).is_undecodable(), "{key} {json}");
+        assert!(received(object(key, json)).is_undecodable(), "{key} {json}");
         let rejection = decode(&apply(object(key, json)), ClusterVersion::V2).unwrap_err();
         assert_eq!(rejection.code, RejectionCode::WrongKind);
     }
-    let tombstone = retired(&acme(), "user:ann".to_owned(), &Meta::default());
-    assert!(!Stored::from(tombstone).is_undecodable());
+    let tombstone = encoded("user:ann".to_owned());
+    assert!(!received(tombstone).is_undecodable());
 }
 
 #[test]
@@ -353,38 +364,14 @@ fn only_the_outermost_command_can_have_a_key() {
     let keyed = plain.clone().with_idempotency(key);
     let decoded = Decoded { idempotency: Some(key), mutation: Mutation::Basic(plain.clone()) };
     assert_eq!(decode(&keyed, ClusterVersion::V2), Ok(decoded));
-    let properties = |it: &Command| (it.name(), it.is_urgent(), it.adds_objects());
+    let properties = |it: &Command| (it.name(), Mutation::from(it).operation().urgency);
     assert_eq!(properties(&keyed), properties(&plain));
     let rejection = decode(&keyed.with_idempotency(key), ClusterVersion::V2).unwrap_err();
     assert_eq!(rejection.code, RejectionCode::WrongKind);
 }
 
-#[test]
-fn the_released_types_read_the_same_json() {
-    for (key, json) in OBJECTS.iter().filter(|(key, _)| key.starts_with("attachment")) {
-        let stored = object(key, json);
-        let feature = Stored::from(stored.clone()).feature().expect(key);
-        if feature.version > ClusterVersion::V2 {
-            assert!(released::attachment::Attachment::from_object(&stored).is_none(), "{key}");
-            continue;
-        }
-        let attachment = released::attachment::Attachment::from_object(&stored).expect(key);
-        let kind = attachment.value.kind();
-        assert_eq!(stored.id().as_attachment(), Some((kind, attachment.target.clone())));
-        assert_eq!((attachment.id(), attachment.to_object()), (stored.id(), stored));
-    }
-    for (tag, json) in COMMANDS {
-        let command = apply(object(tag, json));
-        if Mutation::from(&command).operation().feature.expect(json).version > ClusterVersion::V2 {
-            continue;
-        }
-        let extended = command.as_extended().map(|it| it.into_command(&acme()));
-        assert_eq!(extended.or(command.as_compound().map(|it| it.into_command())), Some(command));
-    }
-}
-
 /// A golden text in which a few characters are replaced by JSON-like ones.
-fn damaged(golden: &'static [(&str, &str)]) -> impl Strategy<Value = Object> {
+fn damaged(golden: &'static [(&str, &str)]) -> impl Strategy<Value = Stored> {
     let edit = (any::<Index>(), 0..3usize, r#"[a-c0-9 ,:"{}\[\]\\\n.é-]{0,3}"#);
     (select(golden), prop::collection::vec(edit, 0..3)).prop_map(|((key, json), edits)| {
         let mut text: Vec<char> = format!("{key}\n{json}").chars().collect();
@@ -392,7 +379,7 @@ fn damaged(golden: &'static [(&str, &str)]) -> impl Strategy<Value = Object> {
             let at = at.index(text.len());
             text.splice(at..text.len().min(at + removed), inserted.chars());
         }
-        retired(&acme(), text.into_iter().collect(), &Meta::default())
+        encoded(text.into_iter().collect())
     })
 }
 

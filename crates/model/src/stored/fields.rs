@@ -81,7 +81,7 @@ structs! {
     platform::PlatformEndpoint { id, template, endpoint_privilege, privileges, by_type }
     people::Clock { tick, meta }
     proposal::Proposal { org, id, maker, user, until, planned_at, reason, command, meta }
-    object::Retired { org, what, meta }
+    object::Tombstone { org, what, meta }
     outcome::Recorded { actor, at, outcome, idempotency }
     outcome::Rejection { code, message, examples, count }
     outcome::AuditRow { revision, at, org, actor, actor_label, request_id, job, reason, command,

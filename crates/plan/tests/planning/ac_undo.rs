@@ -144,7 +144,7 @@ fn sellers_and_buyers() -> World {
 }
 
 fn forged_undo(before: Option<Stored>, after: Stored) -> Command {
-    Command::Revert { of: Revision(3), changes: vec![Delta { before, after: Some(after) }.into()] }
+    Command::Revert { of: Revision(3), changes: vec![Delta { before, after: Some(after) }] }
 }
 
 #[track_caller]

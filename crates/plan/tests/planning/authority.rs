@@ -8,9 +8,9 @@ use bailiwick_decide::catalogue;
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::access::Class;
-use bailiwick_model::codec;
 use bailiwick_model::command::*;
 use bailiwick_model::ids::*;
+use bailiwick_model::mutation::{Mutation, Urgency};
 use bailiwick_model::object::{
     ApplicationType, Audience, CredentialKind, Meta, Platform, Scope, UserType,
 };
@@ -334,7 +334,7 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("user invite sid", invite("sid", "sid-code-2", 79, 60_000)),
         ("login", redeem("acme-sid-2", 80)),
         ("catalogue apply", Command::SetPlatform { platform: Box::new(next) }),
-        ("apply", Command::Apply { org: id("acme"), changes: codec::changes(applied()) }),
+        ("apply", Command::Apply { org: id("acme"), changes: applied() }),
         ("tick", Command::Tick { to: Tick(START + 500_000) }),
     ]
 }
@@ -410,7 +410,12 @@ fn who_may_run_what() {
     );
     for (label, command) in commands() {
         let verdicts = ACTORS.map(|(name, credential)| match name {
-            "grows" => if command.adds_objects() { "grows" } else { "-" }.to_owned(),
+            "grows" => if Mutation::from(&command).operation().urgency == Urgency::Growth {
+                "grows"
+            } else {
+                "-"
+            }
+            .to_owned(),
             _actor => verdict(&world, credential, &command),
         });
         table +=

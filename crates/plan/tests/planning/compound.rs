@@ -7,6 +7,7 @@ use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Command, Idempotency, NewKey, PutMode, UserRow};
 use bailiwick_model::ids::Revision;
 use bailiwick_model::limits::REQUEST_KEPT_MS;
+use bailiwick_model::mutation::Mutation;
 use bailiwick_model::outcome::{Outcome, RejectionCode};
 use bailiwick_plan::execute::{Known, outcome_of};
 
@@ -106,9 +107,10 @@ fn a_proposed_key_is_hidden_and_survives_the_approval() {
     let rotate =
         Command::RotateKey { org: id("acme"), application: id("erp"), key, overlap_ms: None };
     let proposal = world.proposed("acme-ann", compound(vec![rotate, stores(&["new"])], Vec::new()));
-    let shown = world.acme_state().proposals[&proposal].shown().command.as_compound().unwrap();
+    let shown = Mutation::from(&world.acme_state().proposals[&proposal].shown());
+    let Mutation::Compound { parts, .. } = shown else { unreachable!("{shown:?}") };
     assert!(
-        matches!(&shown.commands[0], Command::RotateKey { key, .. } if key.secret == secret(0))
+        matches!(parts[0].command(), Some(Command::RotateKey { key, .. }) if key.secret == secret(0))
     );
     world.ok_as(by("acme-bob"), approve(proposal));
     assert_eq!(world.state.credentials["erp-2"].secret, secret(70));

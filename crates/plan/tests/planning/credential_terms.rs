@@ -7,6 +7,7 @@ use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Actor, Command};
 use bailiwick_model::credential::{PLATFORM_ORG, PlatformRole};
 use bailiwick_model::ids::{ObjectId, Tick};
+use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{CredentialKind, Secret};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::request::Subject;
@@ -120,7 +121,7 @@ fn an_owner_can_approve_an_operators_binding_and_its_expiry() {
     let until = in_an_hour(&world);
     let proposal = world.proposed("operator-1", bind("gw").with_expiry(until));
     let shown = world.acme_state().proposals.get(&proposal).unwrap().shown();
-    let (plain, _) = shown.command.split_expiry().unwrap();
+    let Mutation::Expiring { command: plain, .. } = Mutation::from(&shown) else { unreachable!() };
     let blank = Secret::CertificateFingerprint([0; 32]);
     assert!(matches!(plain, Command::CreateCredential { secret, .. } if secret == blank));
     world.ok_as(by("acme-bob"), approve(proposal));

@@ -12,7 +12,6 @@ use bailiwick_fixtures::schedules::{
 };
 use bailiwick_fixtures::sign_ins::{end, node};
 use bailiwick_fixtures::world::*;
-use bailiwick_model::codec;
 use bailiwick_model::command::*;
 use bailiwick_model::ids::{Revision, Tick};
 use bailiwick_model::intent::Intent;
@@ -221,7 +220,7 @@ fn nobody_can_edit_an_intent() {
     let target = RecordId::Schedule(ScheduleId(row.revision.0)).object_id(&id("acme"));
     let value = AttachmentValue::Intent(Intent::default());
     let stored = row.changes.iter().find(|change| change.is_internal()).expect("an intent");
-    let removal = codec::changes(vec![Delta { before: stored.after.clone(), after: None }]);
+    let removal = vec![Delta { before: stored.after.clone(), after: None }];
     for command in [
         compound(Vec::new(), vec![AttachmentEdit::Set { target: target.clone(), value }]),
         compound(Vec::new(), vec![AttachmentEdit::Clear { target, kind: AttachmentKind::Intent }]),

@@ -178,7 +178,7 @@ fn no_local_route_changes_what_a_directory_owns() {
         link("entra", user_id("joe")),
         undo(&joined),
         undo(&hired),
-        Command::Apply { org: id("acme"), changes: vec![pruned.into()] },
+        Command::Apply { org: id("acme"), changes: vec![pruned] },
     ] {
         for actor in ["acme-ann", "operator-1"] {
             assert_eq!(code(&mut world, actor, command.clone()), "directory_owned", "{command:?}");

@@ -6,7 +6,6 @@ use bailiwick_fixtures::app::break_glass;
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::access::Level;
-use bailiwick_model::codec;
 use bailiwick_model::command::*;
 use bailiwick_model::ids::*;
 use bailiwick_model::object::*;
@@ -118,14 +117,7 @@ fn um_4_filling_a_control_and_giving_it_in_one_plan_gives_no_scopes() {
             after: Some(after),
         })
         .to_vec();
-    assert_eq!(
-        no(
-            &mut world,
-            ADMIN,
-            Command::Revert { of: Revision(1), changes: codec::changes(changes) }
-        ),
-        EXCEEDS
-    );
+    assert_eq!(no(&mut world, ADMIN, Command::Revert { of: Revision(1), changes }), EXCEEDS);
 }
 
 #[test]
@@ -315,14 +307,7 @@ fn um_4_nobody_gets_by_a_moved_store_what_its_giver_does_not_hold() {
             after: Some(Stored::User(with_care.into())),
         },
     ];
-    assert_eq!(
-        no(
-            &mut world,
-            ADMIN,
-            Command::Revert { of: Revision(3), changes: codec::changes(changes) }
-        ),
-        EXCEEDS
-    );
+    assert_eq!(no(&mut world, ADMIN, Command::Revert { of: Revision(3), changes }), EXCEEDS);
 }
 
 #[test]
@@ -576,7 +561,7 @@ fn an_endpoint_keeps_the_method_of_its_id() {
     let change =
         bailiwick_model::stored::Delta { before: Some(Stored::Endpoint(old)), after: Some(forged) };
     assert_eq!(
-        world.no(Command::Revert { of: Revision(1), changes: vec![change.into()] }),
+        world.no(Command::Revert { of: Revision(1), changes: vec![change] }),
         RejectionCode::EndpointInvalid
     );
 }
@@ -633,8 +618,8 @@ fn ag_16_a_store_that_is_put_names_its_group_by_id() {
         after: Some(Stored::Store(store.into())),
     };
     for command in [
-        Command::Revert { of: Revision(1), changes: vec![change.clone().into()] },
-        Command::Apply { org: id("acme"), changes: vec![change.into()] },
+        Command::Revert { of: Revision(1), changes: vec![change.clone()] },
+        Command::Apply { org: id("acme"), changes: vec![change] },
     ] {
         assert_eq!(world.no(command), RejectionCode::GroupUnknown);
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::decide::evaluate::{MatchedEndpoint, endpoints};
-use bailiwick_policy::decision::Obligations;
+use bailiwick_policy::decide::request::Obligations;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::{EndpointId, ObjectId, OrgCode, Tick};
 use bailiwick_policy::impact::Impact;

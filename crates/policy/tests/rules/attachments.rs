@@ -10,17 +10,16 @@ use bailiwick_fixtures::proposals::{approve, decline, require_approval, two_owne
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Table};
 use bailiwick_policy::authority::visibility::visible;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::object::{Meta, UserType};
+use bailiwick_policy::object::{Meta, Tombstone, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::platform::ScopeLevel;
 use bailiwick_policy::scopes::generated;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{
-    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored, Tombstone,
+    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
 };
 
 fn set(target: ObjectId, value: AttachmentValue) -> Command {
@@ -86,11 +85,11 @@ fn forged(command: fn(Vec<Delta>) -> Command, target: ObjectId, value: Attachmen
 }
 
 fn as_undo(changes: Vec<Delta>) -> Command {
-    Command::Revert { of: Revision(1), changes: codec::changes(changes) }
+    Command::Revert { of: Revision(1), changes }
 }
 
 fn as_file(changes: Vec<Delta>) -> Command {
-    Command::Apply { org: id("acme"), changes: codec::changes(changes) }
+    Command::Apply { org: id("acme"), changes }
 }
 
 #[test]

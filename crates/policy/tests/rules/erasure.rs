@@ -7,7 +7,6 @@ use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, require_approval};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::audit_retention::{DAY_MS, Floor};
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command, Field, PutMode, UserRow};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::execute_with;
@@ -195,12 +194,9 @@ fn um_28_an_erasure_can_be_neither_undone_nor_forged() {
     let mut forged = (**marker).clone();
     forged.pseudonym = id("ann");
     let changes = vec![Delta { before: None, after: Some(Stored::Erasure(forged.into())) }];
-    let revert = Command::Revert { of: Revision(1), changes: codec::changes(changes.clone()) };
+    let revert = Command::Revert { of: Revision(1), changes: changes.clone() };
     assert_eq!(world.no(revert), RejectionCode::NotUndoable);
-    assert_eq!(
-        world.no(Command::Apply { org: id("acme"), changes: codec::changes(changes) }),
-        RejectionCode::WrongKind
-    );
+    assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::WrongKind);
 }
 
 #[test]

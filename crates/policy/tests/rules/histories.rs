@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, propose, withdraw};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::codec;
 use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
@@ -604,7 +603,7 @@ fn draw_forged_undo(rng: &mut SeededRng, world: &World) -> Command {
     let objects = [Stored::Control(filled.into()), Stored::UserGroup(given.into())];
     let changes =
         objects.map(|after| Delta { before: world.state.get(&after.id()), after: Some(after) });
-    Command::Revert { of: Revision(1), changes: codec::changes(changes.to_vec()) }
+    Command::Revert { of: Revision(1), changes: changes.to_vec() }
 }
 
 /// Plays a history. Returns the number of accepted changes by people who aren't owners, and all

@@ -4,7 +4,6 @@ use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::issuers::issuer;
 use bailiwick_fixtures::proposals::{approve, two_owners};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, Field};
 use bailiwick_policy::document::{BadDocument, Document};
 use bailiwick_policy::issuer::EmailVerification::{Assumed, Required, Vouched};
@@ -66,7 +65,7 @@ fn changes(world: &World, org: &Value, prune: bool) -> Result<Vec<Delta>, BadDoc
 
 fn apply(world: &mut World, org: &Value, prune: bool) -> Done {
     let changes = changes(world, org, prune).expect("a valid file");
-    world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) })
+    world.ok(Command::Apply { org: id("acme"), changes })
 }
 
 #[test]

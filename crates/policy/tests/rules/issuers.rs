@@ -3,7 +3,6 @@
 use bailiwick_fixtures::app::{register, rotate};
 use bailiwick_fixtures::issuers::{HOST, issuer, key};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject};
 use bailiwick_policy::document::{Document, PolicyFile};
@@ -267,7 +266,7 @@ fn a_policy_file_has_the_issuers() {
         "what export writes changes nothing"
     );
     let emptied = changes(&world, said(json!([]))).expect("a good file");
-    world.ok(Command::Apply { org: id("acme"), changes: codec::changes(emptied) });
+    world.ok(Command::Apply { org: id("acme"), changes: emptied });
     assert!(world.acme_state().issuers().is_empty());
 }
 

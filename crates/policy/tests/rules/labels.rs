@@ -5,7 +5,6 @@ use bailiwick_fixtures::labels::{label, labelled};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, two_owners};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, PutMode, UserRow};
 use bailiwick_policy::document::Document;
 use bailiwick_policy::limits::LABELS_MAX;
@@ -108,7 +107,7 @@ fn a_policy_file_replaces_the_labels_that_it_has_and_keeps_the_others() {
     let org = world.acme_state();
     let document = Document::from_file(serde_json::from_str(file).unwrap(), org, false).unwrap();
     let changes = document.changes(&world.state, org, false).unwrap();
-    world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) });
+    world.ok(Command::Apply { org: id("acme"), changes });
     let labels = ["north-1", "north-2", "south-1", "new"].map(|store| labels_of(&world, store));
     assert_eq!(labels, ["zip=02134", "old=1", "", "a=b"]);
     let org = world.acme_state();

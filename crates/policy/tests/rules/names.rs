@@ -186,9 +186,7 @@ fn ag_9_nothing_gets_a_name_that_shows_nothing() {
             },
             Command::Apply {
                 org: id("acme"),
-                changes: vec![
-                    Delta { before: None, after: Some(Stored::Group(group.into())) }.into(),
-                ],
+                changes: vec![Delta { before: None, after: Some(Stored::Group(group.into())) }],
             },
         ];
         for command in commands {

@@ -6,11 +6,11 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
+use bailiwick_policy::lint;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::whoami::{Origin, whoami};
-use bailiwick_policy::{codec, lint};
 
 use crate::app::*;
 
@@ -311,8 +311,5 @@ fn nobody_gets_a_new_bundle_by_the_id_of_one_that_the_catalogue_dropped() {
         before: None,
         after: Some(Stored::Set(forged.into())),
     }];
-    assert_eq!(
-        world.no(Command::Apply { org: id("acme"), changes: codec::changes(changes) }),
-        RejectionCode::NameTaken
-    );
+    assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::NameTaken);
 }

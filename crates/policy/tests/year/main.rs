@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::codec;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::outcome::Outcome;
@@ -65,8 +64,7 @@ fn made_anew(of: &Mirror) -> Mirror {
         document.changes(&fresh.state, &fresh.state.orgs[ORG], true).expect("a good document");
     // In several entries, as the command line splits them.
     for batch in changes.chunks(100) {
-        let executed =
-            fresh.operate(Command::Apply { org: org(), changes: codec::changes(batch.to_vec()) });
+        let executed = fresh.operate(Command::Apply { org: org(), changes: batch.to_vec() });
         assert!(matches!(executed.outcome, Outcome::Committed { .. }), "{:?}", executed.outcome);
     }
     fresh
@@ -225,7 +223,7 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
             continue;
         }
         let Outcome::Committed { .. } =
-            mirror.operate(Command::Apply { org: org(), changes: codec::changes(changes) }).outcome
+            mirror.operate(Command::Apply { org: org(), changes }).outcome
         else {
             continue;
         };

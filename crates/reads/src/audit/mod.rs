@@ -13,7 +13,7 @@ mod search;
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::mutation::EntryKind;
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
 
@@ -62,14 +62,14 @@ pub(super) fn restrict_to_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditR
 
 /// The encoded size of a change. Encoding plain data into memory cannot fail, but a failure would
 /// count as a large change.
-fn encoded_size(change: &Change) -> usize {
+fn encoded_size(change: &Delta) -> usize {
     rmp_serde::to_vec_named(change).map_or(REPLY_BYTES_MAX, |bytes| bytes.len())
 }
 
 /// Takes as many leading changes as fit into one reply, with their secrets redacted.
-fn take_fitting(changes: impl IntoIterator<Item = Delta>) -> Vec<Change> {
+fn take_fitting(changes: impl IntoIterator<Item = Delta>) -> Vec<Delta> {
     let mut bytes = 0;
-    let fits = |change: &Change| {
+    let fits = |change: &Delta| {
         bytes += encoded_size(change);
         bytes <= REPLY_BYTES_MAX
     };

@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use bailiwick_pdp::Error;
 use bailiwick_policy::audit::credentials_of;
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
@@ -150,7 +149,7 @@ impl Search {
         }
 
         let mentions = |text: &str| {
-            AuditEntry::from_row(&row, state).mentions(&codec::changes(row.changes.clone()), text)
+            AuditEntry::from_row(&row, state).mentions(&row.changes, text)
                 || row.changes.iter().any(|change| refers_to(change, text))
                 || events.iter().any(|event| fold(&event.text).contains(text))
         };
@@ -448,7 +447,7 @@ mod tests {
             ObjectId::Store(org.clone(), "s0".parse().unwrap()),
         ];
         let changes =
-            removed.iter().map(|id| Delta { before: state.get(id), after: None }.into()).collect();
+            removed.iter().map(|id| Delta { before: state.get(id), after: None }).collect();
         let pruned = memory.commit(Command::Apply { org, changes });
         let row = memory.audit.first_from(pruned).unwrap().unwrap();
         let undone_by = memory.commit(plan::inverse(&row));

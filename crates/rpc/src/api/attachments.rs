@@ -1,10 +1,9 @@
 //! The messages of `Reports::attachments`.
 
-use bailiwick_model::attachment::{Attachment, AttachmentKind};
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_model::limits::PAGE_ROWS_MAX;
-use bailiwick_model::object::Object;
-use bailiwick_model::stored::{self, Stored};
+use bailiwick_model::stored::Stored;
+use bailiwick_model::stored::{Attachment, AttachmentKind};
 use serde::{Deserialize, Serialize};
 
 use super::{At, bounded};
@@ -33,8 +32,8 @@ pub struct AttachmentsRequest {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AttachmentsReply {
-    /// The attachments in their stored form, so that a client can skip kinds that it doesn't know.
-    pub objects: Vec<Object>,
+    /// The attachments. One of a kind that this build does not know is a tombstone.
+    pub objects: Vec<Stored>,
     /// The cursor of the next page, if there is one.
     pub next: Option<String>,
     /// The revision of all pages.
@@ -45,12 +44,6 @@ pub struct AttachmentsReply {
 impl AttachmentsReply {
     /// The attachments of the kinds that this build knows.
     pub fn attachments(&self) -> impl Iterator<Item = Attachment> {
-        self.decoded().filter_map(|attachment| attachment.released())
-    }
-
-    /// Like [`Self::attachments`], with the kinds that are newer than the released type.
-    #[doc(hidden)]
-    pub fn decoded(&self) -> impl Iterator<Item = stored::Attachment> {
-        self.objects.iter().filter_map(|object| Stored::from(object.clone()).attachment().cloned())
+        self.objects.iter().filter_map(|object| object.attachment().cloned())
     }
 }

@@ -197,8 +197,7 @@ fn inflate(deflated: &[u8]) -> Result<Vec<u8>, Fault> {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_model::object::Meta;
-    use bailiwick_model::stored::Tombstone;
+    use bailiwick_model::object::{Meta, Tombstone};
     use bailiwick_model::version::ClusterVersion;
     use proptest::prelude::*;
 

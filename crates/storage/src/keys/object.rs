@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
+use bailiwick_model::codec::{Fields, decode_tombstone};
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::object::Object;
 use bailiwick_model::stored::Stored;
 use serde::de::DeserializeOwned;
 
@@ -91,32 +91,7 @@ pub(crate) fn value(object: &Stored) -> Vec<u8> {
 
 /// The object's fields without its kind. The content hash also covers these bytes.
 pub(crate) fn body(object: &Stored) -> Vec<u8> {
-    match &Object::from(object.clone()) {
-        Object::Cluster(o) => strict::to_positional(o),
-        Object::Org(o) => strict::to_positional(o),
-        Object::Zone(o) => strict::to_positional(o),
-        Object::Concept(o) => strict::to_positional(o),
-        Object::Resource(o) => strict::to_positional(o),
-        Object::Endpoint(o) => strict::to_positional(o),
-        Object::Group(o) => strict::to_positional(o),
-        Object::User(o) => strict::to_positional(o),
-        Object::Store(o) => strict::to_positional(o),
-        Object::Till(o) => strict::to_positional(o),
-        Object::Credential(o) => strict::to_positional(o),
-        Object::Retired(o) => strict::to_positional(o),
-        Object::Scope(o) => strict::to_positional(o),
-        Object::Entity(o) => strict::to_positional(o),
-        Object::Control(o) => strict::to_positional(o),
-        Object::UserGroup(o) => strict::to_positional(o),
-        Object::Set(o) => strict::to_positional(o),
-        Object::Role(o) => strict::to_positional(o),
-        Object::Application(o) => strict::to_positional(o),
-        Object::Override(o) => strict::to_positional(o),
-        Object::Settings(o) => strict::to_positional(o),
-        Object::Platform(o) => strict::to_positional(o),
-        Object::Clock(o) => strict::to_positional(o),
-        Object::Proposal(o) => strict::to_positional(o),
-    }
+    strict::to_positional(&Fields(object))
 }
 
 /// Decodes a row, and checks that the object is stored under its own key.
@@ -125,30 +100,30 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Stored, Fault> {
 
     let kind = key.first().copied().unwrap_or(0);
     let object = match kind {
-        CLUSTER => Object::Cluster(read(payload)?),
-        ORG => Object::Org(read(payload)?),
-        ZONE => Object::Zone(read(payload)?),
-        CONCEPT => Object::Concept(read(payload)?),
-        RESOURCE => Object::Resource(read(payload)?),
-        ENDPOINT => Object::Endpoint(read(payload)?),
-        GROUP => Object::Group(read(payload)?),
-        USER => Object::User(read(payload)?),
-        STORE => Object::Store(read(payload)?),
-        TILL => Object::Till(read(payload)?),
-        CREDENTIAL => Object::Credential(read(payload)?),
-        RETIRED => Object::Retired(read(payload)?),
-        SCOPE => Object::Scope(read(payload)?),
-        ENTITY => Object::Entity(read(payload)?),
-        CONTROL => Object::Control(read(payload)?),
-        USER_GROUP => Object::UserGroup(read(payload)?),
-        SET => Object::Set(read(payload)?),
-        ROLE => Object::Role(read(payload)?),
-        APPLICATION => Object::Application(read(payload)?),
-        OVERRIDE => Object::Override(read(payload)?),
-        SETTINGS => Object::Settings(read(payload)?),
-        PLATFORM => Object::Platform(read(payload)?),
-        CLOCK => Object::Clock(read(payload)?),
-        PROPOSAL => Object::Proposal(read(payload)?),
+        CLUSTER => Stored::Cluster(read(payload)?),
+        ORG => Stored::Org(read(payload)?),
+        ZONE => Stored::Zone(read(payload)?),
+        CONCEPT => Stored::Concept(read(payload)?),
+        RESOURCE => Stored::Resource(read(payload)?),
+        ENDPOINT => Stored::Endpoint(read(payload)?),
+        GROUP => Stored::Group(read(payload)?),
+        USER => Stored::User(read(payload)?),
+        STORE => Stored::Store(read(payload)?),
+        TILL => Stored::Till(read(payload)?),
+        CREDENTIAL => Stored::Credential(read(payload)?),
+        RETIRED => decode_tombstone(read(payload)?),
+        SCOPE => Stored::Scope(read(payload)?),
+        ENTITY => Stored::Entity(read(payload)?),
+        CONTROL => Stored::Control(read(payload)?),
+        USER_GROUP => Stored::UserGroup(read(payload)?),
+        SET => Stored::Set(read(payload)?),
+        ROLE => Stored::Role(read(payload)?),
+        APPLICATION => Stored::Application(read(payload)?),
+        OVERRIDE => Stored::Override(read(payload)?),
+        SETTINGS => Stored::Settings(read(payload)?),
+        PLATFORM => Stored::Platform(read(payload)?),
+        CLOCK => Stored::Clock(read(payload)?),
+        PROPOSAL => Stored::Proposal(read(payload)?),
         unknown => {
             return Err(Fault::corrupt(PLACE, format_args!("unknown object kind {unknown}")));
         }
@@ -160,7 +135,7 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Stored, Fault> {
             format_args!("`{}` is stored under the wrong key", object.id()),
         ));
     }
-    Ok(object.into())
+    Ok(object)
 }
 
 fn read<T: DeserializeOwned>(payload: &[u8]) -> Result<Arc<T>, Fault> {

@@ -3,7 +3,6 @@
 use std::fmt::Debug;
 use std::str::FromStr;
 
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command, Envelope, NewKey};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::{RequestId, Tick};
@@ -61,7 +60,7 @@ impl Cluster {
         let changes =
             scene.document.changes(&cluster.state, org, true).map_err(|why| why.to_string())?;
         if !changes.is_empty() {
-            cluster.run(Command::Apply { org: id(ORG)?, changes: codec::changes(changes) })?;
+            cluster.run(Command::Apply { org: id(ORG)?, changes })?;
         }
         for (number, (application, until)) in (0u8..).zip(&scene.keys) {
             let lasts_ms = until.map(|until| until.0.saturating_sub(cluster.now + 1));

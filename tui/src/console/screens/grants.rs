@@ -504,7 +504,7 @@ fn on_bundle(model: &mut Model, item: &Item) {
 /// The open bundle as it was before an audit entry.
 fn version_before(model: &Model, entry: &AuditEntry) -> Option<Comparison> {
     let change = entry.changes.iter().find(|change| change.id() == model.grants.open)?;
-    let item = item_of(change.before.clone()?.into())?;
+    let item = item_of(change.before.clone()?)?;
     Some(Comparison { bundle: bundle_of(&item)?, replaced_in: Some(entry.revision) })
 }
 

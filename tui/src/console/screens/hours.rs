@@ -102,7 +102,7 @@ fn open_form(model: &mut Model, [place, date, open]: [&str; 3]) {
     let note = "Times are each store's own. A store without hours has those of its zone.";
     let lines = [(PLACE, place), (DATE, date), (OPEN_AT, open)];
     let seen = match model.requests.reply(ROWS) {
-        Some((_, Response::Hours(reply))) => reply.rows.iter().cloned().map(Stored::from).collect(),
+        Some((_, Response::Hours(reply))) => reply.rows.clone(),
         _loading => Vec::new(),
     };
 

@@ -39,7 +39,7 @@ pub fn queries(model: &Model) -> Result<Vec<Query>, String> {
         let request = AttachmentsRequest {
             org: model.org.clone(),
             targets,
-            kind: AttachmentKind::Labels.released(),
+            kind: Some(AttachmentKind::Labels),
             at: model.at(),
             ..AttachmentsRequest::default()
         };

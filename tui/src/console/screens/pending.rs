@@ -488,7 +488,7 @@ fn changes_section(model: &Model, staged: &Staged) -> Vec<TextLine> {
     let theme = &model.theme;
     match &staged.phase {
         Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. }
-            if sent.reply.changes.iter().any(|change| !creates_proposal(change.clone().into())) =>
+            if sent.reply.changes.iter().any(|change| !creates_proposal(change.clone())) =>
         {
             let title = format!("Changes to {}", counted(sent.reply.changes_total, "object"));
             let changes = summary::changes(theme, &sent.reply, model.pending.is_full);
@@ -627,7 +627,7 @@ fn object_diff_lines(
 
 fn find_delta(reply: &PreviewReply, id: &ObjectId) -> Option<Delta> {
     let change = reply.changes.iter().find(|change| change.id().as_ref() == Some(id))?;
-    Some(Delta::from(change.clone()))
+    Some(change.clone())
 }
 
 /// What all edits would do as one change, if there are several.

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::results::object::ObjectRecord;
-use bailiwick_policy::codec;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::PreviewReply;
@@ -28,7 +27,7 @@ impl Baseline {
     /// Takes the objects that a preview has read as seen by the operator.
     pub fn accept(&mut self, reply: &PreviewReply) {
         for object in reply.changes.iter().filter_map(|change| change.before.clone()) {
-            self.objects.insert(object.id(), object.into());
+            self.objects.insert(object.id(), object);
         }
     }
 
@@ -42,7 +41,7 @@ impl Baseline {
     ) -> Option<(String, PreviewReply)> {
         let mut message = None;
         let mut outdated = Vec::new();
-        for (at, change) in codec::deltas(&reply.changes).iter().enumerate() {
+        for (at, change) in reply.changes.iter().enumerate() {
             let Some(theirs) = &change.before else { continue };
             let id = theirs.id();
             let meta = theirs.meta();
@@ -79,7 +78,7 @@ fn preview_on_baseline(reply: &PreviewReply, outdated: Vec<(usize, Stored)>) -> 
             *revision = base.meta().revision;
         }
         if let Some(change) = earlier.changes.get_mut(at) {
-            change.before = Some(base.into());
+            change.before = Some(base);
         }
     }
     earlier

@@ -165,7 +165,7 @@ impl Staged {
 
         let read = reply.changes.iter().filter_map(|change| change.before.as_ref());
         let names = read.filter(|object| object.id() == *target).filter_map(|object| {
-            let fields = fields(&ObjectRecord::from(&Stored::from(object.clone())));
+            let fields = fields(&ObjectRecord::from(object));
             Some((target.clone(), fields.get("name")?.as_str()?.to_owned()))
         });
         self.title = format!("{verb} {}", sentence::object(target, &names.collect()));
@@ -200,7 +200,7 @@ impl Staged {
             return None;
         }
 
-        let bundle = bundle_of(&item_of(latest.into())?)?;
+        let bundle = bundle_of(&item_of(latest)?)?;
         Cells { bundle, ..cells.clone() }.ready()
     }
 

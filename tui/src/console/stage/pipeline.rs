@@ -5,7 +5,6 @@
 //! and the preview's digest. Only `send` sends a new write, and only after a confirmation.
 //! `resend` repeats a write under its old id.
 
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision, StoreCode, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
@@ -527,9 +526,7 @@ fn on_committed(model: &mut Model, request: RequestId, commit: Commit) {
 /// Whether this user can undo an edit once it is committed.
 fn can_be_undone(staged: &Staged, preview: &PreviewReply, is_limited: bool) -> bool {
     let needs_owner = is_limited && suspends_user(&staged.command);
-    !staged.is_deferred()
-        && !needs_owner
-        && is_undoable(&staged.command, &codec::deltas(&preview.changes))
+    !staged.is_deferred() && !needs_owner && is_undoable(&staged.command, &preview.changes)
 }
 
 /// The notification of a commit, without its warnings.

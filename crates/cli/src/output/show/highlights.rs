@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::codec;
 use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::impact::among;
 use bailiwick_policy::model::access_rule::RuleTerms;
@@ -17,11 +16,11 @@ const LINES_MAX: usize = 4;
 
 /// Each line starts with `~`, `-` or `+`.
 pub fn highlights(reply: &PreviewReply) -> Vec<String> {
-    let changes = codec::deltas(&reply.changes);
-    let mut lines = Vec::from_iter(written_changes(&changes).iter().flat_map(limit_lines));
+    let changes = &reply.changes;
+    let mut lines = Vec::from_iter(written_changes(changes).iter().flat_map(limit_lines));
     // The users in a part of the changes would be miscounted.
     if reply.changes_total <= changes.len() as u64 {
-        lines.extend(assignment_lines(&changes));
+        lines.extend(assignment_lines(changes));
     }
 
     let rest = lines.len().saturating_sub(LINES_MAX);

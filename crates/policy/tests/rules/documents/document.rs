@@ -7,7 +7,6 @@ use bailiwick_fixtures::world::{
     World, create_org, endpoint_row, id, move_till, operator, put_endpoints, store_id, suspend,
     tills, undo,
 };
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
@@ -37,9 +36,7 @@ pub fn content(state: &State) -> Vec<Stored> {
 pub fn difference(state: &State, document: &Document, prune: bool) -> Command {
     Command::Apply {
         org: id("acme"),
-        changes: codec::changes(
-            document.changes(state, acme(state), prune).expect("a good document"),
-        ),
+        changes: document.changes(state, acme(state), prune).expect("a good document"),
     }
 }
 
@@ -236,7 +233,7 @@ fn switches_that_are_all_as_they_come_are_no_record_however_they_got_there() {
         before: None,
         after: Some(Stored::Settings(blank.into())),
     };
-    assert!(!world.ok(Command::Apply { org: id("acme"), changes: vec![put.into()] }).changed);
+    assert!(!world.ok(Command::Apply { org: id("acme"), changes: vec![put] }).changed);
     assert_eq!(content(&world.state), before);
 }
 

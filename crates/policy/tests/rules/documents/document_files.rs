@@ -4,7 +4,6 @@
 use bailiwick_fixtures::app::{DAY, HOUR, register, rotate};
 use bailiwick_fixtures::people::{assign, people, put_users, typed, user_row};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, AllocationRow, Command, Field, PutMode, Verb};
 use bailiwick_policy::document::{BadDocument, Document, PolicyFile};
 use bailiwick_policy::ids::{ObjectId, Tick};
@@ -37,7 +36,7 @@ fn apply(world: &mut World, file: Value) -> Vec<String> {
     let changes = read(world, &file).expect("a good file");
     let changed = changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();
     if !changes.is_empty() {
-        world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) });
+        world.ok(Command::Apply { org: id("acme"), changes });
     }
     assert_eq!(read(world, &file), Ok(Vec::new()), "a second time");
     changed
@@ -275,8 +274,7 @@ fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
     // An export can have such an assignment, and changes nothing when it is applied.
     let passed = file(json!(world.now - 86_400_000));
     let changes = read(&world, &passed).expect("a good file");
-    let told =
-        world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) }).warnings;
+    let told = world.ok(Command::Apply { org: id("acme"), changes }).warnings;
     assert!(
         told.iter()
             .any(|line| line.contains("have already expired")
@@ -299,7 +297,7 @@ fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
     world.now = right;
     let warned = |world: &mut World, from: u64| {
         let changes = read(world, &file(Some(from), right + 9 * DAY)).expect("a good file");
-        world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) }).warnings
+        world.ok(Command::Apply { org: id("acme"), changes }).warnings
     };
     let told = warned(&mut world, right + DAY);
     assert!(
@@ -443,11 +441,7 @@ fn ag_6_a_cell_that_no_command_would_make_is_told() {
     );
     let told = |file: Value| {
         let changes = read(&world, &file).expect("a good file");
-        world
-            .clone()
-            .ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) })
-            .warnings
-            .join("; ")
+        world.clone().ok(Command::Apply { org: id("acme"), changes }).warnings.join("; ")
     };
     let mistyped =
         told(cell("Customer", json!({"levels": "Read", "except": ["DELETE /v2/customer"]})));

@@ -88,8 +88,7 @@ fn um_32_only_an_owner_makes_a_temporary_place_permanent() {
     let mut world = world();
     world.ok(promote("kit", "Care", &[NORTH_2], hours(0, 2)));
     let before = world.state.get(&attachment_id(&id("acme"), &id("kit")));
-    let forged =
-        Command::Revert { of: Revision(1), changes: vec![Delta { before, after: None }.into()] };
+    let forged = Command::Revert { of: Revision(1), changes: vec![Delta { before, after: None }] };
     let kind = AttachmentKind::TemporaryPlaces;
     let clear = compound(Vec::new(), vec![AttachmentEdit::Clear { target: user_id("kit"), kind }]);
     for command in [forged, clear] {

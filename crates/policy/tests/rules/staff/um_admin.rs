@@ -273,7 +273,7 @@ fn um_4_undo_gives_no_more_than_is_held() {
 /// Puts an object by the most general command, which undoes an entry.
 fn put(world: &World, after: Stored) -> Command {
     let before = world.state.get(&after.id());
-    Command::Revert { of: Revision(1), changes: vec![Delta { before, after: Some(after) }.into()] }
+    Command::Revert { of: Revision(1), changes: vec![Delta { before, after: Some(after) }] }
 }
 
 #[test]

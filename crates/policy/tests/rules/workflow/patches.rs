@@ -10,13 +10,12 @@ use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::PROPOSAL_PLACES_MAX;
-use bailiwick_policy::object::Object;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::{effective_command, preview};
 use bailiwick_policy::schedule::ScheduleId;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 
 const GET: &str = "GET /v2/customers";
@@ -368,7 +367,7 @@ fn clients_cannot_send_a_patch() {
     let proposal = world.proposed("acme-ann", cell("Read"));
     let patch = Command::clone(&world.acme_state().proposals[&proposal].command);
     let Command::Apply { changes, .. } = &patch else { unreachable!("not a patch: {patch:?}") };
-    assert!(matches!(changes[0], Change { after: Some(Object::Proposal(_)), .. }));
+    assert!(matches!(changes[0], Delta { after: Some(Stored::Proposal(_)), .. }));
     assert_eq!(world.no(patch.clone()), RejectionCode::WrongKind);
     assert_eq!(world.no(propose(patch)), RejectionCode::WrongKind);
 }

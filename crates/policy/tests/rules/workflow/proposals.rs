@@ -431,7 +431,7 @@ fn an_approval_is_undone_by_a_proposal_and_the_proposal_stays_settled() {
     assert_eq!(world.no(propose(undo(&proposing))), RejectionCode::NotUndoable);
     let put = Delta { before: None, after: proposing.changes[0].after.clone() };
     assert_eq!(
-        world.no(propose(Command::Apply { org: id("acme"), changes: vec![put.into()] })),
+        world.no(propose(Command::Apply { org: id("acme"), changes: vec![put] })),
         RejectionCode::WrongKind,
         "nor does a document bring one"
     );

@@ -9,7 +9,6 @@ use bailiwick_fixtures::schedules::{
 };
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::visible;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::limits::{
@@ -142,10 +141,9 @@ fn nobody_can_forge_or_force_a_schedule() {
         assert_eq!(world.no(step(forced)), RejectionCode::Forbidden);
     }
     let mut other = self::world();
-    let revert = Command::Revert { of: Revision(1), changes: codec::changes(changes.clone()) };
+    let revert = Command::Revert { of: Revision(1), changes: changes.clone() };
     assert_eq!(other.no(revert), RejectionCode::NotUndoable);
-    let apply =
-        Command::Apply { org: row.org.expect("an organisation"), changes: codec::changes(changes) };
+    let apply = Command::Apply { org: row.org.expect("an organisation"), changes };
     assert_eq!(other.no(apply), RejectionCode::WrongKind);
 }
 
@@ -295,7 +293,9 @@ fn the_stored_form_never_changes() {
         r#"{"schedule":{"create":{"due":1760000000000,"time_zone":null,"#,
         r#""command":{"suspend":{"target":{"store":["acme","north-1"]}}}}}}"#
     );
-    assert_eq!(serde_json::to_string(&command.as_extended()).unwrap(), request);
+    let sent = serde_json::to_value(&command).unwrap();
+    let wrapper = &sent["apply"]["changes"][0]["after"]["retired"];
+    assert_eq!(wrapper["what"], format!("command:extended\n{request}"));
     world.state.revision = Revision(99);
     let object = world.ok_row(command).changes.remove(0).after.expect("a record");
     let record = object.record().expect("a record");

@@ -2,15 +2,14 @@
 
 use bailiwick_fixtures::sequences::{play, steps, world};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{CredentialKind, Group, Store};
+use bailiwick_policy::object::{CredentialKind, Group, Store, Tombstone};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::is_undoable;
-use bailiwick_policy::stored::{Delta, Stored, Tombstone};
+use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 
 #[test]
@@ -112,7 +111,7 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     let file = |world: &World, document: &Document| {
         let changes =
             document.changes(&world.state, world.acme_state(), false).expect("a good document");
-        Command::Apply { org: id("acme"), changes: codec::changes(changes) }
+        Command::Apply { org: id("acme"), changes }
     };
     // `other` and `OTHER` count as the same name.
     let command = file(&world, &document);
@@ -164,8 +163,7 @@ fn credentials_orgs_and_the_clusters_own_are_not_undone() {
 fn a_forged_inverse_is_refused() {
     let mut world = World::acme();
     world.ok(remove(till_id("north-1", "t1")));
-    let revert =
-        |changes: Vec<Delta>| Command::Revert { of: Revision(3), changes: codec::changes(changes) };
+    let revert = |changes: Vec<Delta>| Command::Revert { of: Revision(3), changes };
     let edit = |object: Stored, change: &dyn Fn(&mut Stored)| {
         let mut after = object.clone();
         change(&mut after);

@@ -1,6 +1,5 @@
 //! Applications, the org's settings, and a file that changes some of the org.
 
-use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::*;
@@ -131,5 +130,5 @@ pub fn file(draw: &mut Draw<'_>) -> Option<Command> {
     let applications = document.applications.len();
     draw.rng.nth(applications, document.applications.values_mut())?.name = draw.name("Application");
     let changes = document.changes(draw.state, draw.org, false).ok()?;
-    Some(Command::Apply { org: draw.org(), changes: codec::changes(changes) })
+    Some(Command::Apply { org: draw.org(), changes })
 }

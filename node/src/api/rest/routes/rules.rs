@@ -163,7 +163,7 @@ async fn list(
         as_written: true,
     };
     let reply = call.service().read(call.caller(), paging.request(&call, filter, at)).await?;
-    Ok(Paging::reply(&call, reply, |object| view(object.into())))
+    Ok(Paging::reply(&call, reply, view))
 }
 
 async fn get(

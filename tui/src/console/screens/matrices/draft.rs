@@ -11,9 +11,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::object::UserType;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::report::matrix::MatrixKind;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::stored::{Delta, Stored};
 
 use super::describe;
 use super::grants::{self, CellEdit, Entry};
@@ -129,7 +128,7 @@ impl Draft {
         for (id, cells) in self.cells_by_object() {
             let object = self.objects.get(id)?;
             let after = grants::edited(object, &cells)?;
-            changes.push(Change { before: Some(object.clone().into()), after: Some(after.into()) });
+            changes.push(Delta { before: Some(object.clone()), after: Some(after) });
 
             if grants::fit_one_command(object, &cells) {
                 parts.push((object, cells));
@@ -383,7 +382,7 @@ fn store_previewed_objects(model: &mut Model) {
     for staged in pending(model) {
         if let Phase::Previewed(previewed) = &staged.phase {
             let changes = previewed.reply.changes.iter();
-            objects.extend(changes.filter_map(|change| change.before.clone()).map(Stored::from));
+            objects.extend(changes.filter_map(|change| change.before.clone()));
         }
     }
 

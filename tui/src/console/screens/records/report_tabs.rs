@@ -1,8 +1,7 @@
 //! The tabs that show a report about a record as a table: Usage, History and Managers.
 
 use bailiwick_policy::codec::IdKind;
-use bailiwick_policy::outcome::Change;
-use bailiwick_policy::stored::AttachmentKind;
+use bailiwick_policy::stored::{AttachmentKind, Delta};
 use bailiwick_rpc::api::{
     AbleRow, AuditEntry, AuditQuery, CheckContext, HistoryEvent, HistoryReply, UsageReply,
     UsageRequest, UsageRow, WhoCanRequest,
@@ -260,15 +259,15 @@ fn describe_entry(model: &Model, entry: &AuditEntry) -> String {
     }
 }
 
-fn is_link(change: &Change) -> bool {
+fn is_link(change: &Delta) -> bool {
     matches!(change.id().map(|id| id.classify()), Some(IdKind::Attachment(AttachmentKind::Link, _)))
 }
 
 /// Describes a change to the record itself or, if `is_record` is false, to one of its attachments.
-fn describe_change(change: &Change, is_record: bool) -> String {
+fn describe_change(change: &Delta, is_record: bool) -> String {
     match change {
-        Change { before: None, .. } if is_record => "created".to_owned(),
-        Change { after: None, .. } if is_record => "deleted".to_owned(),
+        Delta { before: None, .. } if is_record => "created".to_owned(),
+        Delta { after: None, .. } if is_record => "deleted".to_owned(),
         _ => {
             // The first line names the object.
             let lines = show::change_lines(change);

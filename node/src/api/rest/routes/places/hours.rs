@@ -82,7 +82,7 @@ async fn list(
         (None, false) => HoursFilter::All,
     };
     let reply = call.service().read(call.caller(), paging.request(&call, filter, at)).await?;
-    Ok(Paging::reply(&call, reply, |object| view(object.into())))
+    Ok(Paging::reply(&call, reply, view))
 }
 
 async fn get(

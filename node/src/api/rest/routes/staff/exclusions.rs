@@ -47,7 +47,7 @@ async fn list(
     let request =
         AttachmentsRequest { org: Some(org), targets, at, ..AttachmentsRequest::default() };
     let reply = call.service().read(call.caller(), request).await?;
-    let list = ExclusionList::new(&Vec::from_iter(reply.decoded()));
+    let list = ExclusionList::new(&Vec::from_iter(reply.attachments()));
     Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), list))
 }
 

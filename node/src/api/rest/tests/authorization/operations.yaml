@@ -420,7 +420,7 @@ deleteUser:
   change: {remove: {target: {user: [acme, tess]}}}
 eraseUser:
   url: users/gone/erase
-  change: {extended: {erase_user: {id: gone}}}
+  change: {erase_user: {id: gone}}
 moveUsers:
   url: bulk/move-users
   body: {users: [stan], from_place: "store:s1", to_place: "store:s2"}
@@ -546,19 +546,16 @@ setUserGroupPermissionSets:
   url: user-groups/staff/permission-sets
   body: {items: [{set: spare, places: ["store:s1"]}]}
   change:
-    extended:
-      assign_group_sets: {group: staff, verb: set, sets: [{bundle: spare, places: ["store:s1"]}]}
+    assign_group_sets: {group: staff, verb: set, sets: [{bundle: spare, places: ["store:s1"]}]}
 addUserGroupPermissionSet:
   url: user-groups/staff/permission-sets
   body: {set: spare, places: ["store:s1"]}
   change:
-    extended:
-      assign_group_sets: {group: staff, verb: add, sets: [{bundle: spare, places: ["store:s1"]}]}
+    assign_group_sets: {group: staff, verb: add, sets: [{bundle: spare, places: ["store:s1"]}]}
 removeUserGroupPermissionSet:
   url: user-groups/staff/permission-sets/membercare-explore
   change:
-    extended:
-      assign_group_sets: {group: staff, verb: remove, sets: [{bundle: membercare-explore}]}
+    assign_group_sets: {group: staff, verb: remove, sets: [{bundle: membercare-explore}]}
 listUserGroupMembers:
   url: user-groups/staff/members
   calls: [[browse, {Get: {id: {user_group: [acme, staff]}, at: local}}]]
@@ -995,7 +992,7 @@ getSchedule:
   schedule: $schedule
 cancelSchedule:
   url: schedules/$schedule/cancel
-  change: {extended: {schedule: {cancel: {id: $schedule}}}}
+  change: {schedule: {cancel: {id: $schedule}}}
 
 # Access reviews. A fingerprint is what `getReview` reports for that right.
 listReviews:
@@ -1004,7 +1001,7 @@ listReviews:
 createReview:
   url: reviews
   body: {id: q1, place: "zone:north"}
-  change: {extended: {review: {create: {id: q1, place: "zone:north"}}}}
+  change: {review: {create: {id: q1, place: "zone:north"}}}
 getReview:
   url: reviews/q4
   calls: [[reports, {Review: {request: {org: acme, id: q4}}}]]
@@ -1015,37 +1012,35 @@ confirmRights:
   url: reviews/q4/confirm
   body: {targets: ["tess/permission-set:loyalty-explore"]}
   change:
-    extended:
-      review:
-        decide:
-          id: q4
-          verdict: confirmed
-          rights:
-            - user: tess
-              right: "permission-set:loyalty-explore"
-              fingerprint: "634660455bff29ae748a183006c84670"
-              last_use: unknown
+    review:
+      decide:
+        id: q4
+        verdict: confirmed
+        rights:
+          - user: tess
+            right: "permission-set:loyalty-explore"
+            fingerprint: "634660455bff29ae748a183006c84670"
+            last_use: unknown
 revokeRights:
   url: reviews/q4/revoke
   body: {targets: ["tess/permission-set:loyalty-explore"]}
   change:
-    extended:
-      review:
-        decide:
-          id: q4
-          verdict: revoked
-          rights:
-            - user: tess
-              right: "permission-set:loyalty-explore"
-              fingerprint: "634660455bff29ae748a183006c84670"
-              last_use: unknown
+    review:
+      decide:
+        id: q4
+        verdict: revoked
+        rights:
+          - user: tess
+            right: "permission-set:loyalty-explore"
+            fingerprint: "634660455bff29ae748a183006c84670"
+            last_use: unknown
 closeReview:
   url: reviews/q4/close
   records_usage: true
-  change: {extended: {review: {close: {id: q4, undecided: [], is_last: true}}}}
+  change: {review: {close: {id: q4, undecided: [], is_last: true}}}
 deleteReview:
   url: reviews/q3
-  change: {extended: {review: {delete: {id: q3, part: 0}}}}
+  change: {review: {delete: {id: q3, part: 0}}}
 
 # Files, which the CLI turns into these calls
 exportPolicy:

@@ -112,9 +112,8 @@
       attachments:
         - set: {target: {user: [acme, ci]}, value: service_account}
 - change:
-    extended:
-      assign_group_sets:
-        {group: staff, verb: add, sets: [{bundle: membercare-explore, places: ["store:s1"]}]}
+    assign_group_sets:
+      {group: staff, verb: add, sets: [{bundle: membercare-explore, places: ["store:s1"]}]}
 
 - change:
     compound:
@@ -137,9 +136,9 @@
 - change: {rule: [till, {limit: {set: {place: "store:s3", bounds: {}, amount: "30"}}}]}
 - change: {hours: ["store:s3", {set: {weekly: [Mon-Sat 08:00-20:00]}}]}
 
-- change: {extended: {review: {create: {id: q4, place: "zone:north"}}}}
-- change: {extended: {review: {create: {id: q3, place: "store:s4"}}}}
-- change: {extended: {review: {close: {id: q3, undecided: [], is_last: true}}}}
+- change: {review: {create: {id: q4, place: "zone:north"}}}
+- change: {review: {create: {id: q3, place: "store:s4"}}}
+- change: {review: {close: {id: q3, undecided: [], is_last: true}}}
 
 - key: operator
   change:
@@ -198,12 +197,11 @@
 # `$schedule` is this schedule, and `$later` is a day ahead.
 - by: admin
   change:
-    extended:
-      schedule:
-        create:
-          due: $later
-          time_zone: null
-          command: {put_stores: {org: acme, mode: edit, rows: [{code: s2, name: Scheduled}]}}
+    schedule:
+      create:
+        due: $later
+        time_zone: null
+        command: {put_stores: {org: acme, mode: edit, rows: [{code: s2, name: Scheduled}]}}
 # `$request` is this proposal.
 - by: admin
   change:

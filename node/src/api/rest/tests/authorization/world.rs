@@ -6,14 +6,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bailiwick_pdp::StateSource;
 use bailiwick_policy::codec::Compound;
-use bailiwick_policy::command::{Command, Extended};
-use bailiwick_policy::ids::{RequestId, Revision, RuleId};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::group_sets::AssignGroupSets;
+use bailiwick_policy::ids::{RequestId, Revision, RuleId, UserId};
 use bailiwick_policy::model::access_rule::RuleCommand;
 use bailiwick_policy::model::hours::HoursCommand;
 use bailiwick_policy::model::memberships::{EditMayAssign, PlaceMembers};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::reassignment::Reassignment;
+use bailiwick_policy::review::ReviewCommand;
+use bailiwick_policy::schedule::ScheduleCommand;
+use bailiwick_policy::temporary_places::Widening;
 use bailiwick_rpc::api::{ApiError, SubmitReply, encode_command};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -140,7 +144,11 @@ pub fn read_yaml<T: DeserializeOwned>(name: &str) -> T {
 #[serde(rename_all = "snake_case")]
 enum Wrapped {
     Compound(Compound),
-    Extended(Box<Extended>),
+    Schedule(ScheduleCommand),
+    Review(ReviewCommand),
+    Widen(Widening),
+    AssignGroupSets(AssignGroupSets),
+    EraseUser { id: UserId },
     Reassign(Reassignment),
     Rule(RuleId, RuleCommand),
     Hours(Place, HoursCommand),
@@ -160,7 +168,13 @@ pub fn command(change: &Value) -> Command {
     match wrapped {
         Wrapped::Compound(compound) => compound.into_command(),
         Wrapped::Reassign(request) => request.into_command(org),
-        Wrapped::Extended(extended) => extended.into_command(&org),
+        Wrapped::Schedule(request) => request.into_command(&org),
+        Wrapped::Review(request) => request.into_command(&org),
+        Wrapped::Widen(request) => request.into_command(&org),
+        Wrapped::AssignGroupSets(request) => {
+            Mutation::AssignGroupSets { org, request }.into_command()
+        }
+        Wrapped::EraseUser { id } => Mutation::EraseUser { org, id }.into_command(),
         Wrapped::Rule(id, request) => Mutation::Rule { org, id, request }.into_command(),
         Wrapped::Hours(place, request) => Mutation::Hours { org, place, request }.into_command(),
         Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request }.into_command(),
