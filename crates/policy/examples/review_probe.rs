@@ -27,7 +27,7 @@ use bailiwick_policy::report::reviews::{ItemFilter, ObservedUsage, ReviewItem, r
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage::{self, Used};
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::VersionRange;
 
 type Fallible<T> = Result<T, Box<dyn Error>>;
 
@@ -214,7 +214,7 @@ fn retailer(users: usize) -> Fallible<State> {
             secret: Secret::TokenHash([byte; 32]),
         });
     }
-    let start = State { cluster_version: ClusterVersion::V2, ..State::default() };
+    let start = State { cluster_version: VersionRange::SUPPORTED.max, ..State::default() };
     commands.into_iter().try_fold(start, |state, command| run(&state, command))
 }
 

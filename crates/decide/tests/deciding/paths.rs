@@ -7,6 +7,7 @@ use bailiwick_decide::decide;
 use bailiwick_decide::evaluate::{self, MatchedEndpoint};
 use bailiwick_decide::index::Index;
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_model::access::{Class, Level, Levels};
 use bailiwick_model::request::{Reason, Request, Subject};
 use bailiwick_model::state::State;
@@ -16,7 +17,7 @@ use proptest::prelude::*;
 /// A state with these endpoints, each with its resource, and a till whose group has Customer and
 /// Transaction.
 fn scene(endpoints: &[(&str, &str, &str)]) -> State {
-    let mut state = State::default();
+    let mut state = empty_state();
     let rw = Levels::R | Levels::W;
     let granted = [("Customer", Class::Data, rw), ("Transaction", Class::Data, rw)];
     let pos = [org("acme", true, Some("POS")), group("acme", "POS", true, false, &granted)];

@@ -150,7 +150,7 @@ fn holds(state: &State) {
         }
     }
     // Derived data depends only on the objects, not on the order in which they came.
-    let mut loaded = State::default();
+    let mut loaded = empty_state();
     state.objects().for_each(|object| loaded.put(&object));
     assert_eq!(loaded.moments, state.moments);
     assert_eq!(loaded.clock, state.clock);

@@ -398,11 +398,8 @@ fn verdict(world: &World, credential: &str, command: &Command) -> String {
 }
 
 /// The table has a row for every command and a column for every actor. Its last column says whether
-/// a node refuses the command if its disk is nearly full. `UPDATE_GOLDEN=1` writes the file again;
-/// read the difference before you keep it.
-#[test]
-fn who_may_run_what() {
-    let world = world();
+/// a node refuses the command if its disk is nearly full.
+fn table(world: &World) -> String {
     let mut table = format!(
         "{:<30}{}\n",
         "",
@@ -416,13 +413,20 @@ fn who_may_run_what() {
                 "-"
             }
             .to_owned(),
-            _actor => verdict(&world, credential, &command),
+            _actor => verdict(world, credential, &command),
         });
         table +=
             format!("{label:<30}{}", verdicts.map(|verdict| format!("{verdict:<28}")).concat())
                 .trim_end();
         table.push('\n');
     }
+    table
+}
+
+/// `UPDATE_GOLDEN=1` writes the file again; read the difference before you keep it.
+#[test]
+fn who_may_run_what() {
+    let table = table(&world());
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/authority.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &table).expect("the golden file is written");
@@ -432,6 +436,15 @@ fn who_may_run_what() {
         assert_eq!(line, kept);
     }
     assert_eq!(table.lines().count(), golden.lines().count(), "a command has no row in {path}");
+}
+
+/// A replay must accept and reject what the released builds did, so the recorded rows never change.
+#[test]
+fn version_1_gives_the_recorded_verdicts() {
+    let table = table(&world().at_version_1());
+    for recorded in include_str!("../golden/authority_version_1.txt").lines() {
+        assert!(table.lines().any(|line| line == recorded), "this row has changed: {recorded}");
+    }
 }
 
 /// The change that applying a document makes here: it adds a scope.

@@ -1,6 +1,6 @@
 //! Compound changes and idempotency keys.
 
-use bailiwick_fixtures::attachments::{compound, external, world};
+use bailiwick_fixtures::attachments::{compound, external};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, propose, require_approval, two_owners};
 use bailiwick_fixtures::world::*;
@@ -22,7 +22,7 @@ fn keyed(key: &str, request: &str, command: Command) -> Command {
 
 #[test]
 fn the_parts_make_one_revision_that_can_be_undone() {
-    let mut world = world();
+    let mut world = two_owners();
     let before = world.state.revision;
     let row = world.ok_row(hire("new", "Care"));
     assert_eq!(
@@ -37,7 +37,7 @@ fn the_parts_make_one_revision_that_can_be_undone() {
 
 #[test]
 fn a_rejected_part_rejects_the_whole() {
-    let mut world = world();
+    let mut world = two_owners();
     let before = content(&world.state);
     assert_eq!(world.no(hire("new", "Absent")), RejectionCode::SetUnknown);
     let beyond_own = world.rejection_as(by("acme-nor"), hire("new", "Desk"));
@@ -48,14 +48,14 @@ fn a_rejected_part_rejects_the_whole() {
 
 #[test]
 fn parts_that_cancel_out_change_nothing() {
-    let mut world = world();
+    let mut world = two_owners();
     let parts = vec![suspend(store_id("north-1")), resume(store_id("north-1"))];
     assert!(!world.ok(compound(parts, Vec::new())).changed);
 }
 
 #[test]
 fn only_plain_changes_of_the_organisation_can_be_combined() {
-    let mut world = world();
+    let mut world = two_owners();
     let undoable = world.ok_row(stores(&["one"]));
     let other_org = Command::EditOrg { org: id("beta"), name: id("Mine") };
     for (part, code) in [
@@ -74,7 +74,7 @@ fn only_plain_changes_of_the_organisation_can_be_combined() {
 
 #[test]
 fn a_compound_change_needs_approval_and_keeps_later_changes() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(require_approval(true));
     let rename = put_users(
         PutMode::Edit,
@@ -92,7 +92,7 @@ fn a_compound_change_needs_approval_and_keeps_later_changes() {
 
 #[test]
 fn an_approval_does_not_overwrite_a_later_attachment() {
-    let mut world = world();
+    let mut world = two_owners();
     let identify = |text| compound(Vec::new(), vec![external(user_id("sam"), text)]);
     let proposal = world.proposed("acme-ann", identify("proposed"));
     world.ok(identify("later"));
@@ -102,7 +102,7 @@ fn an_approval_does_not_overwrite_a_later_attachment() {
 
 #[test]
 fn a_proposed_key_is_hidden_and_survives_the_approval() {
-    let mut world = world();
+    let mut world = two_owners();
     let key = NewKey { id: id("erp-2"), secret: secret(70), lasts_ms: None };
     let rotate =
         Command::RotateKey { org: id("acme"), application: id("erp"), key, overlap_ms: None };
@@ -119,7 +119,7 @@ fn a_proposed_key_is_hidden_and_survives_the_approval() {
 
 #[test]
 fn a_key_applies_a_request_once_per_credential() {
-    let mut world = world();
+    let mut world = two_owners();
     let first = world.try_as(by("acme-ann"), keyed("key", "create", stores(&["one"])));
     assert_eq!(&*first.row.unwrap().command, "import stores");
     // A node generates new secrets and IDs for each attempt, so the commands may differ.
@@ -136,7 +136,7 @@ fn a_key_applies_a_request_once_per_credential() {
 
 #[test]
 fn a_key_is_free_after_a_conflict_and_after_its_outcome_expires() {
-    let mut world = world();
+    let mut world = two_owners();
     let command = keyed("key", "suspend", suspend(store_id("north-1")));
     let mut stale = envelope(request(world.now, 9_999), operator(), world.now, command.clone());
     stale.reads = vec![(store_id("north-1"), Revision(1))];
@@ -152,7 +152,7 @@ fn a_key_is_free_after_a_conflict_and_after_its_outcome_expires() {
 
 #[test]
 fn a_key_does_not_change_what_needs_approval() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(require_approval(true));
     world.ok_as(by("acme-ann"), keyed("1", "", revoke("acme-sam")));
     assert_eq!(world.no(keyed("2", "", stores(&["one"]))), RejectionCode::ApprovalRequired);
@@ -162,8 +162,7 @@ fn a_key_does_not_change_what_needs_approval() {
 
 #[test]
 fn version_1_records_no_key() {
-    let mut world = two_owners();
-    let rejection = world.rejection(keyed("key", "", stores(&["one"])));
-    assert!(rejection.message.contains("requires cluster version 2"), "{rejection}");
+    let mut world = two_owners().at_version_1();
+    assert_eq!(world.no(keyed("key", "", stores(&["one"]))), RejectionCode::WrongKind);
     assert!(world.state.requests.values().all(|recorded| recorded.idempotency.is_none()));
 }

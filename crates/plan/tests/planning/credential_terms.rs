@@ -14,11 +14,6 @@ use bailiwick_model::request::Subject;
 
 const HOUR: u64 = 3_600_000;
 
-fn at_newest(mut world: World) -> World {
-    world.state.cluster_version = NEWEST;
-    world
-}
-
 fn in_an_hour(world: &World) -> Tick {
     Tick(world.now + HOUR)
 }
@@ -36,7 +31,7 @@ fn is_valid(world: &World, credential: &str) -> bool {
 fn every_kind_of_credential_can_expire() {
     let user = CredentialKind::User { org: id("acme"), user: id("ann") };
     for kind in [CredentialKind::Operator, gateway(), user, PlatformRole::Backup.kind()] {
-        let mut world = at_newest(World::orgs());
+        let mut world = World::orgs();
         let command = credential("brief", kind.clone(), 99);
         for invalid in [Tick(world.now), Tick(u64::MAX)] {
             assert_eq!(
@@ -54,7 +49,7 @@ fn every_kind_of_credential_can_expire() {
 
 #[test]
 fn a_sign_in_can_expire() {
-    let mut world = at_newest(World::orgs());
+    let mut world = World::orgs();
     let (org, user, lasts_ms) = (id("acme"), id("ann"), HOUR);
     world.ok(Command::Invite { org, user, id: id("code"), secret: secret(98), lasts_ms });
     let redeem = Command::RedeemInvitation { id: id("laptop"), label: id("A"), secret: secret(99) };
@@ -68,7 +63,7 @@ fn a_sign_in_can_expire() {
 
 #[test]
 fn an_owner_cannot_create_platform_credentials_with_or_without_an_expiry() {
-    let mut world = at_newest(World::orgs());
+    let mut world = World::orgs();
     for kind in
         PlatformRole::ALL.map(PlatformRole::kind).into_iter().chain([CredentialKind::Operator])
     {
@@ -81,7 +76,7 @@ fn an_owner_cannot_create_platform_credentials_with_or_without_an_expiry() {
 
 #[test]
 fn a_platform_role_sees_and_changes_nothing() {
-    let mut world = at_newest(World::orgs());
+    let mut world = World::orgs();
     world.ok(credential("siem", PlatformRole::Audit.kind(), 99));
     let (viewer, owner) = (world.viewer("siem"), world.viewer("acme-ann"));
     assert!(!visible(&viewer, &world.state, &acme()) && !viewer.sees_cluster());
@@ -93,19 +88,26 @@ fn a_platform_role_sees_and_changes_nothing() {
 
 #[test]
 fn version_1_stores_no_lifetime_or_role_and_ignores_names() {
-    let mut world = World::orgs();
+    let mut world = World::orgs().at_version_1();
     let limited = credential("brief", gateway(), 99).with_expiry(in_an_hour(&world));
-    for command in [limited, credential("siem", PlatformRole::Audit.kind(), 99)] {
-        assert!(world.rejection(command).message.contains("requires cluster version 2"));
-    }
+    assert_eq!(world.no(limited), RejectionCode::WrongKind);
+    let role = credential("siem", PlatformRole::Audit.kind(), 99);
+    assert_eq!(world.no(role), RejectionCode::OrgUnknown);
+    world.ok(create_org(PLATFORM_ORG));
+
+    let mut bound = world.clone();
+    bound.ok(bind("bound"));
+    assert_eq!(bound.state.credential_named(&name()), None);
+    bound.ok(revoke("bound"));
+    assert_eq!(bound.no(bind("again")), RejectionCode::CredentialExists);
+
     world.ok_as(by("acme-ann"), bind("planted"));
-    assert_eq!(world.state.credential_named(&name()), None);
-    assert_eq!(at_newest(world).state.credential_named(&name()), None);
+    assert_eq!(world.raised().state.credential_named(&name()), None);
 }
 
 #[test]
 fn only_an_operator_binds_a_name_and_a_revoked_name_can_be_bound_again() {
-    let mut world = at_newest(World::orgs());
+    let mut world = World::orgs();
     assert_eq!(world.rejection_as(by("acme-ann"), bind("gw")).code, RejectionCode::Forbidden);
     world.ok(bind("gw"));
     assert_eq!(world.no(bind("gw-2")), RejectionCode::CredentialExists);
@@ -117,7 +119,7 @@ fn only_an_operator_binds_a_name_and_a_revoked_name_can_be_bound_again() {
 
 #[test]
 fn an_owner_can_approve_an_operators_binding_and_its_expiry() {
-    let mut world = at_newest(two_owners());
+    let mut world = two_owners();
     let until = in_an_hour(&world);
     let proposal = world.proposed("operator-1", bind("gw").with_expiry(until));
     let shown = world.acme_state().proposals.get(&proposal).unwrap().shown();
@@ -130,7 +132,7 @@ fn an_owner_can_approve_an_operators_binding_and_its_expiry() {
 
 #[test]
 fn expired_operators_neither_prevent_recovery_nor_count_as_a_spare() {
-    let mut world = at_newest(World::orgs());
+    let mut world = World::orgs();
     world.ok(credential("brief", CredentialKind::Operator, 98).with_expiry(in_an_hour(&world)));
     let mut kept = world.clone();
     pass_two_hours(&mut kept);
@@ -148,7 +150,7 @@ fn expired_operators_neither_prevent_recovery_nor_count_as_a_spare() {
 
 #[test]
 fn the_issuer_of_a_credential_does_not_depend_on_display_text() {
-    let mut world = at_newest(two_owners());
+    let mut world = two_owners();
     world.ok(bind("bound"));
     world.ok_as(by("acme-ann"), credential("issued", gateway(), 98));
     for (credential, author) in [("bound", "user:ann"), ("issued", "an operator")] {

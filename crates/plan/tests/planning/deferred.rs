@@ -2,11 +2,11 @@
 //! continued trust in their authors and approvers.
 
 use bailiwick_fixtures::ac::rename_user_group;
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::group_sets;
 use bailiwick_fixtures::group_sets::group_sets;
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, propose, require_approval};
+use bailiwick_fixtures::proposals::{approve, propose, require_approval, two_owners};
 use bailiwick_fixtures::schedules::{
     HOUR, at, cancel, close, rejection_of_run, run, schedule, stored,
 };
@@ -21,7 +21,6 @@ use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::place::Bounds;
 use bailiwick_model::schedule::{ScheduleId, ScheduleStatus};
 use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta, RecordId};
-use bailiwick_model::version::ClusterVersion;
 use bailiwick_plan::targets;
 
 use crate::sign_ins::{sign_in, with_issuer};
@@ -40,7 +39,7 @@ fn assert_names(done: &Done, work: &str) {
 
 #[test]
 fn pending_work_does_not_follow_a_name_to_another_group() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(rename_user_group("pickers", "Leads"));
     let grant = |group| group_sets(group, Verb::Add, vec![group_sets::at("Care", &["zone:North"])]);
     let by_name = schedule(&mut world, "acme-ann", grant("Leads"));
@@ -58,7 +57,7 @@ fn pending_work_does_not_follow_a_name_to_another_group() {
 
 #[test]
 fn a_schedule_applies_only_its_difference() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_group("Kiosk", &[("Customer", "Read")]));
     let wanted = edit_group("Kiosk", &[("Customer", "Read"), ("Points", "Read")]);
     let id = schedule(&mut world, "acme-ann", wanted);
@@ -69,7 +68,7 @@ fn a_schedule_applies_only_its_difference() {
 
 #[test]
 fn a_schedule_can_reverse_an_earlier_one() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(allocate(&["north-2"], Some("Old")));
     let holiday = schedule(&mut world, "acme-ann", allocate(&["north-1"], Some("Admin")));
     let done = world.ok(at(world.now + 2 * HOUR, allocate(&["north-1", "north-2"], None)));
@@ -83,7 +82,7 @@ fn a_schedule_can_reverse_an_earlier_one() {
 #[test]
 fn a_reversal_covers_an_object_that_it_also_changes_today() {
     for is_cancelled in [false, true] {
-        let mut world = world();
+        let mut world = two_owners();
         world.ok(create_group("Kiosk", &[("Customer", "Read")]));
         let holiday = schedule(&mut world, "acme-ann", edit_group("Kiosk", &[("Points", "Read")]));
         let back = edit_group("Kiosk", &[("Customer", "None"), ("Points", "None")]);
@@ -100,7 +99,7 @@ fn a_reversal_covers_an_object_that_it_also_changes_today() {
 
 #[test]
 fn a_schedule_without_effect_restores_nothing_but_still_revokes() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(group_sets::enter("sid"));
     let grant = world.ok(at(world.now + HOUR, group_sets::enter("sid")));
     assert!(grant.warnings[0].contains("will change nothing"), "{:?}", grant.warnings);
@@ -114,7 +113,7 @@ fn a_schedule_without_effect_restores_nothing_but_still_revokes() {
 
 #[test]
 fn a_deferred_change_names_the_later_work_that_it_would_void() {
-    let mut world = world();
+    let mut world = two_owners();
     let work = schedule(&mut world, "acme-sam", close("north-1"));
     let (name, removal) = (format!("schedule:{work}"), || suspend(user_id("sam")));
     assert_names(&world.ok(at(world.now + HOUR / 2, removal())), &name);
@@ -128,7 +127,7 @@ fn a_deferred_change_names_the_later_work_that_it_would_void() {
 #[test]
 fn revocation_suspension_and_removal_fail_pending_work_and_name_it() {
     for loss in [revoke("acme-sam"), suspend(user_id("sam")), remove(user_id("sam"))] {
-        let mut world = world();
+        let mut world = two_owners();
         let id = schedule(&mut world, "acme-sam", close("north-1"));
         let proposal = world.proposed("acme-sam", close("north-2"));
         let other = schedule(&mut world, "acme-ann", close("north-2"));
@@ -143,7 +142,7 @@ fn revocation_suspension_and_removal_fail_pending_work_and_name_it() {
 
 #[test]
 fn a_schedule_depends_on_its_approver() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(require_approval(true));
     let id = approved(&mut world, require_approval(false));
     let mut demoted = world.clone();
@@ -172,13 +171,13 @@ fn a_schedule_outlasts_logout_and_expiry_but_not_revocation() {
 
 #[test]
 fn a_change_names_the_work_that_it_voids_as_far_as_its_actor_sees_it() {
-    let mut world = world();
+    let mut world = two_owners();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     assert_eq!(world.ok(close("north-2")).warnings, []);
     assert_names(&world.clone().ok(assign("sam", Verb::Set, &[])), &format!("schedule:{id}"));
     assert_names(&world.clone().ok(forced(store_id("north-1"))), &format!("schedule:{id}"));
 
-    let mut world = self::world();
+    let mut world = two_owners();
     schedule(&mut world, "acme-ann", allocate(&["north-1", "south-1"], Some("Admin")));
     world.ok(give("nor", "Desk", "zone:North"));
     world.ok(edit_set("Desk", &[("Administration/Stores", "VCED")]));
@@ -186,20 +185,19 @@ fn a_change_names_the_work_that_it_voids_as_far_as_its_actor_sees_it() {
 }
 
 #[test]
-fn work_from_cluster_version_2_still_takes_effect() {
-    let mut world = world();
-    world.state.cluster_version = ClusterVersion::V2;
+fn work_without_an_intent_still_takes_effect() {
+    let mut world = two_owners();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     let proposal =
         world.proposed("acme-ann", group_sets::members(Verb::Add, "sid", Bounds::ALWAYS));
-    world.state.cluster_version = NEWEST;
+    world.discard_internal_attachments();
     assert!(world.ok_as(by("acme-bob"), approve(proposal)).changed);
     assert!(run(&mut world, id).row.is_some() && !world.store("north-1").active);
 }
 
 #[test]
 fn the_targets_of_a_command_are_ids() {
-    let world = world();
+    let world = two_owners();
     let both = compound(vec![close("north-1"), give("sid", "Care", "zone:South")], Vec::new());
     for (command, expected) in [
         (allocate(&["south-1", "north-2"], Some("Admin")), ["store:north-2", "store:south-1"]),
@@ -215,7 +213,7 @@ fn the_targets_of_a_command_are_ids() {
 
 #[test]
 fn nobody_can_edit_an_intent() {
-    let mut world = world();
+    let mut world = two_owners();
     let row = world.ok_row(at(world.now + HOUR, close("north-1")));
     let target = RecordId::Schedule(ScheduleId(row.revision.0)).object_id(&id("acme"));
     let value = AttachmentValue::Intent(Intent::default());

@@ -1,10 +1,10 @@
 //! A deferred change adds only assignments that were reviewed, and that its command would still add.
 
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::group_sets;
 use bailiwick_fixtures::group_sets::{carry, enter, members};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::approve;
+use bailiwick_fixtures::proposals::{approve, two_owners};
 use bailiwick_fixtures::reassignment::{copy, relocate, transfer};
 use bailiwick_fixtures::schedules::{HOUR, at, rejection_of_run, run, schedule};
 use bailiwick_fixtures::temporary_places::{enrol, hours, promote};
@@ -20,7 +20,7 @@ const NORTH_2: &str = "store:north-2";
 
 /// Adds `mia`, who has `Care` at both of her stores, and a second set like it.
 fn with_manager() -> World {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(clone_set("Care 2", "Care"));
     world.ok(put_users(PutMode::Create, vec![user_row("mia", &[NORTH_1, NORTH_2])]));
     world.ok(assign("mia", Verb::Add, &[("Care", &[NORTH_1, NORTH_2])]));

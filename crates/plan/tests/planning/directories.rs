@@ -7,7 +7,7 @@ use bailiwick_fixtures::directories::{
     read, settings, unlink,
 };
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::command::*;
@@ -17,7 +17,6 @@ use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::*;
 use bailiwick_model::place::Bounds;
 use bailiwick_model::stored::Delta;
-use bailiwick_model::version::ClusterVersion;
 
 fn assign_members(group: &str, verb: Verb, user: &str) -> Command {
     Command::AssignMembers {
@@ -32,7 +31,7 @@ fn assign_members(group: &str, verb: Verb, user: &str) -> Command {
 
 /// Directory `okta` has user `joe` and group `pickers`. Directory `entra` has nothing.
 fn world() -> World {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     world.ok_as(by("acme-ann"), create_directory("okta", "zone:North", 70));
     world.ok_as(by("acme-ann"), create_directory("entra", "zone:South", 71));
     world.ok_as(by("acme-ann"), link("okta", group_id("pickers")));
@@ -326,15 +325,6 @@ fn links_wait_for_approval_but_provisioning_does_not() {
     }
     world.ok_as(by("third"), hire("eve", attributes("eve")));
     assert!(world.ok_as(by("third"), members("keepers", &["eve"], &[])).changed);
-}
-
-#[test]
-fn version_1_has_no_directories() {
-    let mut world = people();
-    assert_eq!(world.state.cluster_version, ClusterVersion::V1);
-    for command in [create_directory("okta", "org", 70), hire("eve", attributes("eve"))] {
-        assert!(world.rejection(command).message.contains("requires cluster version 2"));
-    }
 }
 
 #[test]

@@ -44,7 +44,6 @@ fn valid_keys(world: &World) -> Vec<&'static str> {
 
 fn with_three_keys() -> World {
     let mut world = two_owners();
-    world.state.cluster_version = NEWEST;
     world.ok(create());
     world.ok(add("second", 92, "shop"));
     world.ok(add("third", 93, "shop"));
@@ -91,7 +90,6 @@ fn only_owners_rotate_keys_and_need_approval_for_it() {
     }
 
     let mut world = two_owners_with_approval();
-    world.state.cluster_version = NEWEST;
     for command in [create(), add("second", 92, "shop"), retire("shop")] {
         world.rejection_as(by("acme-ann"), command.clone());
         let proposal = world.proposed("acme-ann", command);

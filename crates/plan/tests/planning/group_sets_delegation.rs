@@ -1,8 +1,9 @@
 //! A user group is no way around the rules for assigning permission sets (UM-27).
 
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::group_sets::*;
 use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::two_owners;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Assign, Command, PutMode, Verb};
 use bailiwick_model::object::SetGrant;
@@ -17,7 +18,7 @@ fn refused(world: &mut World, user: &str, command: Command) -> Code {
 
 /// Adds `kim`, a standard user who may do everything with user groups and holds `Care` everywhere.
 fn with_keeper() -> World {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_set("Keeper", &[("Administration/User groups", "VCED")]));
     world.ok(put_users(PutMode::Create, vec![user_row("kim", &["org"])]));
     world.ok(assign("kim", Verb::Add, &[("Keeper", &["org"]), ("Care", &["org"])]));
@@ -56,7 +57,7 @@ fn um_27_editing_user_groups_neither_gives_sets_nor_takes_them() {
 
 #[test]
 fn um_27_an_admin_gives_a_group_only_what_they_hold_where_they_act() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(enter("sam"));
     assert_eq!(refused(&mut world, "nor", carry("Desk", "zone:North")), DelegationExceedsOwn);
     assert_eq!(refused(&mut world, "nor", carry("Care", "org")), DelegationExceedsOwn);
@@ -76,7 +77,7 @@ fn um_27_an_admin_gives_a_group_only_what_they_hold_where_they_act() {
 #[test]
 fn um_27_an_admin_must_manage_every_member() {
     for member in ["sid", "adm", "nor"] {
-        let mut world = world();
+        let mut world = two_owners();
         world.ok(carry("Care", "store:north-1"));
         assert_eq!(refused(&mut world, "adm", enter("adm")), OwnerOnly);
         world.ok(enter(member));
@@ -88,7 +89,7 @@ fn um_27_an_admin_must_manage_every_member() {
 
 #[test]
 fn um_27_an_admin_adds_and_invites_members_only_with_the_rights_that_they_gain() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(put_users(PutMode::Create, vec![user_row("new", &["zone:North"])]));
     world.ok(carry("Care", "org"));
     world.ok_as(by("acme-nor"), enter("new"));
@@ -107,7 +108,7 @@ fn um_27_an_admin_adds_and_invites_members_only_with_the_rights_that_they_gain()
 
 #[test]
 fn um_27_inherited_rights_administer_and_are_delegated_for_their_period_only() {
-    let mut world = world();
+    let mut world = two_owners();
     let end = world.now + 600_000;
     world.ok(carry("Desk", "org"));
     let closure = || suspend(store_id("south-1"));
@@ -127,7 +128,7 @@ fn um_27_inherited_rights_administer_and_are_delegated_for_their_period_only() {
 
 #[test]
 fn um_27_removing_a_place_takes_it_from_a_group_without_further_rights() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_set("Landlord", &[("Administration/Places", "VD")]));
     world.ok(give("sam", "Landlord", "zone:North"));
     world.ok(enter("adm"));

@@ -1,14 +1,13 @@
 //! What adding an assignment does to the periods of existing ones (UM-9).
 
 use bailiwick_fixtures::ac::controls;
-use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::group_sets::{at, group_sets, members, until};
 use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::two_owners;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Assign, Command, Verb};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::version::ClusterVersion;
 
 const DAY: u64 = 86_400_000;
 
@@ -30,11 +29,11 @@ fn care_of_sam(world: &World) -> Vec<(Vec<Place>, Bounds)> {
 #[test]
 fn um_9_further_places_leave_the_period_of_the_present_ones() {
     let (first, second) = ("store:north-1", "store:north-2");
-    let mut world = world();
+    let mut world = two_owners();
     let soon = until(world.now + DAY);
     world.ok(add_set(&[first], Bounds::ALWAYS));
     world.ok(add_control(&[first], Bounds::ALWAYS));
-    let mut released = world.clone();
+    let mut replayed = world.clone().at_version_1();
 
     let warnings = world.ok(add_set(&[first, second], soon)).warnings;
     assert_eq!(
@@ -44,11 +43,10 @@ fn um_9_further_places_leave_the_period_of_the_present_ones() {
     assert!(warnings[0].contains("`store:north-1` keeps its period, unlimited"), "{warnings:?}");
     assert_eq!(world.no(add_control(&[first, second], soon)), RejectionCode::KeyRepeated);
 
-    released.state.cluster_version = ClusterVersion::V1;
     for command in [add_set(&[first, second], soon), add_control(&[first, second], soon)] {
-        assert!(released.ok(command).warnings[0].starts_with("this replaces the period"));
+        assert!(replayed.ok(command).warnings[0].starts_with("this replaces the period"));
     }
-    assert_eq!(care_of_sam(&released), [(places(&[first, second]), soon)]);
+    assert_eq!(care_of_sam(&replayed), [(places(&[first, second]), soon)]);
 }
 
 #[test]
@@ -64,7 +62,7 @@ fn um_9_repeating_an_add_replaces_the_period_and_says_so() {
         },
     ];
     for add in adds {
-        let mut world = world();
+        let mut world = two_owners();
         let soon = until(world.now + DAY);
         for _ in 0..2 {
             assert_eq!(world.ok(add(Bounds::ALWAYS)).warnings, []);

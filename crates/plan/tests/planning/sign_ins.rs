@@ -17,11 +17,9 @@ use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::provider_session::{ProviderSession, SessionId};
 use bailiwick_model::sign_in::{SignInCommand, VerifiedToken};
 use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_model::version::ClusterVersion;
 
 pub fn with_issuer() -> World {
     let mut world = two_owners();
-    world.state.cluster_version = NEWEST;
     world.ok(Command::PutIssuer { org: id("acme"), issuer: issuer("login") });
     world.ok(offer(client("cli")));
     world
@@ -108,13 +106,6 @@ fn an_erased_users_credential_does_not_pass_for_a_node() {
         assert_eq!(world.rejection_as(by(former), forged).code, RejectionCode::Forbidden);
     }
     sign_in(&mut world, "ann", 201);
-}
-
-#[test]
-fn cluster_version_1_has_no_sign_ins() {
-    let mut world = two_owners();
-    let rejection = world.rejection_as(node(), start(200, token(&world, "bob")));
-    assert!(rejection.message.contains("cluster version 2"), "{rejection}");
 }
 
 #[test]
@@ -220,9 +211,8 @@ fn a_sign_in_creates_no_other_way_in_for_its_user() {
 }
 
 /// A proposal from a sign-in that has expired since, and its approval.
-fn proposed_at(version: ClusterVersion) -> (World, Command) {
+fn proposed_before_expiry() -> (World, Command) {
     let mut world = with_issuer();
-    world.state.cluster_version = version;
     sign_in(&mut world, "bob", 200);
     let proposal = world.proposed("sso-200", rename("Proposed"));
     pass(&mut world, 11 * MINUTE);
@@ -234,7 +224,7 @@ fn a_proposal_outlasts_expiry_and_logout_but_not_revocation() {
     for (event, survives) in
         [(end(200), true), (revoke("sso-200"), false), (suspend(user_id("bob")), false)]
     {
-        let (mut world, approval) = proposed_at(NEWEST);
+        let (mut world, approval) = proposed_before_expiry();
         world.ok_as(if survives { node() } else { operator() }, event);
         world.ok(resume(user_id("bob")));
         (201..220).for_each(|byte| sign_in(&mut world, "bob", byte));
@@ -244,9 +234,9 @@ fn a_proposal_outlasts_expiry_and_logout_but_not_revocation() {
 }
 
 #[test]
-fn a_proposal_from_version_2_outlasts_expiry_but_not_logout() {
-    let (mut world, approval) = proposed_at(ClusterVersion::V2);
-    world.state.cluster_version = NEWEST;
+fn a_proposal_without_an_intent_outlasts_expiry_but_not_logout() {
+    let (mut world, approval) = proposed_before_expiry();
+    world.discard_internal_attachments();
     assert!(world.clone().ok_as(by("acme-ann"), approval.clone()).changed);
     assert!(world.ok_as(node(), end(200)).warnings[0].contains("can no longer be approved (1)"));
     (201..220).for_each(|byte| sign_in(&mut world, "bob", byte));

@@ -62,7 +62,7 @@ fn is_attachment(object: &Stored, kind: AttachmentKind) -> bool {
     object.attachment().is_some_and(|attachment| attachment.value.kind() == kind)
 }
 
-fn is_of_version_4(object: &Stored) -> bool {
+fn is_rule_object(object: &Stored) -> bool {
     matches!(object, Stored::Rule(_) | Stored::Hours(_))
         || is_attachment(object, AttachmentKind::PlacedMemberships)
         || is_attachment(object, AttachmentKind::MayAssign)
@@ -85,7 +85,7 @@ fn with_ordinary_memberships(state: &State, user: &User, at: &Place) -> Stored {
 
 fn step() -> impl Strategy<Value = Act> {
     let object =
-        prop_oneof![4 => version_4_object(), 2 => clock(), 1 => group_sets(), 4 => people_object()];
+        prop_oneof![4 => rule_object(), 2 => clock(), 1 => group_sets(), 4 => people_object()];
     (object, prop::bool::weighted(0.2))
         .prop_map(|(it, removes)| if removes { Act::Remove(it.id()) } else { Act::Put(it) })
 }
@@ -108,8 +108,8 @@ proptest! {
     }
 
     #[test]
-    fn omitting_every_version_4_object_never_widens_access(state in state_with_rules()) {
-        let reduced = without(&state, is_of_version_4);
+    fn omitting_every_rule_object_never_widens_access(state in state_with_rules()) {
+        let reduced = without(&state, is_rule_object);
         let indexes = [&state, &reduced].map(Index::build);
 
         for request in requests(&state) {

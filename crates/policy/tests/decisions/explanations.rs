@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::evaluate::{self, codes, nearness};
@@ -316,7 +317,7 @@ fn envelope(command: Command) -> Envelope {
 
 #[test]
 fn an_explanation_reads_as_lines() {
-    let mut state = bailiwick_policy::state::State::default();
+    let mut state = empty_state();
     for object in [
         org("acme", true, Some("custom")),
         resource("acme", "Points"),

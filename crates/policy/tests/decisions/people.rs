@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject,
@@ -33,7 +34,7 @@ struct Scene(State);
 
 impl Scene {
     fn new() -> Self {
-        let mut scene = Self(State::default());
+        let mut scene = Self(empty_state());
         scene.put(Stored::Platform(Arc::new(catalogue())));
         scene.put(org("acme", true, None));
         for (code, parent) in [("north", None), ("south", None), ("far-north", Some("north"))] {
@@ -711,7 +712,7 @@ fn ag_36_an_applications_group_is_its_own() {
 
 #[test]
 fn a_path_is_known_with_the_methods_of_the_platforms_catalogue_too() {
-    let mut scene = Scene(State::default());
+    let mut scene = Scene(empty_state());
     scene.put(Stored::Platform(Arc::new(catalogue())));
     scene.put(org("acme", true, None));
     scene.put(endpoint("acme", "DELETE", "/ccadmin/v1/sites", None, Class::Data, Level::Write));

@@ -2,6 +2,7 @@
 //! agree.
 
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, evaluate};
@@ -61,7 +62,7 @@ fn scene() -> State {
         endpoint("bare", "GET", "/v2/customers", Some("Customer"), Data, Read),
         store("bare", "s", true, None),
     ];
-    let mut state = State::default();
+    let mut state = empty_state();
     objects.iter().for_each(|object| state.put(object));
     state
 }

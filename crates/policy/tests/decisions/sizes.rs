@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting, evaluate};
@@ -20,7 +21,7 @@ use bailiwick_policy::stored::Stored;
 use bailiwick_policy::usage::RecentUses;
 
 fn scene() -> State {
-    let mut state = State::default();
+    let mut state = empty_state();
     for object in [
         org("acme", true, Some("POS")),
         resource("acme", "Customer"),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::request::{Ask, Context, Decision, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting, evaluate};
@@ -338,7 +339,7 @@ fn what_rests_on_one_grant_falls_with_it() {
 }
 
 fn acme() -> State {
-    let mut state = State::default();
+    let mut state = empty_state();
     for object in [
         org("acme", true, Some("POS")),
         resource("acme", "Points"),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::*;
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::decide::evaluate::people::named_place;
 use bailiwick_policy::decide::evaluate::{self, codes};
 use bailiwick_policy::decide::request::{
@@ -133,7 +134,7 @@ proptest! {
 
 #[test]
 fn a_cursor_that_cannot_be_read_is_an_error() {
-    let state = State::default();
+    let state = empty_state();
     let page = PageOf { after: Some("nonsense".into()), rows: 1, kind: None };
     let deed = SubjectlessRequest {
         org: "acme",

@@ -284,9 +284,8 @@ fn the_limit_on_the_scopes_of_members_grows_with_the_users() {
         world.ok(join("everybody", &batch.iter().map(String::as_str).collect::<Vec<_>>()));
     }
 
-    world.state.cluster_version = bailiwick_policy::version::ClusterVersion::V1;
-    assert_eq!(world.no(give("everybody", &["all"])), RejectionCode::TooMany);
-    world.state.cluster_version = bailiwick_fixtures::world::NEWEST;
+    let mut replayed = world.clone().at_version_1();
+    assert_eq!(replayed.no(give("everybody", &["all"])), RejectionCode::TooMany);
     world.ok(give("everybody", &["all"]));
     assert_eq!(world.no(give("everybody", &["one"])), RejectionCode::TooMany);
 }

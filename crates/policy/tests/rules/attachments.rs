@@ -4,7 +4,7 @@ mod urgency;
 
 use std::sync::Arc;
 
-use bailiwick_fixtures::attachments::{compound, external, world};
+use bailiwick_fixtures::attachments::{compound, external};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, decline, require_approval, two_owners};
 use bailiwick_fixtures::world::*;
@@ -95,12 +95,12 @@ fn as_file(changes: Vec<Delta>) -> Command {
 #[test]
 fn every_kind_can_be_set_cleared_undone_and_reloaded() {
     for (target, value) in one_of_each() {
-        let (mut world, expected) = (world(), vec![(target.clone(), value.clone())]);
+        let (mut world, expected) = (two_owners(), vec![(target.clone(), value.clone())]);
         let created = world.ok_row(set(target.clone(), value.clone()));
         assert_eq!((values(&world.state), created.changes.len()), (expected.clone(), 1));
         assert!(!world.ok(set(target.clone(), value.clone())).changed);
 
-        let mut reloaded = State::default();
+        let mut reloaded = empty_state();
         world.state.objects().for_each(|object| reloaded.put(&object));
         assert_eq!(values(&reloaded), expected);
 
@@ -115,14 +115,12 @@ fn every_kind_can_be_set_cleared_undone_and_reloaded() {
 
 #[test]
 fn version_1_stores_no_attachment_by_any_route() {
-    let mut world = two_owners();
+    let mut world = two_owners().at_version_1();
     for (target, value) in one_of_each() {
         for command in
             [set(target.clone(), value.clone()), forged(as_file, target.clone(), value.clone())]
         {
-            let rejection = world.rejection(command);
-            assert_eq!(rejection.code_name(), "wrong_kind");
-            assert!(rejection.message.contains("requires cluster version 2"), "{rejection}");
+            assert_eq!(world.no(command), RejectionCode::WrongKind);
         }
         assert_eq!(world.no(forged(as_undo, target, value)), RejectionCode::NotUndoable);
     }
@@ -137,7 +135,7 @@ fn only_owners_change_attachments_by_any_route() {
             forged(as_file, target, value),
         ];
         for command in routes {
-            let mut world = world();
+            let mut world = two_owners();
             for actor in ["acme-adm", "acme-sam", "acme-gate", "erp-key", "beta-ann"] {
                 world.rejection_as(by(actor), command.clone());
             }
@@ -148,7 +146,7 @@ fn only_owners_change_attachments_by_any_route() {
 
 #[test]
 fn an_admin_gives_an_external_id_only_to_a_new_user() {
-    let mut world = world();
+    let mut world = two_owners();
     let create = put_users(PutMode::Create, vec![user_row("new", &["zone:North"])]);
     world.ok_as(by("acme-nor"), compound(vec![create], vec![external(user_id("new"), "x")]));
     assert_eq!(world.acme_state().attachments.user_with_external_id("x"), Some(&id("new")));
@@ -158,7 +156,7 @@ fn an_admin_gives_an_external_id_only_to_a_new_user() {
 
 #[test]
 fn um_4_an_external_id_needs_all_access_of_its_application() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_set("Integrations", &[("Administration/Applications", "VE")]));
     world.ok(put_users(PutMode::Edit, vec![user_row("sam", &["org"])]));
     world.ok(give("sam", "Integrations", "org"));
@@ -175,7 +173,7 @@ fn um_4_an_external_id_needs_all_access_of_its_application() {
 
 #[test]
 fn a_comparison_is_not_stored_as_an_equality_but_a_stored_one_may_stay() {
-    let mut world = world();
+    let mut world = two_owners();
     let comparing = |property: &str| {
         let (of, equals) = (PropertySource::Resource, Scalar::Integer(500));
         let when = Some(Condition { of, property: property.into(), equals });
@@ -193,7 +191,7 @@ fn a_comparison_is_not_stored_as_an_equality_but_a_stored_one_may_stay() {
 
 #[test]
 fn an_attachment_is_as_visible_as_its_target() {
-    let mut world = world();
+    let mut world = two_owners();
     for (user, is_seen) in [("sam", true), ("sid", false)] {
         world.ok(identify(user_id(user), &format!("x-{user}")));
         let attachment = AttachmentKind::ExternalId.id(&id("acme"), &user_id(user));
@@ -206,7 +204,7 @@ fn an_attachment_is_as_visible_as_its_target() {
 
 #[test]
 fn an_undo_does_not_confirm_a_guess_about_a_hidden_user() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(identify(user_id("sid"), "right"));
     for (user, guess) in [("sid", "right"), ("sid", "wrong"), ("absent", "right")] {
         let (target, value) = (user_id(user), AttachmentValue::ExternalId(id(guess)));
@@ -224,7 +222,7 @@ fn an_undo_does_not_confirm_a_guess_about_a_hidden_user() {
 
 #[test]
 fn a_target_must_exist_in_the_organisation_and_be_of_the_right_kind() {
-    let mut world = world();
+    let mut world = two_owners();
     let search =
         |credential: &str| set(ObjectId::Credential(id(credential)), AttachmentValue::SearchRight);
     assert_eq!(world.no(search("beta-gate")), RejectionCode::CredentialUnknown);
@@ -240,7 +238,7 @@ fn a_target_must_exist_in_the_organisation_and_be_of_the_right_kind() {
 
 #[test]
 fn a_malformed_record_is_not_stored() {
-    let mut world = world();
+    let mut world = two_owners();
     let created = world.ok_row(identify(user_id("sam"), "x")).changes.remove(0).after;
     let forged = |what: String| {
         let record = Tombstone { org: id("acme"), what: what.into(), meta: Meta::default() };
@@ -258,7 +256,7 @@ fn a_malformed_record_is_not_stored() {
 
 #[test]
 fn an_external_id_names_one_subject() {
-    let mut world = world();
+    let mut world = two_owners();
     let with_email = |user: &str, email: &str| {
         let row = UserRow { email: Field::To(email.into()), ..user_row(user, &["org"]) };
         put_users(PutMode::Import, vec![row])
@@ -285,7 +283,7 @@ fn an_external_id_names_one_subject() {
 
 #[test]
 fn attachments_are_removed_with_their_target_and_restored_with_it() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(identify(user_id("sam"), "x"));
     world.ok_as(by("acme-adm"), forced(user_id("sam")));
     assert_eq!(values(&world.state), []);
@@ -302,7 +300,7 @@ fn attachments_are_removed_with_their_target_and_restored_with_it() {
 
 #[test]
 fn undoing_a_removal_does_not_restore_the_attachments_of_a_lost_user() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(identify(user_id("sam"), "x"));
     let removal =
         world.ok_row(compound(vec![forced(user_id("sam")), stores(&["new"])], Vec::new()));
@@ -312,7 +310,7 @@ fn undoing_a_removal_does_not_restore_the_attachments_of_a_lost_user() {
 
 #[test]
 fn an_invalid_action_table_is_rejected_with_its_row() {
-    let mut world = world();
+    let mut world = two_owners();
     let good = || row("count", None, &["acme.stock"]);
     for (rows, code, text) in [
         (Vec::new(), "action_table_invalid", "it is empty"),
@@ -337,7 +335,7 @@ fn an_invalid_action_table_is_rejected_with_its_row() {
 
 #[test]
 fn a_scope_in_an_action_table_cannot_be_removed() {
-    let mut world = world();
+    let mut world = two_owners();
     let scope = Command::CreateScope {
         org: id("acme"),
         id: id("acme.archive"),
@@ -358,7 +356,7 @@ fn a_scope_in_an_action_table_cannot_be_removed() {
 
 #[test]
 fn a_service_account_proposes_but_never_reviews() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(set(user_id("bob"), AttachmentValue::ServiceAccount));
     assert_eq!(world.acme_state().users["bob"].user_type, UserType::Owner);
     assert_eq!(world.no(require_approval(true)), RejectionCode::ApproversRequired);
@@ -394,7 +392,7 @@ fn limit(name: &str, tests: &str) -> Command {
 
 /// The admin `adm` and the standard user `sid` may create and remove entities and stores.
 fn with_maintainers() -> World {
-    let mut world = world();
+    let mut world = two_owners();
     let modules = [("Administration/Scopes and entities", "VCD"), ("Administration/Stores", "VCD")];
     world.ok(create_set("Upkeep", &modules));
     world.ok(put_users(PutMode::Edit, vec![user_row("sid", &["org"])]));

@@ -53,7 +53,6 @@ fn shop(tests: &[&str]) -> World {
     });
 
     let mut world = World::orgs();
-    world.state.cluster_version = NEWEST;
     world.ok(apply(&world, policy));
     world
 }

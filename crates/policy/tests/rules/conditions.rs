@@ -117,7 +117,6 @@ fn shop() -> impl Strategy<Value = Json> {
 
 fn build(file: Json) -> (World, PolicyView) {
     let mut world = World::orgs();
-    world.state.cluster_version = NEWEST;
     world.ok(apply(&world, file));
     let view = PolicyView::new(world.state.clone());
     (world, view)

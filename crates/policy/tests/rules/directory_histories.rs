@@ -253,7 +253,6 @@ fn track_suspensions(suspended: &mut BTreeSet<ObjectId>, command: &Command, stat
 /// The world of `histories` with both directories. `okta` is linked to two groups and two users.
 fn world_with_directories() -> World {
     let mut world = histories::acme();
-    world.state.cluster_version = NEWEST;
     for (byte, directory) in (70..).zip(DIRECTORIES) {
         world.ok(create_directory(directory.name, directory.place, byte));
     }

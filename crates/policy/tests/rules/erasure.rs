@@ -4,7 +4,7 @@ use bailiwick_fixtures::attachments::{compound, external};
 use bailiwick_fixtures::credential_terms::{bind, name};
 use bailiwick_fixtures::directories::{attributes, create_directory, edit, hire};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::audit_retention::{DAY_MS, Floor};
 use bailiwick_policy::command::{Actor, Command, Field, PutMode, UserRow};
@@ -26,14 +26,9 @@ pub fn erase(user: &str) -> Command {
     Mutation::EraseUser { org: id("acme"), id: id(user) }.into_command()
 }
 
-fn world() -> World {
-    world_at(NEWEST)
-}
-
 /// The owner `jzeb` has signed in, created a store, and is the organisation's contact.
-fn world_at(version: ClusterVersion) -> World {
-    let mut world = bailiwick_fixtures::attachments::world();
-    world.state.cluster_version = version;
+fn world() -> World {
+    let mut world = two_owners();
     let row = UserRow {
         name: Some(id("Jane Zebedee")),
         email: Field::To("jane@acme.example".into()),
@@ -201,7 +196,7 @@ fn um_28_an_erasure_can_be_neither_undone_nor_forged() {
 
 #[test]
 fn um_28_a_user_whom_a_directory_has_deactivated_is_erased_with_their_link() {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     world.ok_as(by("acme-ann"), create_directory("okta", "zone:North", 70));
     world.ok_as(by("okta"), hire("jzeb", attributes("jzeb")));
     let deactivate = edit(&world, "jzeb", |user| user.active = false);
@@ -213,7 +208,7 @@ fn um_28_a_user_whom_a_directory_has_deactivated_is_erased_with_their_link() {
 
 #[test]
 fn a_user_with_the_same_id_elsewhere_and_a_taken_pseudonym_are_left_alone() {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     let taken = format!("erased-{}", world.state.revision.0 + 3);
     world.ok(put_users(PutMode::Create, vec![user_row(&taken, &["org"])]));
     world.ok(suspend(user_id("ann")));
@@ -225,36 +220,31 @@ fn a_user_with_the_same_id_elsewhere_and_a_taken_pseudonym_are_left_alone() {
     assert!(world.state.credentials.contains_key("beta-ann"));
 }
 
-#[test]
-fn cluster_version_1_refuses_an_erasure() {
-    let mut world = world();
-    world.ok(suspend(user_id("jzeb")));
-    world.state.cluster_version = ClusterVersion::V1;
-    let message = world.rejection(erase("jzeb")).message;
-    assert!(message.starts_with("erasing a user requires cluster version 2"), "{message}");
-}
-
 /// An operator has the name under which `jzeb` was invited.
-fn with_namesake(version: ClusterVersion) -> World {
-    let mut world = world_at(version);
+fn with_namesake() -> World {
+    let mut world = world();
     let (kind, secret) = (CredentialKind::Operator, secret(95));
     world.ok(Command::CreateCredential { id: id("jz"), label: id("Jane Zebedee"), kind, secret });
     world.ok(suspend(user_id("jzeb")));
     world
 }
 
+/// Every node applies an erasure to its own state, so an entry of version 2 must keep its result.
 #[test]
-fn um_28_version_2_refuses_an_erasure_that_would_rewrite_an_operators_changes() {
-    let mut world = with_namesake(ClusterVersion::V2);
-    assert!(world.clone().ok(erase("jzeb")).changed);
+fn an_erasure_logged_at_version_2_also_redacts_a_namesake() {
+    let mut leader = with_namesake();
+    leader.ok_as(by("jz"), stores(&["operators"]));
+    let mut node = leader.clone();
+    let step = leader.try_as(operator(), erase("jzeb")).step(&leader.state);
 
-    world.ok_as(by("jz"), stores(&["operators"]));
-    assert_eq!(world.rejection(erase("jzeb")).code_name(), "erasure_ambiguous");
+    node.state.cluster_version = ClusterVersion::V2;
+    node.state.apply_step(&step);
+    assert!(node.store("operators").meta.created_by.contains("erased-"));
 }
 
 #[test]
 fn um_28_an_erasure_leaves_the_changes_and_gateways_of_a_namesake_alone() {
-    let mut world = with_namesake(NEWEST);
+    let mut world = with_namesake();
     world.ok_as(by("jz"), stores(&["operators"]));
     world.ok_as(by("jz"), bind("gateway"));
     world.ok(erase("jzeb"));

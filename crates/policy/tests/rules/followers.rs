@@ -51,7 +51,6 @@ fn edit(name: &str, settings: Follower) -> Command {
 /// Has the follower `shop` at the store `dover`. Whatever it must not get contains `zz`.
 fn shops() -> World {
     let mut world = two_owners();
-    world.state.cluster_version = NEWEST;
     let both = json!(["store:dover", "store:zzstore"]);
     world.ok(apply(&world, json!({
         "zones": {"kent": {"name": "zz Kent"}, "zzzone": {"name": "zz"}},
@@ -186,7 +185,6 @@ fn only_owners_manage_followers_and_only_a_revocation_needs_no_approval() {
         world.rejection_as(by("beta-ann"), command);
     }
     let mut world = two_owners_with_approval();
-    world.state.cluster_version = NEWEST;
     let many = (100..140).map(|byte| (id(&format!("f{byte}")), secret(byte), at("org")));
     for command in
         [follower::create(&id("acme"), many).into_command(), edit("f100", at("zone:North"))]

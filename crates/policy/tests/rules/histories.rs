@@ -27,7 +27,6 @@ use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use sha2::{Digest, Sha256};
 
@@ -608,10 +607,8 @@ fn draw_forged_undo(rng: &mut SeededRng, world: &World) -> Command {
 
 /// Plays a history. Returns the number of accepted changes by people who aren't owners, and all
 /// accepted changes.
-fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRow>) {
+fn play(mut world: World, seed: u64, steps: usize) -> (usize, Vec<AuditRow>) {
     let mut rng = SeededRng::new(seed);
-    let mut world = acme();
-    world.state.cluster_version = version;
     let (mut rows, mut judged) = (Vec::new(), 0);
     for step in 0..steps {
         let mut actor = pick(&mut rng, &USERS);
@@ -653,13 +650,13 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
     (judged, rows)
 }
 
-/// At cluster version 1 every node plans each command, so all builds must plan the same objects.
+/// A log of cluster version 1 holds only commands, so all builds must plan the same objects.
 #[test]
 fn version_1_plans_the_recorded_changes() {
     const RECORDED: (u32, &str) = (15, "24e955bb45c6584a");
     let mut hash = Sha256::new();
     for seed in 1..=3 {
-        let (_judged, rows) = play(seed, 200, ClusterVersion::V1);
+        let (_judged, rows) = play(acme().at_version_1(), seed, 200);
         rows.iter().for_each(|row| {
             hash.update(rmp_serde::to_vec_named(&row.changes).expect("plain data"))
         });
@@ -670,7 +667,7 @@ fn version_1_plans_the_recorded_changes() {
         (RULES, planned.as_str()),
         RECORDED,
         "the same commands now produce different changes at cluster version 1: make the new rule \
-         depend on the cluster version. Record a new hash only if this test's commands changed"
+         test `replays_version_1`. Record a new hash only if this test's commands changed"
     );
 }
 
@@ -681,7 +678,6 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
     let (mut approved, mut merged) = (0, 0);
     for seed in 1..=3 {
         let (mut rng, mut world) = (SeededRng::new(seed), acme());
-        world.state.cluster_version = NEWEST;
         let mut pending = VecDeque::new();
         for step in 0..400 {
             let command = draw_command(&mut rng, &world, &[], step);
@@ -738,8 +734,7 @@ fn um_4_no_history_gives_or_takes_more_than_its_actor_may() {
     let (wanted, first) = run_length(60);
     let mut judged = 0;
     for seed in first.. {
-        let played = [ClusterVersion::V1, NEWEST].map(|at| play(seed, 200, at).0);
-        judged += played.into_iter().min().unwrap_or_default();
+        judged += play(acme(), seed, 200).0;
         if judged >= wanted {
             break;
         }

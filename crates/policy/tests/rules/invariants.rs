@@ -34,7 +34,7 @@ fn same_derived(left: &State, right: &State) -> Result<(), TestCaseError> {
 }
 
 fn rebuilt(state: &State) -> State {
-    let mut rebuilt = State::default();
+    let mut rebuilt = empty_state();
     for object in state.objects() {
         rebuilt.put(&object);
     }

@@ -1,6 +1,5 @@
 //! The options of issuers: their defaults, and that they follow their issuers.
 
-use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::issuers::issuer;
 use bailiwick_fixtures::proposals::{approve, two_owners};
 use bailiwick_fixtures::world::*;
@@ -44,13 +43,12 @@ fn options(world: &World, name: &str) -> IssuerOptions {
     world.acme_state().issuer_options(&id(name)).clone()
 }
 
-/// A cluster at version 2 whose issuer `old` was added at version 1.
+/// A cluster whose issuer `old` was added at version 1.
 fn upgraded() -> World {
-    let mut world = two_owners();
+    let mut world = two_owners().at_version_1();
     world.ok(put(issuer("old")));
     assert!(world.acme_state().attachments.is_empty());
-    world.state.cluster_version = NEWEST;
-    world
+    world.raised()
 }
 
 fn count(done: &Done, part: &str) -> usize {
@@ -90,7 +88,7 @@ fn only_a_new_issuer_requires_verification() {
 
 #[test]
 fn an_edit_keeps_the_options_that_it_omits_and_warns_only_of_the_result() {
-    let mut world = world();
+    let mut world = two_owners();
     let done = world.ok(put_with(issuer("login"), vouched()));
     assert_eq!((count(&done, "vouches"), count(&done, "is refused unless")), (1, 0));
     let done = world.ok(put_with(issuer("login"), client("api")));
@@ -133,7 +131,7 @@ fn undoing_an_issuer_removes_the_options_that_it_got_later() {
 
 #[test]
 fn invalid_options_are_rejected() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(put_with(issuer("login"), client("cli")));
     let twin = Issuer { id: id("twin"), audiences: vec!["other".into()], ..issuer("login") };
     for (command, part) in [
@@ -152,14 +150,14 @@ fn invalid_options_are_rejected() {
 
 #[test]
 fn version_1_accepts_neither_options_nor_an_at_sign_in_a_url() {
-    let mut world = two_owners();
+    let mut world = two_owners().at_version_1();
     world.ok(set_platform(&world.clone(), |it| it.issuer_hosts = vec!["keys.example".into()]));
     let keys = KeySource::Url("https://keys.example/jwk/securetoken@system.example".into());
     let commands = [put_with(issuer("login"), vouched()), put(Issuer { keys, ..issuer("login") })];
-    for command in commands.clone() {
-        assert!(world.rejection(command).message.contains("requires cluster version 2"));
-    }
-    world.state.cluster_version = NEWEST;
+    let codes = commands.clone().map(|command| world.no(command));
+    assert_eq!(codes, [RejectionCode::WrongKind, RejectionCode::IssuerInvalid]);
+
+    let mut world = world.raised();
     for command in commands {
         assert!(world.ok(command).changed);
     }
@@ -167,7 +165,7 @@ fn version_1_accepts_neither_options_nor_an_at_sign_in_a_url() {
 
 #[test]
 fn a_proposal_keeps_the_options_that_another_issuer_got_since() {
-    let mut world = world();
+    let mut world = two_owners();
     let proposal = world.proposed("acme-ann", put_with(issuer("first"), vouched()));
     world.ok(put_with(issuer("second"), client("cli")));
     let second = options(&world, "second");
@@ -213,7 +211,7 @@ fn an_export_gives_another_cluster_the_same_options() {
     source.ok(put_with(issuer("login"), client("cli")));
     let exported =
         serde_json::to_value(Document::from_org(source.acme_state())).expect("a document");
-    let mut target = world();
+    let mut target = two_owners();
     apply(&mut target, &exported["org"], false);
     for name in ["old", "login"] {
         assert_eq!(options(&target, name), options(&source, name), "{name}");

@@ -1,6 +1,6 @@
 //! Labels of stores: who changes and sees them, and what carries them.
 
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::labels::{label, labelled};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, two_owners};
@@ -19,7 +19,7 @@ fn labels_of(world: &World, store: &str) -> String {
 
 #[test]
 fn an_edit_changes_only_the_labels_that_it_names() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(labelled("north-1", &["zip=02134", "state=MA"]));
     let edit = world.ok_row(labelled("north-1", &["state=", "owner=Ace"]));
     assert_eq!(labels_of(&world, "north-1"), "owner=Ace zip=02134");
@@ -32,7 +32,7 @@ fn an_edit_changes_only_the_labels_that_it_names() {
 
 #[test]
 fn removing_a_store_removes_its_labels_and_an_undo_restores_them() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(labelled("north-1", &["zip=02134"]));
     let removal = world.ok_row(forced(store_id("north-1")));
     assert_eq!(labels_of(&world, "north-1"), "");
@@ -42,7 +42,7 @@ fn removing_a_store_removes_its_labels_and_an_undo_restores_them() {
 
 #[test]
 fn labels_need_the_right_to_edit_their_store_by_any_route() {
-    let mut world = world();
+    let mut world = two_owners();
     let own = world.ok_row(labelled("north-1", &["a=1"]));
     let foreign = world.ok_row(labelled("south-1", &["a=1"]));
     for (actor, command, code) in [
@@ -60,7 +60,7 @@ fn labels_need_the_right_to_edit_their_store_by_any_route() {
 
 #[test]
 fn a_zone_admin_sees_the_label_changes_of_their_own_stores_only() {
-    let mut world = world();
+    let mut world = two_owners();
     let both = vec![label("north-1", &["a=1"]), label("south-1", &["a=1"])];
     let row = world.ok_row(compound(Vec::new(), both));
     let part = audit_part(&world.viewer("acme-nor"), &world.state, row).expect("a part");
@@ -70,7 +70,7 @@ fn a_zone_admin_sees_the_label_changes_of_their_own_stores_only() {
 
 #[test]
 fn an_approval_keeps_the_labels_that_changed_meanwhile() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(labelled("north-1", &["a=1", "b=1"]));
     let proposal = world.proposed("acme-ann", labelled("north-1", &["a=2", "b=1"]));
     world.ok(labelled("north-1", &["b=3", "c=3"]));
@@ -80,7 +80,7 @@ fn an_approval_keeps_the_labels_that_changed_meanwhile() {
 
 #[test]
 fn the_number_and_the_size_of_labels_are_limited() {
-    let mut world = world();
+    let mut world = two_owners();
     let edit = |count: usize, value: &str| {
         let edits: Vec<String> = (0..count).map(|n| format!("k{n}={value}")).collect();
         labelled("north-1", &Vec::from_iter(edits.iter().map(String::as_str)))
@@ -91,14 +91,8 @@ fn the_number_and_the_size_of_labels_are_limited() {
 }
 
 #[test]
-fn version_1_stores_no_labels() {
-    let rejection = two_owners().rejection(labelled("north-1", &["a=1"]));
-    assert!(rejection.message.contains("requires cluster version 2"), "{rejection}");
-}
-
-#[test]
 fn a_policy_file_replaces_the_labels_that_it_has_and_keeps_the_others() {
-    let mut world = world();
+    let mut world = two_owners();
     for store in ["north-1", "north-2", "south-1"] {
         world.ok(labelled(store, &["old=1"]));
     }
@@ -117,7 +111,7 @@ fn a_policy_file_replaces_the_labels_that_it_has_and_keeps_the_others() {
 
 #[test]
 fn an_erasure_redacts_labels_that_name_the_user() {
-    let mut world = world();
+    let mut world = two_owners();
     let row = UserRow { name: Some(id("Jane Zebedee")), ..user_row("jzeb", &["org"]) };
     world.ok(put_users(PutMode::Create, vec![row]));
     world.ok(labelled("north-1", &["manager=Jane Zebedee", "zip=02134"]));

@@ -42,4 +42,5 @@ mod rule_reports;
 mod staff;
 mod trees;
 mod unrelated_changes;
+mod version_1;
 mod workflow;

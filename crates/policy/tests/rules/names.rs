@@ -316,7 +316,6 @@ fn a_name_whose_numbers_are_taken_is_refused() {
 #[test]
 fn a_sub_module_cannot_imitate_another_or_its_module() {
     let mut world = World::acme();
-    world.state.cluster_version = NEWEST;
     let add = |world: &World, name: &str| apply(world, json!({"modules": {name: "V"}}));
     world.ok(add(&world, "Kiosk/Sales"));
 
@@ -340,7 +339,6 @@ fn a_sub_module_cannot_imitate_another_or_its_module() {
 #[test]
 fn a_scope_cannot_imitate_another() {
     let mut world = World::acme();
-    world.state.cluster_version = NEWEST;
     let create = |name: &str| Command::CreateScope {
         org: id("acme"),
         id: id(name),

@@ -1,6 +1,7 @@
 //! Requests: a repeated request is applied once, ids expire, and a change is refused if what it was
 //! based on has changed.
 
+use bailiwick_fixtures::proposals::two_owners;
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::Envelope;
@@ -141,7 +142,7 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
 
 #[test]
 fn a_user_who_floods_loses_only_their_own_outcomes() {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     let now = world.now + 1_000;
     let send = |user: &str, number: usize| {
         envelope(request(now, number as u64), by(user), now, create_group("Once", &[]))

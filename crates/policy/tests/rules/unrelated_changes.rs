@@ -1,7 +1,7 @@
 //! Changes conflict only if they are about the same exclusion, module or action table.
 
-use bailiwick_fixtures::attachments::{compound, world};
-use bailiwick_fixtures::proposals::approve;
+use bailiwick_fixtures::attachments::compound;
+use bailiwick_fixtures::proposals::{approve, two_owners};
 use bailiwick_fixtures::schedules::{HOUR, at, run, schedule};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Command;
@@ -49,7 +49,7 @@ fn cases() -> [([&'static str; 2], [Command; 3]); 2] {
 #[test]
 fn a_deferred_change_conflicts_only_with_a_change_of_the_same_entry() {
     for (both, [first, second, edit]) in cases() {
-        let mut world = world();
+        let mut world = two_owners();
         let proposal = world.proposed("acme-ann", first.clone());
         let scheduled = schedule(&mut world, "acme-ann", first);
         assert_eq!(world.ok(second).warnings, []);
@@ -71,7 +71,7 @@ fn a_deferred_change_conflicts_only_with_a_change_of_the_same_entry() {
 #[test]
 fn an_undo_conflicts_only_with_a_change_of_the_same_entry() {
     for (both, [first, second, edit]) in cases() {
-        let mut world = world();
+        let mut world = two_owners();
         let created = world.ok_row(first);
         world.ok(second);
 
@@ -91,7 +91,7 @@ fn an_undo_conflicts_only_with_a_change_of_the_same_entry() {
 
 #[test]
 fn a_deferred_removal_and_a_policy_file_keep_later_entries() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(exclusion("a", Some(false)));
     let removal = world.proposed("acme-ann", exclusion("a", None));
     let file = world.proposed("acme-ann", apply(&world, json!({"modules": {"Fleet/Cars": "V"}})));
@@ -122,7 +122,7 @@ fn table_of(world: &World) -> AttachmentValue {
 
 #[test]
 fn a_schedule_restores_a_table_that_an_earlier_one_changed() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(apply(&world, json!({"entities": {"voucher": "Vouchers"}})));
     let holiday = limit(&world, 80);
     let usual = limit(&world, 20);

@@ -1,9 +1,8 @@
 //! What the people who decide on a proposal are told, and who those people are.
 
-use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::group_sets;
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, decline, require_approval};
+use bailiwick_fixtures::proposals::{approve, decline, require_approval, two_owners};
 use bailiwick_fixtures::reassignment::relocate;
 use bailiwick_fixtures::schedules::{HOUR, cancel, close, schedule};
 use bailiwick_fixtures::temporary_places::hours;
@@ -26,7 +25,7 @@ fn only_proposal(world: &World) -> RequestId {
 
 /// Gives everyone an email address, and adds an admin who holds `Desk` but has no credential.
 fn with_addresses() -> World {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(put_users(PutMode::Create, vec![typed(UserType::Admin, user_row("dee", &["org"]))]));
     world.ok(give("dee", "Desk", "org"));
     for user in ["ann", "dee", "nor", "sam"] {
@@ -50,7 +49,7 @@ fn asked(world: &World) -> Vec<String> {
 
 #[test]
 fn both_approvers_of_a_request_see_its_effect() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(require_approval(true));
     let request = world.proposed("acme-sam", relocate("sam", "zone:North", "zone:South"));
 
@@ -66,7 +65,7 @@ fn both_approvers_of_a_request_see_its_effect() {
 
 #[test]
 fn the_approver_of_a_cancellation_is_told_what_will_not_happen() {
-    let mut world = world();
+    let mut world = two_owners();
     let scheduled = schedule(&mut world, "acme-ann", close("north-1"));
     let proposal = world.proposed("acme-ann", cancel(scheduled));
 
@@ -76,7 +75,7 @@ fn the_approver_of_a_cancellation_is_told_what_will_not_happen() {
 
 #[test]
 fn a_request_outlasts_an_edit_of_its_object() {
-    let mut world = world();
+    let mut world = two_owners();
     let request = world.proposed("acme-sam", relocate("sam", "zone:North", "zone:South"));
     world.ok(group_sets::enter("sam"));
 

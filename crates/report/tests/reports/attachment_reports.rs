@@ -1,8 +1,8 @@
 //! Attachments in reports: who reads them, and how their changes are described.
 
-use bailiwick_fixtures::attachments::{compound, external, world};
+use bailiwick_fixtures::attachments::{compound, external};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::propose;
+use bailiwick_fixtures::proposals::{propose, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Command, PutMode};
 use bailiwick_model::ids::ObjectId;
@@ -17,7 +17,7 @@ fn identify_sam_and_sid() -> Command {
 
 #[test]
 fn a_viewer_reads_only_the_attachments_of_visible_objects() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(identify_sam_and_sid());
     let read = |credential: &str, targets: &[ObjectId], skip| {
         let viewer = world.viewer(credential);
@@ -36,7 +36,7 @@ fn a_viewer_reads_only_the_attachments_of_visible_objects() {
 
 #[test]
 fn an_admin_sees_the_changed_attachments_of_their_own_users_only() {
-    let mut world = world();
+    let mut world = two_owners();
     let mut row = world.ok_row(identify_sam_and_sid());
     row.reason = Some("sid moved to the new provider".into());
     let part = audit_part(&world.viewer("acme-nor"), &world.state, row).expect("a part");
@@ -47,7 +47,7 @@ fn an_admin_sees_the_changed_attachments_of_their_own_users_only() {
 
 #[test]
 fn the_overview_describes_attachments_by_their_targets() {
-    let mut world = world();
+    let mut world = two_owners();
     let mark = |user| AttachmentEdit::Set {
         target: user_id(user),
         value: AttachmentValue::ServiceAccount,

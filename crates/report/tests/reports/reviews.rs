@@ -2,11 +2,11 @@
 
 mod memberships;
 
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::directories::{create_directory, link};
 use bailiwick_fixtures::group_sets::{carry, enter, group_id};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Command, Field, PutMode, StoreRow, Verb};
 use bailiwick_model::ids::Tick;
@@ -18,7 +18,6 @@ use bailiwick_model::object::UserType;
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::review::{LastUse, Note, ReviewCommand, SeenRight, Verdict};
 use bailiwick_model::stored::{AttachmentEdit, AttachmentValue};
-use bailiwick_model::version::ClusterVersion;
 use bailiwick_report::overview::summarize_change;
 use bailiwick_report::preview::preview;
 use bailiwick_report::reviews::{
@@ -41,7 +40,7 @@ fn close() -> Command {
 }
 
 fn reviewing(place: &str) -> World {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok_as(by("acme-ann"), create(place));
     world
 }
@@ -145,17 +144,14 @@ fn um_33_pages_contain_every_item_once() {
 }
 
 #[test]
-fn um_33_an_admin_opens_reviews_of_their_own_places_from_cluster_version_2() {
-    let mut world = world();
+fn um_33_an_admin_opens_reviews_of_their_own_places() {
+    let mut world = two_owners();
     assert_eq!(refused(&mut world, "sam", create("zone:North")), "forbidden");
     assert_eq!(refused(&mut world, "nor", create("org")), "delegation_exceeds_own");
     assert_eq!(refused(&mut world, "nor", create("zone:South")), "zone_unknown");
     assert_eq!(refused(&mut world, "ann", create("zone:Absent")), "zone_unknown");
     let combined = compound(vec![create("org"), enter("sam")], Vec::new());
     assert_eq!(refused(&mut world, "ann", combined), "wrong_kind");
-    world.state.cluster_version = ClusterVersion::V1;
-    assert!(world.rejection(create("org")).message.contains("requires cluster version 2"));
-    world.state.cluster_version = NEWEST;
     done(&mut world, "nor", create("zone:North"));
     assert_eq!(refused(&mut world, "ann", create("org")), "review_exists");
 }
@@ -304,10 +300,10 @@ fn um_37_a_closed_report_never_changes() {
 
 #[test]
 fn um_37_an_admin_closes_their_review_without_seeing_the_other_users() {
-    let mut world = world();
-    // At this version, the closing writes the records of all users.
-    world.state.cluster_version = ClusterVersion::V2;
+    let mut world = two_owners();
     done(&mut world, "nor", create("zone:North"));
+    // The closing then writes the records of all users.
+    world.discard_reviewed_rights();
     let previewed = preview(&world.state, &by("acme-nor"), &[close()], Tick(0), true);
     let shown = format!("{:?} {:?}", previewed.changes, previewed.reads);
     assert!(shown.contains("q4/sam") && !shown.contains("q4/adm"), "{shown}");
@@ -318,16 +314,15 @@ fn um_37_an_admin_closes_their_review_without_seeing_the_other_users() {
 #[test]
 fn um_37_an_admin_opens_a_review_without_seeing_the_other_users() {
     let previewed =
-        preview(&world().state, &by("acme-nor"), &[create("zone:North")], Tick(0), true);
+        preview(&two_owners().state, &by("acme-nor"), &[create("zone:North")], Tick(0), true);
     let shown = format!("{:?} {:?}", previewed.changes, previewed.reads);
     assert!(shown.contains("q4") && !shown.contains("adm"), "{shown}");
 }
 
 #[test]
 fn um_37_a_rejected_batch_shows_no_more_than_its_valid_commands() {
-    for version in [ClusterVersion::V2, world().state.cluster_version] {
-        let mut world = world();
-        world.state.cluster_version = version;
+    for is_recorded in [false, true] {
+        let mut world = two_owners();
 
         for valid in [create("zone:North"), close()] {
             let batch = [valid.clone(), remove(user_id("nobody"))];
@@ -336,18 +331,21 @@ fn um_37_a_rejected_batch_shows_no_more_than_its_valid_commands() {
             assert!(matches!(rejected.rejected, Some((1, _))), "{rejected:?}");
 
             let shown = format!("{:?} {:?}", rejected.changes, rejected.reads);
-            assert!(shown.contains("q4") && !shown.contains("q4/adm"), "{version}: {shown}");
+            assert!(shown.contains("q4") && !shown.contains("q4/adm"), "{is_recorded}: {shown}");
             assert_eq!(rejected.changes, alone.changes);
             assert_eq!(rejected.reads, alone.reads);
 
             done(&mut world, "nor", valid);
+            if !is_recorded {
+                world.discard_reviewed_rights();
+            }
         }
     }
 }
 
 #[test]
 fn um_37_the_cluster_records_the_rights_that_opening_a_review_omitted() {
-    let mut world = world();
+    let mut world = two_owners();
     let admin = |n: usize| typed(UserType::Admin, user_row(&format!("u{n}"), &["org"]));
     world.ok(put_users(PutMode::Create, (0..=REVIEW_USERS_MAX).map(admin).collect()));
     done(&mut world, "ann", create("org"));
@@ -467,7 +465,7 @@ fn um_28_an_erasure_redacts_reviewed_users_reviewers_and_comments() {
 
 #[test]
 fn nobody_can_open_all_of_an_organisations_reviews() {
-    let mut world = world();
+    let mut world = two_owners();
     for (user, part) in [("nor", REVIEWS_OPEN_OF_ONE_MAX), ("ann", REVIEWS_OPEN_MAX / 2)] {
         let opens = |number: &usize| {
             let (review, place) = (id(&format!("{user}-{number}")), id("zone:North"));

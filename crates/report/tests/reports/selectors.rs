@@ -13,7 +13,7 @@ const STORES: List =
     List::Stores { zone: None, concept: None, group: None, active: None, below: true };
 
 fn world() -> World {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     let named = |code: &str, name: &str| StoreRow { name: Some(id(name)), ..store_row(code) };
     world.ok(put_stores(PutMode::Import, vec![named("aus", "Austin, TX"), named("bos", "Boston")]));
     world.ok(labelled("north-1", &["zip=75001", "owner=Ace, Inc.", "status=refit"]));
@@ -131,7 +131,6 @@ fn an_invalid_selector_is_rejected_with_a_remedy() {
         let error = select(&world, "acme-ann", selector);
         assert!(error.contains(expected), "{selector}: {error}");
     }
-    assert!(select(&two_owners(), "acme-ann", "zip:1").contains("require cluster version 2"));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::platform::Platform;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::VersionRange;
 
 use super::{ORG, Scene};
 
@@ -35,7 +35,7 @@ impl Cluster {
     /// A cluster with a catalogue, and the org of a scene with its first owner `ann`.
     pub fn new(catalogue: &Platform) -> Result<Self, String> {
         let mut cluster = Self { state: State::default(), now: START, requests: 0 };
-        cluster.state.cluster_version = ClusterVersion::V4;
+        cluster.state.cluster_version = VersionRange::SUPPORTED.max;
         cluster.run_as(
             Actor::System,
             Command::InitCluster {

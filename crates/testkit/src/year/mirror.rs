@@ -9,6 +9,7 @@ use bailiwick_policy::object::{CredentialKind, Meta, Secret};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
+use bailiwick_policy::version::VersionRange;
 
 /// The reason given for every change. Break-glass requires one, and the audit shows it.
 pub const REASON: &str = "in the course of the year";
@@ -28,7 +29,8 @@ pub struct Mirror {
 impl Mirror {
     /// Creates the state after a cluster's first entry.
     pub fn new(cluster: &str, now: u64) -> Self {
-        let mut mirror = Self { state: State::default(), now, journal: None, requests: 0 };
+        let state = State { cluster_version: VersionRange::SUPPORTED.max, ..State::default() };
+        let mut mirror = Self { state, now, journal: None, requests: 0 };
         let operator = Secret::TokenHash([1; 32]);
         mirror.execute(Actor::System, Command::InitCluster { cluster: cluster.into(), operator });
         mirror

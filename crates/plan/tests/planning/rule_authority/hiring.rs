@@ -19,7 +19,6 @@ use bailiwick_model::issuer::{Issuer, TokenSubject};
 use bailiwick_model::object::UserType;
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::outcome::RejectionCode::{DelegationExceedsOwn, OwnerOnly, UserUnknown};
-use bailiwick_model::version::ClusterVersion;
 
 use super::{DEAL, YORK, accept, as_undo, refunds, refusal, world};
 
@@ -122,13 +121,14 @@ fn um_4_may_assign_covers_no_invitation_or_external_id() {
 
 #[test]
 fn um_4_may_assign_skips_a_user_whom_the_assigner_has_invited() {
-    // Version 2 does not record who issues a credential.
-    for version in [ClusterVersion::V2, NEWEST] {
+    // Version 2 did not record who issued a credential.
+    for has_author in [false, true] {
         let mut world = world();
         for (actor, command) in [("acme-max", invite_joe()), ("code", redeem("joe-1", 71))] {
-            world.state.cluster_version = version;
             world.ok_as(by(actor), command);
-            world.state.cluster_version = NEWEST;
+            if !has_author {
+                world.discard_internal_attachments();
+            }
             assert_needs_second_person(&world, "joe");
         }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_fixtures::world::empty_state;
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::limits::{MATRIX_CELL_ITEMS_MAX, MATRIX_TOGGLED_ROWS_MAX};
@@ -219,7 +220,7 @@ proptest! {
 
 /// Three access groups, two resources, and a user `kit` with the given assignments of set `desk`.
 fn example(assignments: &[(&[&str], Option<u64>)]) -> State {
-    let mut state = State::default();
+    let mut state = empty_state();
     let modules = ["Care/Cards", "Care/Profile"];
     Arc::make_mut(&mut state.platform).modules =
         modules.map(|module| Module { id: id(module), offered: Actions::all() }).into();

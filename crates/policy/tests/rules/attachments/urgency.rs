@@ -1,8 +1,8 @@
 //! Which changes are still accepted on a nearly full disk.
 
-use bailiwick_fixtures::attachments::{compound, external, world};
+use bailiwick_fixtures::attachments::{compound, external};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, propose};
+use bailiwick_fixtures::proposals::{approve, propose, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::follower;
@@ -36,7 +36,7 @@ fn set_table(rows: &[&[&str]]) -> Command {
 
 #[test]
 fn a_table_edit_is_urgent_by_any_route_unless_the_table_grows() {
-    let mut world = world();
+    let mut world = two_owners();
     assert_eq!(urgency(&world, &set_table(&[&["resource.cost <= 90"]])), Growth);
     world.ok(set_table(&[&["resource.cost <= 90"]]));
     let raised = world.ok_row(set_table(&[&["resource.cost <= 100"]]));
@@ -55,7 +55,7 @@ fn a_table_edit_is_urgent_by_any_route_unless_the_table_grows() {
 
 #[test]
 fn narrowing_a_follower_is_urgent() {
-    let mut world = world();
+    let mut world = two_owners();
     let mut shop = Follower::new(id("zone:North"));
     shop.enforcement_points.insert(id("acme-gate"));
     let create = follower::create(&id("acme"), [(id("shop"), secret(99), shop.clone())]);
@@ -84,7 +84,7 @@ fn narrowing_a_follower_is_urgent() {
 
 #[test]
 fn a_compound_change_is_as_urgent_as_its_least_urgent_part() {
-    let world = world();
+    let world = two_owners();
     let (target, kind) = (ObjectId::Credential(id("acme-gate")), AttachmentKind::SearchRight);
     let clear = AttachmentEdit::Clear { target, kind };
     for (part, edit, expected) in [
@@ -99,7 +99,7 @@ fn a_compound_change_is_as_urgent_as_its_least_urgent_part() {
 
 #[test]
 fn taking_rights_out_of_a_bundle_is_urgent() {
-    let world = world();
+    let world = two_owners();
     let profile = |actions| edit_set("Care", &[("Member Care/Customer Profile", actions)]);
     assert_eq!(urgency(&world, &profile("V")), Urgent);
     assert_eq!(urgency(&world, &profile("VC")), Ordinary);

@@ -9,7 +9,7 @@ use bailiwick_policy::authority::rights::AdminModule;
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::object::{CredentialKind, UserType};
-use bailiwick_policy::outcome::{Outcome, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
@@ -45,6 +45,16 @@ fn with_auditor(place: &str) -> World {
 
 fn reads_all(world: &World) -> bool {
     world.viewer("acme-aud").reads_all(&world.state, "acme")
+}
+
+#[test]
+fn a_state_below_version_4_has_no_auditors() {
+    let mut world = with_auditor("org");
+
+    for version in 1..=5 {
+        world.state.cluster_version = ClusterVersion(version);
+        assert_eq!(reads_all(&world), version >= 4, "version {version}");
+    }
 }
 
 #[test]
@@ -111,7 +121,7 @@ fn follow_ups(world: &mut World, commands: Vec<Command>) -> Vec<Command> {
     found
 }
 
-/// Commands that would make an auditor at cluster version 4.
+/// Commands that would make an auditor, which version 1 rejects.
 fn auditing() -> impl Strategy<Value = Command> {
     let reserved = select(&["Administration/Users", "Administration/Audit"][..]);
     let user = || select(&["kim", "max", "ray"][..]);
@@ -191,12 +201,10 @@ proptest! {
     }
 
     #[test]
-    fn an_upgrade_changes_no_decision_and_no_right(
+    fn the_raise_from_version_1_changes_no_decision_and_no_right(
         earlier in vec(prop_oneof![auditing(), sequences::command()], 0..12),
-        attempts in vec(prop_oneof![auditing(), sequences::command()], 6),
     ) {
-        let mut old = chain();
-        old.state.cluster_version = ClusterVersion::V3;
+        let mut old = chain().at_version_1();
         old.ok(reading());
         old.ok(create_set("Desk", bailiwick_fixtures::people::DESK));
         add_user(&mut old, "ray", "org");
@@ -205,17 +213,8 @@ proptest! {
             old.try_as(by("acme-ann"), command);
         }
 
-        let mut new = old.clone();
-        new.state.cluster_version = ClusterVersion::V4;
+        let new = old.clone().raised();
         prop_assert_eq!(rights(&old), rights(&new));
         prop_assert_eq!(decisions(&old), decisions(&new));
-
-        for (attempt, actor) in iproduct!(attempts, ["acme-max", "acme-nor", "acme-ray"]) {
-            let is_accepted = |world: &World| {
-                let outcome = world.clone().try_as(by(actor), attempt.clone()).outcome;
-                matches!(outcome, Outcome::Committed { .. })
-            };
-            prop_assert_eq!(is_accepted(&old), is_accepted(&new), "{}: {:?}", actor, attempt);
-        }
     }
 }

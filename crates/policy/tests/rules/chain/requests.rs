@@ -4,7 +4,6 @@ use bailiwick_fixtures::proposals::{approve, propose};
 use bailiwick_fixtures::sequences;
 use bailiwick_policy::command::UserRow;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
-use bailiwick_policy::version::ClusterVersion;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -29,7 +28,7 @@ fn with_rule() -> World {
 }
 
 #[test]
-fn hours_a_rule_and_a_name_can_be_requested_at_version_4() {
+fn hours_a_rule_and_a_name_can_be_requested() {
     let hours = weekly_hours("store:york", &["Sun 10:00-16:00"]);
 
     for change in [hours, rule_except("refund", &["store:york"]), rename("kim")] {
@@ -44,10 +43,6 @@ fn hours_a_rule_and_a_name_can_be_requested_at_version_4() {
         world.ok_as(by("acme-bob"), approve(request));
         assert!(!world.ok(change).changed);
     }
-
-    let mut older = chain();
-    older.state.cluster_version = ClusterVersion::V3;
-    assert_eq!(older.rejection_code("acme-max", propose(rename("kim"))), RejectionCode::OwnerOnly);
 }
 
 #[test]

@@ -40,7 +40,6 @@ use bailiwick_policy::preview::{Preview, preview};
 use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 
 use crate::histories;
@@ -103,11 +102,10 @@ fn user_of<'a>(state: &'a State, credential: &CredentialId) -> Option<&'a UserId
 /// cashiers, and a gateway whose operator has the name of a user.
 fn world() -> World {
     let mut world = histories::acme();
-    // Opened before the upgrade, so that its rights are not recorded yet.
-    world.state.cluster_version = ClusterVersion::V2;
     let request = ReviewCommand::Create { id: id("q4"), name: None, place: id("org"), due: None };
     world.ok(Mutation::Review { org: id("acme"), request }.into_command());
-    world.state.cluster_version = NEWEST;
+    // This leaves rights for the cluster to record.
+    world.discard_reviewed_rights();
     for command in [
         put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]),
         credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60),

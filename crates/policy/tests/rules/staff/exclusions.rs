@@ -26,7 +26,6 @@ use crate::conditions::apply;
 /// `sid` may create vendors in the south. The group `payers` gives the set that pays them.
 fn vendors(by_place: bool) -> World {
     let mut world = two_owners();
-    world.state.cluster_version = NEWEST;
     let set = |name, actions| json!({"name": name, "grants": {"Purchasing/Vendors": actions}});
     let group = |name, set| json!({"name": name, "permission-sets": [{"id": set, "at": ["org"]}]});
     world.ok(apply(&world, json!({

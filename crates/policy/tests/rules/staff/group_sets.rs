@@ -1,11 +1,10 @@
 //! Permission sets of user groups: what members inherit, and what makes the sets valid.
 
-use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::group_sets::{
     at, carry, enter, group_id, group_sets, leave, members, until,
 };
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::approve;
+use bailiwick_fixtures::proposals::{approve, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::decide::request::{Reason, Subject};
@@ -15,7 +14,6 @@ use bailiwick_policy::object::{Audience, Designation};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::PlaceLevel;
 use bailiwick_policy::report::inherited::inherited_sets;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::whoami::whoami;
 
 pub const PROFILE: &str = "Member Care/Customer Profile:edit";
@@ -35,7 +33,7 @@ fn reason(world: &World, user: &str, place: &str) -> Reason {
 
 #[test]
 fn um_25_members_hold_the_sets_within_their_own_places_until_they_leave() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(carry("Care", "org"));
     assert_eq!(reason(&world, "sam", "store:north-1"), Reason::PermissionMissing);
     world.ok(enter("sam"));
@@ -61,7 +59,7 @@ fn um_25_members_hold_the_sets_within_their_own_places_until_they_leave() {
 #[test]
 fn um_25_access_ends_with_the_membership_or_the_assignment_whichever_is_first() {
     for assignment_ends_first in [true, false] {
-        let mut world = world();
+        let mut world = two_owners();
         let (early, late) = (world.now + 60_000, world.now + 120_000);
         let (set, member) = if assignment_ends_first { (early, late) } else { (late, early) };
         let timed = Assign { bounds: until(set), ..at("Care", &["org"]) };
@@ -77,7 +75,7 @@ fn um_25_access_ends_with_the_membership_or_the_assignment_whichever_is_first() 
 
 #[test]
 fn um_25_sets_are_added_removed_replaced_and_undone() {
-    let mut world = world();
+    let mut world = two_owners();
     let before = content(&world.state);
     world.ok(carry("Care", "store:north-1"));
     world.ok(carry("Care", "zone:South"));
@@ -95,19 +93,8 @@ fn um_25_sets_are_added_removed_replaced_and_undone() {
 }
 
 #[test]
-fn um_25_sets_need_cluster_version_2() {
-    let mut world = world();
-    world.state.cluster_version = ClusterVersion::V1;
-    let rejection = world.rejection(carry("Care", "org"));
-    assert_eq!(rejection.code, RejectionCode::WrongKind);
-    assert!(rejection.message.contains("requires cluster version 2"), "{rejection}");
-    let by_admin = world.rejection_as(by("acme-adm"), carry("Care", "org"));
-    assert_eq!(by_admin.code, RejectionCode::OwnerOnly);
-}
-
-#[test]
 fn um_26_invalid_assignments_are_rejected() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(Command::CreateUserGroup {
         org: id("acme"),
         name: id("Buyers"),
@@ -140,7 +127,7 @@ fn um_26_invalid_assignments_are_rejected() {
 
 #[test]
 fn um_26_a_group_never_has_a_set_that_is_reserved_for_admins() {
-    let mut world = world();
+    let mut world = two_owners();
     let reserved = [("Administration/Users", "V")];
     world.ok(create_set("People", &reserved));
     assert_eq!(world.no(carry("People", "org")), RejectionCode::PermissionUnavailable);
@@ -154,7 +141,7 @@ fn um_26_a_designation_limits_inherited_sets_whichever_changes_last() {
     let row = UserRow { designation: Field::To(designation), ..UserRow::new(id("sid")) };
     let steps = [put_users(PutMode::Edit, vec![row]), enter("sid"), carry("Care", "zone:South")];
     for last in 0..steps.len() {
-        let mut world = world();
+        let mut world = two_owners();
         for (_, step) in steps.iter().enumerate().filter(|(index, _)| *index != last) {
             world.ok(step.clone());
         }
@@ -164,7 +151,7 @@ fn um_26_a_designation_limits_inherited_sets_whichever_changes_last() {
 
 #[test]
 fn um_26_what_a_group_uses_is_removed_only_by_force() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_set("Spare", CARE));
     world.ok(carry("Spare", "org"));
     world.ok(carry("Care", "zone:North-a"));
@@ -188,7 +175,7 @@ fn um_26_what_a_group_uses_is_removed_only_by_force() {
 
 #[test]
 fn um_25_an_approval_keeps_later_changes_of_the_sets() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(carry("Care", "zone:North"));
     let wanted = vec![at("Care", &["zone:North"]), at("Desk", &["zone:North"])];
     let proposal = world.proposed("acme-ann", group_sets("nobody", Verb::Set, wanted));

@@ -1,8 +1,8 @@
 //! Moving users, copying them, and transferring the holders of a bundle.
 
-use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::group_sets::{at, carry, enter};
 use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::two_owners;
 use bailiwick_fixtures::reassignment::{copy, relocate, transfer};
 use bailiwick_fixtures::schedules::{run, schedule};
 use bailiwick_fixtures::temporary_places::{hours, promote};
@@ -20,7 +20,7 @@ use crate::staff::group_sets::PROFILE;
 
 /// Adds `mia`, who has `Care` at her store north-1.
 fn with_manager() -> World {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(put_users(PutMode::Create, vec![user_row("mia", &["store:north-1"])]));
     world.ok(give("mia", "Care", "store:north-1"));
     world
@@ -198,7 +198,7 @@ fn um_41_a_transfer_covers_every_holder_or_the_named_users() {
 
 #[test]
 fn um_41_a_temporary_place_stays_with_the_new_set() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(clone_set("Care 2", "Care"));
     world.ok(promote("sid", "Care", &["store:north-1"], hours(0, 2)));
     world.ok(transfer(Transferable::PermissionSet, "Care", "Care 2", &["sid"]));

@@ -1,11 +1,10 @@
 //! Assignments that widen a user's own places while they last.
 
-use bailiwick_fixtures::attachments::world;
 use bailiwick_fixtures::directories;
 use bailiwick_fixtures::directories::{create_directory, link};
 use bailiwick_fixtures::group_sets::{at, carry, group_id, leave, until};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
 use bailiwick_fixtures::temporary_places::{HOUR, enrol, hours, promote};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::*;
@@ -65,7 +64,7 @@ fn assert_warns(done: Done, text: &str) {
 
 #[test]
 fn um_29_the_set_and_its_places_come_and_go_in_one_revision_each() {
-    let mut world = world();
+    let mut world = two_owners();
     let mut plain = world.clone();
     assert!(suggests_widening(&plain.ok(give("sid", "Care", NORTH_1)).warnings[0]));
     assert_eq!(reason(&plain), Reason::OutOfScope);
@@ -90,7 +89,7 @@ fn um_29_the_set_and_its_places_come_and_go_in_one_revision_each() {
 
 #[test]
 fn um_29_places_open_only_at_the_start_and_then_activate_other_assignments() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(give("sid", "Care", "org"));
     assert_warns(world.ok(promote("sid", "Desk", &[NORTH_1], hours(1, 2))), "permission-set:care");
     assert_also(&world, &[], 1);
@@ -107,7 +106,7 @@ fn um_29_places_open_only_at_the_start_and_then_activate_other_assignments() {
 
 #[test]
 fn um_29_a_membership_or_a_role_widens_to_the_named_places() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(carry("Care", "org"));
     assert_eq!(world.no(enrol(&["sid"], &[], hours(0, 1))), RejectionCode::PlaceRequired);
     assert_eq!(world.no(enrol(&["sid"], &["store:x"], hours(0, 1))), RejectionCode::StoreUnknown);
@@ -126,11 +125,8 @@ fn um_29_a_membership_or_a_role_widens_to_the_named_places() {
 }
 
 #[test]
-fn um_29_widening_needs_version_2_and_a_time_ahead_of_the_clock() {
-    let refusal = people().rejection(promotion(hours(0, 1)));
-    assert!(refusal.message.contains("requires cluster version 2"), "{refusal}");
-
-    let mut world = world();
+fn um_29_widening_needs_a_time_ahead_of_the_clock() {
+    let mut world = two_owners();
     world.ok(promote("sam", "Care", &["store:south-1"], hours(0, 3)));
     advance(&mut world, 3);
     (world.now, world.state.tick) = (START + HOUR, Tick(START + HOUR));
@@ -146,7 +142,7 @@ fn um_29_widening_needs_version_2_and_a_time_ahead_of_the_clock() {
 
 #[test]
 fn um_30_a_place_stays_while_any_assignment_needs_it() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(promotion(hours(0, 3)));
     world.ok(promote("sid", "Desk", &[NORTH_1], hours(0, 1)));
     let mut early = world.clone();
@@ -171,7 +167,7 @@ fn um_30_a_place_stays_while_any_assignment_needs_it() {
 
 #[test]
 fn um_30_reassigning_shortens_a_place_but_only_widening_extends_it() {
-    let mut world = world();
+    let mut world = two_owners();
     let plain = |bounds| {
         let sets = vec![Assign { bounds, ..at("Care", &[NORTH_1]) }];
         Widening::Sets { user: id("sid"), sets }.assignment(&id("acme"))
@@ -202,7 +198,7 @@ fn um_30_removing_the_store_the_set_the_group_or_the_user_leaves_nothing() {
             (enrol(&["sid"], &[NORTH_1], bounds), store_id("north-1")),
             (enrol(&["sid"], &[NORTH_1], bounds), group_id()),
         ] {
-            let mut world = world();
+            let mut world = two_owners();
             world.ok(assignment);
             let before = content(&world.state);
             let removal = world.ok_row(forced(target));
@@ -213,14 +209,14 @@ fn um_30_removing_the_store_the_set_the_group_or_the_user_leaves_nothing() {
             assert!(world.acme_state().attachments.is_empty());
         }
     }
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(enrol(&["sid"], &["zone:North-a"], hours(0, 1)));
     assert_eq!(world.no(remove(zone_id("North-a"))), RejectionCode::ZoneInUse);
 }
 
 #[test]
 fn um_30_a_directory_ends_the_places_of_a_membership() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(enrol(&["sid"], &[NORTH_1], hours(0, 1)));
     let mut local = world.clone();
     local.ok(leave("sid"));
@@ -235,7 +231,7 @@ fn um_30_a_directory_ends_the_places_of_a_membership() {
 
 #[test]
 fn um_30_a_tick_for_very_many_users_is_split() {
-    let mut world = world();
+    let mut world = two_owners();
     let users: Vec<String> = (0..=TICK_EXPIRIES_MAX).map(|n| format!("u{n}")).collect();
     for chunk in users.chunks(1_000) {
         let rows = chunk.iter().map(|user| user_row(user, &["zone:South"])).collect();
@@ -253,7 +249,7 @@ fn um_30_a_tick_for_very_many_users_is_split() {
 fn um_31_edits_and_imports_concern_permanent_places() {
     for bounds in [hours(0, 2), hours(1, 2)] {
         for mode in [PutMode::Edit, PutMode::Import] {
-            let mut world = world();
+            let mut world = two_owners();
             world.ok(promotion(bounds));
             let kept = world.ok(set_places(mode, &["zone:South"]));
             assert!(!kept.changed);
@@ -267,7 +263,7 @@ fn um_31_edits_and_imports_concern_permanent_places() {
 
 #[test]
 fn um_31_a_user_keeps_a_permanent_place() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(promotion(hours(0, 2)));
     assert_eq!(world.no(set_places(PutMode::Edit, &[])), RejectionCode::PlaceRequired);
     let made_permanent = world.ok_row(set_places(PutMode::Import, &[NORTH_1]));
@@ -277,7 +273,7 @@ fn um_31_a_user_keeps_a_permanent_place() {
 
 #[test]
 fn um_31_a_policy_file_neither_lists_nor_changes_temporary_places() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(promotion(hours(1, 2)));
     let exported = Document::from_org(world.acme_state());
     let mut listing = exported.clone();
@@ -297,7 +293,7 @@ fn um_31_a_policy_file_neither_lists_nor_changes_temporary_places() {
 
 #[test]
 fn um_29_an_approval_never_makes_a_temporary_place_permanent() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok_as(by("acme-ann"), require_approval(true));
     let refusal = world.rejection_as(by("acme-ann"), promotion(hours(0, 3)));
     assert_eq!(refusal.code, RejectionCode::ApprovalRequired);
@@ -312,7 +308,7 @@ fn um_29_an_approval_never_makes_a_temporary_place_permanent() {
         (promotion(hours(0, 3)), permanent(), &[NORTH_1]),
         (permanent(), promotion(hours(0, 3)), &[NORTH_1]),
     ] {
-        let mut world = bailiwick_fixtures::attachments::world();
+        let mut world = two_owners();
         let proposal = world.proposed("acme-ann", proposed);
         world.ok(meanwhile);
         advance(&mut world, 1);
@@ -326,7 +322,7 @@ fn um_29_an_approval_never_makes_a_temporary_place_permanent() {
 
 #[test]
 fn um_29_a_promotion_can_be_scheduled() {
-    let mut world = world();
+    let mut world = two_owners();
     let command = Box::new(promotion(until(START + 2 * HOUR)));
     let new = NewSchedule { due: Tick(START + HOUR), time_zone: None, command };
     let step = |command: ScheduleCommand| command.into_command(&id("acme"));
@@ -341,13 +337,13 @@ fn um_29_a_promotion_can_be_scheduled() {
 
 #[test]
 fn um_29_widening_an_admin_warns_that_they_administer_the_added_places() {
-    let done = world().ok(promote("nor", "Care", &["zone:South"], hours(0, 2)));
+    let done = two_owners().ok(promote("nor", "Care", &["zone:South"], hours(0, 2)));
     assert_warns(done, "`user-type:admin`");
 }
 
 #[test]
 fn a_preview_shows_what_is_lost_when_a_temporary_place_ends_earlier() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(give("sid", "Care", NORTH_1));
     world.ok(enrol(&["sid"], &[NORTH_1], Bounds::ALWAYS));
     let shorter = bailiwick_fixtures::group_sets::members(Verb::Add, "sid", hours(0, 2));
@@ -377,7 +373,7 @@ fn um_29_widening_never_shortens_an_assignment() {
             let Mutation::Widen { org, request } = Mutation::from(&widen(bounds)) else {
                 unreachable!("a widening")
             };
-            let mut world = world();
+            let mut world = two_owners();
             world.ok(request.assignment(&org));
             world
         };
@@ -404,7 +400,7 @@ fn um_29_widening_never_shortens_an_assignment() {
 
 #[test]
 fn um_29_a_member_who_is_lent_keeps_their_own_place_and_can_return_early() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(carry("Care", "org"));
     world.ok(bailiwick_fixtures::group_sets::members(Verb::Add, "sid", Bounds::ALWAYS));
     world.ok(enrol(&["sid", "sam"], &[NORTH_1], hours(0, 4)));

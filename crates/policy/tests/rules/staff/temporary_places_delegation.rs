@@ -2,6 +2,7 @@
 
 use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::people::*;
+use bailiwick_fixtures::proposals::two_owners;
 use bailiwick_fixtures::temporary_places::{HOUR, enrol, hours, promote};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
@@ -23,7 +24,7 @@ const NORTH_2: &str = "store:north-2";
 
 /// Adds `kit`, who acts at north-1. The admin `nor` acts in the North, and holds `Care` there.
 fn world() -> World {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     world.ok(put_users(PutMode::Create, vec![user_row("kit", &["store:north-1"])]));
     world
 }
@@ -113,7 +114,6 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
     let (mut widened, mut judged) = (0, 0);
     for seed in 1..=2 {
         let (mut rng, mut world) = (SeededRng::new(seed), histories::acme());
-        world.state.cluster_version = NEWEST;
         world.ok(give("adm", "Care", "org"));
         let mut rows = Vec::new();
         for step in 0..200 {

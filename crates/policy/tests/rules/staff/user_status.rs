@@ -1,16 +1,15 @@
 //! Suspending and resuming several users in one change.
 
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::directories::{create_directory, edit, link, unlink};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, require_approval};
+use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::overview::{NoticeKind, notices};
-use bailiwick_policy::version::ClusterVersion;
 
 fn set_active(users: &[&str], active: bool) -> Command {
     let users = users.iter().map(|user| id(user)).collect();
@@ -23,7 +22,7 @@ fn is_active(world: &World, user: &str) -> bool {
 
 #[test]
 fn um_18_a_user_is_created_suspended_in_one_change_that_can_be_undone() {
-    let mut world = world();
+    let mut world = two_owners();
     let create = put_users(PutMode::Import, vec![user_row("new", &["zone:North"])]);
     let suspend = set_active(&["new", "sam", "sam"], false);
     let row = world.ok_row(compound(vec![create, suspend], Vec::new()));
@@ -35,7 +34,7 @@ fn um_18_a_user_is_created_suspended_in_one_change_that_can_be_undone() {
 
 #[test]
 fn it_is_refused_like_suspending_one_user() {
-    let mut world = world();
+    let mut world = two_owners();
     for (actor, user) in
         [("acme-nor", "sid"), ("acme-sam", "nor"), ("acme-ann", "ann"), ("acme-ann", "absent")]
     {
@@ -43,13 +42,11 @@ fn it_is_refused_like_suspending_one_user() {
         assert_eq!(world.rejection_as(by(actor), set_active(&[user], false)).code, one);
     }
     assert_eq!(world.no(set_active(&[], false)), RejectionCode::NothingNamed);
-    world.state.cluster_version = ClusterVersion::V1;
-    assert!(world.rejection(set_active(&["sam"], false)).message.contains("cluster version 2"));
 }
 
 #[test]
 fn only_resuming_needs_approval() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(require_approval(true));
     world.ok_as(by("acme-ann"), set_active(&["sam"], false));
     assert_eq!(world.no(set_active(&["sam"], true)), RejectionCode::ApprovalRequired);
@@ -60,7 +57,7 @@ fn only_resuming_needs_approval() {
 
 #[test]
 fn a_proposed_import_of_a_leaver_keeps_later_changes() {
-    let mut world = world();
+    let mut world = two_owners();
     let import = put_users(PutMode::Import, vec![UserRow::new(id("sam"))]);
     let leave = compound(vec![import, set_active(&["sam"], false)], Vec::new());
     let proposal = world.proposed("acme-ann", leave);
@@ -73,7 +70,7 @@ fn a_proposed_import_of_a_leaver_keeps_later_changes() {
 
 #[test]
 fn a_proposed_suspension_of_a_zone_survives_a_later_edit() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(zones(&[("Top", ""), ("Quay", "")]));
     let close = compound(vec![stores(&["one"]), suspend(zone_id("Quay"))], Vec::new());
     let proposal = world.proposed("acme-ann", close);
@@ -85,7 +82,7 @@ fn a_proposed_suspension_of_a_zone_survives_a_later_edit() {
 
 #[test]
 fn the_suspension_of_a_linked_user_is_local() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_directory("hr", "zone:North", 90));
     world.ok(link("hr", user_id("sam")));
     world.ok(set_active(&["sam"], false));
@@ -95,7 +92,7 @@ fn the_suspension_of_a_linked_user_is_local() {
 #[test]
 fn a_directory_cannot_reactivate_a_deactivated_user_who_was_then_suspended() {
     for suspension in [suspend(user_id("sam")), set_active(&["sam"], false)] {
-        let mut world = world();
+        let mut world = two_owners();
         world.ok(create_directory("hr", "zone:North", 90));
         world.ok(link("hr", user_id("sam")));
         world.ok_as(by("hr"), edit(&world, "sam", |sam| sam.active = false));
@@ -108,7 +105,7 @@ fn a_directory_cannot_reactivate_a_deactivated_user_who_was_then_suspended() {
 #[test]
 fn any_suspension_warns_if_too_few_approvers_remain() {
     for suspension in [suspend(user_id("bob")), set_active(&["bob", "sam"], false)] {
-        let mut world = world();
+        let mut world = two_owners();
         world.ok(require_approval(true));
         let warnings = world.ok_as(by("acme-ann"), suspension).warnings;
         assert!(warnings.iter().any(|it| it.contains("only one owner")), "{warnings:?}");
@@ -118,7 +115,7 @@ fn any_suspension_warns_if_too_few_approvers_remain() {
 #[test]
 fn um_3_an_admin_suspends_the_users_whom_they_manage_and_only_an_owner_resumes() {
     for suspension in [suspend(user_id("sam")), set_active(&["sam"], false)] {
-        let mut world = world();
+        let mut world = two_owners();
         let row = world.try_as(by("acme-nor"), suspension).row.expect("sam is suspended");
         assert!(!is_active(&world, "sam"));
 
@@ -132,7 +129,7 @@ fn um_3_an_admin_suspends_the_users_whom_they_manage_and_only_an_owner_resumes()
 
 #[test]
 fn um_3_an_admin_suspends_nobody_else() {
-    let mut world = world();
+    let mut world = two_owners();
     for (actor, users, code) in [
         ("acme-nor", &["sam", "sid"][..], RejectionCode::UserUnknown),
         ("acme-adm", &["nor"], RejectionCode::UserUnknown),
@@ -142,15 +139,15 @@ fn um_3_an_admin_suspends_nobody_else() {
     ] {
         assert_eq!(world.rejection_as(by(actor), set_active(users, false)).code, code, "{users:?}");
     }
-    world.state.cluster_version = ClusterVersion::V1;
-    let rejection = world.rejection_as(by("acme-nor"), suspend(user_id("sam")));
+
+    let rejection = world.at_version_1().rejection_as(by("acme-nor"), suspend(user_id("sam")));
     assert_eq!(rejection.code, RejectionCode::OwnerOnly);
 }
 
 #[test]
 fn um_3_an_admin_suspends_a_linked_user_whose_rights_they_lack() {
     for is_active_there in [true, false] {
-        let mut world = world();
+        let mut world = two_owners();
         world.ok(put_users(PutMode::Create, vec![user_row("kit", &["zone:North"])]));
         join(&mut world, "kit", "keepers");
         world.ok(create_directory("hr", "zone:North", 90));
@@ -180,7 +177,7 @@ fn suspension_notices(world: &World, days: u64) -> Vec<String> {
 
 #[test]
 fn um_3_the_owners_hear_of_an_admins_suspension_until_they_resume_the_user() {
-    let mut world = world();
+    let mut world = two_owners();
     for user in ["bob", "adm"] {
         let email = Field::To(format!("{user}@acme.example").into());
         world.ok(put_users(PutMode::Edit, vec![UserRow { email, ..UserRow::new(id(user)) }]));

@@ -8,12 +8,6 @@ use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::limits::PROPOSALS_OF_ONE_MAX;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::version::ClusterVersion;
-
-fn at_v3(mut world: World) -> World {
-    world.state.cluster_version = ClusterVersion::V3;
-    world
-}
 
 /// Sid is a standard user without any right.
 fn desk_for_sid() -> Command {
@@ -26,7 +20,7 @@ fn has_desk(world: &World) -> bool {
 
 #[test]
 fn a_request_is_made_with_the_rights_of_its_approver() {
-    let mut world = at_v3(two_owners());
+    let mut world = two_owners();
     let request = world.proposed("acme-sid", desk_for_sid());
     assert!(!has_desk(&world));
     assert_eq!(
@@ -42,7 +36,7 @@ fn a_request_is_made_with_the_rights_of_its_approver() {
 
 #[test]
 fn a_request_does_not_count_as_the_second_person() {
-    let mut world = at_v3(two_owners_with_approval());
+    let mut world = two_owners_with_approval();
     let request = world.proposed("acme-sid", desk_for_sid());
     world.ok_as(by("acme-ann"), approve(request));
     assert!(!has_desk(&world));
@@ -62,7 +56,7 @@ fn a_request_does_not_count_as_the_second_person() {
 
 #[test]
 fn a_request_tells_its_proposer_nothing() {
-    let world = at_v3(two_owners());
+    let world = two_owners();
     let [existing, missing] = ["Desk", "Nothing"].map(|set| {
         let request = propose(give("sid", set, "zone:South"));
         let seen = preview(&world.state, &by("acme-sid"), &[request], world.state.tick, true);
@@ -73,18 +67,18 @@ fn a_request_tells_its_proposer_nothing() {
 }
 
 #[test]
-fn a_credential_cannot_be_requested_nor_anything_before_version_3() {
-    let mut world = at_v3(two_owners());
+fn a_credential_cannot_be_requested_nor_anything_at_version_1() {
+    let mut world = two_owners();
     let refusal = world.rejection_as(by("acme-sid"), propose(invite("ann", "code", 77, 60_000)));
     assert_eq!(refusal.code, RejectionCode::Forbidden);
-    world.state.cluster_version = ClusterVersion::V2;
-    let refusal = world.rejection_as(by("acme-sid"), propose(desk_for_sid()));
+
+    let refusal = world.at_version_1().rejection_as(by("acme-sid"), propose(desk_for_sid()));
     assert_eq!(refusal.code, RejectionCode::Forbidden);
 }
 
 #[test]
 fn requests_have_a_quota_of_their_own() {
-    let mut world = at_v3(two_owners_with_approval());
+    let mut world = two_owners_with_approval();
     let request = || allocate(&["north-1"], Some("Admin"));
     for _ in 0..PROPOSALS_OF_ONE_MAX {
         world.proposed("acme-nor", request());
@@ -95,7 +89,7 @@ fn requests_have_a_quota_of_their_own() {
 
 #[test]
 fn moving_a_user_warns_of_a_requested_move_that_the_actor_could_not_grant() {
-    let mut world = bailiwick_fixtures::attachments::world();
+    let mut world = two_owners();
     world.ok(assign("sam", Verb::Remove, &[("Desk", &[])]));
     world.proposed("acme-sam", relocate("sam", "zone:North", "zone:South"));
     let voids = |command| {

@@ -1,4 +1,4 @@
-//! From cluster version 2 on, an approval applies only the difference that was proposed.
+//! An approval applies only the difference that was proposed.
 
 use bailiwick_fixtures::issuers::issuer;
 use bailiwick_fixtures::people::*;
@@ -16,15 +16,13 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::{effective_command, preview};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::version::ClusterVersion;
 
 const GET: &str = "GET /v2/customers";
 const POST: &str = "POST /v2/customers";
 const PROFILE: &str = "Member Care/Customer Profile";
 
-fn world_at(version: ClusterVersion) -> World {
+fn world() -> World {
     let mut world = two_owners();
-    world.state.cluster_version = version;
     world.ok(create_group("Kiosk", &[("Customer", "Read+Write")]));
     world
 }
@@ -32,7 +30,7 @@ fn world_at(version: ClusterVersion) -> World {
 /// Runs `setup`, proposes a command, and runs `later`. Returns the proposal's ID too.
 #[track_caller]
 fn pending(setup: &[Command], proposed: Command, later: Command) -> (World, RequestId) {
-    let mut world = world_at(NEWEST);
+    let mut world = world();
     for command in setup {
         world.ok(command.clone());
     }
@@ -219,7 +217,7 @@ fn a_merge_leaves_no_user_without_a_place() {
 
 #[test]
 fn the_size_of_a_patch_is_bounded() {
-    let mut world = world_at(ClusterVersion::V2);
+    let mut world = world();
     let codes: Vec<String> = (0..1_000).map(|n| format!("s{n}")).collect();
     world.ok(stores(&codes.iter().map(String::as_str).collect::<Vec<_>>()));
     let places: Vec<String> = codes.iter().map(|code| format!("store:{code}")).collect();
@@ -277,7 +275,7 @@ fn observe_mode_does_not_restore_a_replaced_group() {
 
 #[test]
 fn break_glass_ends_only_where_the_allocation_is_applied() {
-    let mut world = world_at(ClusterVersion::V2);
+    let mut world = world();
     world.ok(allocate(&["north-1"], Some("Kiosk")));
     let proposal = world.proposed("acme-ann", allocate(&["north-1", "north-2"], Some("Kiosk")));
     let (stores, group) = (ids(&["north-1", "north-2"]), "Admin".into());
@@ -321,7 +319,7 @@ fn an_approval_warns_only_if_it_merges() {
 
 #[test]
 fn version_1_stores_and_replays_the_plain_command() {
-    let mut world = world_at(ClusterVersion::V1);
+    let mut world = world().at_version_1();
     let command = only("Read+Write", &[GET]);
     let proposal = world.proposed("acme-ann", command.clone());
     assert_eq!(*world.acme_state().proposals[&proposal].command, command);
@@ -334,12 +332,12 @@ fn version_1_stores_and_replays_the_plain_command() {
 
 #[test]
 fn a_version_1_proposal_conflicts_after_the_upgrade_if_its_object_has_changed() {
-    let mut world = world_at(ClusterVersion::V1);
+    let mut world = world().at_version_1();
     let stale = world.proposed("acme-ann", only("Read+Write", &[GET]));
     let unrelated = world.proposed("acme-ann", profile("New", "1"));
     let rename = world.proposed("acme-ann", rename_group("Kiosk", "Booth"));
     world.ok(cell("Read"));
-    world.state.cluster_version = ClusterVersion::V2;
+    let mut world = world.raised();
     assert_eq!(world.rejection_as(by("acme-bob"), approve(stale)).code, RejectionCode::Conflict);
     world.ok_as(by("acme-bob"), approve(unrelated));
     world.ok_as(by("acme-bob"), approve(rename));
@@ -347,14 +345,11 @@ fn a_version_1_proposal_conflicts_after_the_upgrade_if_its_object_has_changed() 
 
 #[test]
 fn readers_see_the_command_as_it_was_sent() {
-    let mut world = world_at(ClusterVersion::V2);
+    let mut world = world();
     let command = give("sid", "Care", "zone:South");
     let proposal = world.proposed("acme-ann", command.clone());
     let stored = world.acme_state().proposals[&proposal].clone();
-    assert_eq!(
-        Stored::Proposal(stored.clone()).feature().map(|it| it.version),
-        Some(ClusterVersion::V2)
-    );
+    assert!(stored.patch().is_some());
     assert_eq!(*stored.shown().command, command);
     assert_eq!(*effective_command(&world.state, &approve(proposal)), command);
     let admin = world.viewer("acme-adm");
@@ -363,7 +358,7 @@ fn readers_see_the_command_as_it_was_sent() {
 
 #[test]
 fn clients_cannot_send_a_patch() {
-    let mut world = world_at(ClusterVersion::V2);
+    let mut world = world();
     let proposal = world.proposed("acme-ann", cell("Read"));
     let patch = Command::clone(&world.acme_state().proposals[&proposal].command);
     let Command::Apply { changes, .. } = &patch else { unreachable!("not a patch: {patch:?}") };
@@ -374,7 +369,7 @@ fn clients_cannot_send_a_patch() {
 
 #[test]
 fn an_approved_schedule_keeps_what_changed_before_its_approval() {
-    let mut world = world_at(NEWEST);
+    let mut world = world();
     world.ok(profile("Old", "+4711111111"));
     let renaming = at(world.now + HOUR, profile("New", "+4711111111"));
     let proposal = world.proposed("acme-ann", renaming);

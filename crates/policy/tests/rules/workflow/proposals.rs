@@ -239,7 +239,7 @@ fn only_a_change_of_the_org_itself_is_proposed() {
     for lasts_ms in [0, PROPOSAL_MS_MAX + 1] {
         assert_eq!(world.no(lasting(lasts_ms)), RejectionCode::LifetimeInvalid);
     }
-    for _more in 1..PROPOSALS_MAX {
+    for _more in 0..PROPOSALS_MAX / 2 {
         world.ok(lasting(PROPOSAL_MS_MAX));
     }
     assert_eq!(world.no(lasting(PROPOSAL_MS_MAX)), RejectionCode::TooMany);

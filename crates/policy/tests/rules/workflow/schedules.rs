@@ -1,8 +1,8 @@
 //! Scheduled changes.
 
-use bailiwick_fixtures::attachments::{compound, world};
+use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, propose, require_approval};
+use bailiwick_fixtures::proposals::{approve, propose, require_approval, two_owners};
 use bailiwick_fixtures::reassignment::copy;
 use bailiwick_fixtures::schedules::{
     HOUR, at, cancel, close, rejection_of_run, run, schedule, step, stored,
@@ -20,13 +20,11 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::schedule::{Failure, ScheduleCommand, ScheduleId, ScheduleStatus};
-use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, RecordId};
-use bailiwick_policy::version::ClusterVersion;
 
 #[test]
 fn a_change_runs_once_at_its_time_in_its_authors_name_and_can_be_undone() {
-    let mut world = world();
+    let mut world = two_owners();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     let early = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
     assert_eq!((early.code_name(), world.store("north-1").active), ("schedule_not_due", true));
@@ -44,10 +42,10 @@ fn a_change_runs_once_at_its_time_in_its_authors_name_and_can_be_undone() {
 
 #[test]
 fn the_earliest_change_is_next_also_after_a_restart() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(at(world.now + 2 * HOUR, resume(store_id("north-1"))));
     let first = schedule(&mut world, "acme-sam", close("north-1"));
-    let mut loaded = State::default();
+    let mut loaded = empty_state();
     world.state.objects().for_each(|object| loaded.put(&object));
     assert_eq!(loaded.next_schedule().map(|(_, next)| next), Some(stored(&world, first)));
     assert_eq!(loaded.pending_schedules.len(), 2);
@@ -55,7 +53,7 @@ fn the_earliest_change_is_next_also_after_a_restart() {
 
 #[test]
 fn a_change_does_not_run_if_its_author_has_lost_the_right() {
-    let mut world = world();
+    let mut world = two_owners();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     world.ok(assign("sam", Verb::Set, &[]));
     assert_eq!(rejection_of_run(&mut world, id), "forbidden");
@@ -64,7 +62,7 @@ fn a_change_does_not_run_if_its_author_has_lost_the_right() {
 
 #[test]
 fn a_right_that_expires_before_the_due_time_does_not_count() {
-    let mut world = world();
+    let mut world = two_owners();
     let bounds = Bounds { not_before: None, not_after: Some(Tick(world.now + HOUR / 2)) };
     let sets = vec![Assign { bounds, ..Assign::new("Desk").at(places(&["zone:North"])) }];
     let (org, user, permissions) = (id("acme"), id("sam"), Vec::new());
@@ -78,7 +76,7 @@ fn a_right_that_expires_before_the_due_time_does_not_count() {
 
 #[test]
 fn a_failure_is_open_until_it_is_cancelled() {
-    let mut world = world();
+    let mut world = two_owners();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     let failure = Failure { code: "forbidden".into(), message: "no".into() };
     world.ok_as(Actor::System, step(ScheduleCommand::Fail { id, failure: failure.clone() }));
@@ -91,7 +89,7 @@ fn a_failure_is_open_until_it_is_cancelled() {
 
 #[test]
 fn scheduling_is_refused_like_the_change_itself() {
-    let mut world = world();
+    let mut world = two_owners();
     for (actor, command) in [
         ("acme-sam", close("south-1")),
         ("acme-sid", close("south-1")),
@@ -105,14 +103,11 @@ fn scheduling_is_refused_like_the_change_itself() {
     for due in [world.now, world.now + SCHEDULE_AHEAD_MS_MAX + HOUR] {
         assert_eq!(world.no(at(due, close("north-1"))), RejectionCode::LifetimeInvalid);
     }
-    world.state.cluster_version = ClusterVersion::V1;
-    let rejection = world.rejection(at(world.now + HOUR, close("north-1")));
-    assert!(rejection.message.contains("cluster version 2"), "{rejection}");
 }
 
 #[test]
 fn secrets_undo_and_workflow_commands_cannot_be_scheduled() {
-    let mut world = world();
+    let mut world = two_owners();
     let (due, row) = (world.now + HOUR, world.ok_row(close("north-1")));
     let later = at(due, close("north-2"));
     for command in [
@@ -131,7 +126,7 @@ fn secrets_undo_and_workflow_commands_cannot_be_scheduled() {
 
 #[test]
 fn nobody_can_forge_or_force_a_schedule() {
-    let mut world = world();
+    let mut world = two_owners();
     let row = world.ok_row(at(world.now + HOUR, close("north-1")));
     let (id, changes) = (ScheduleId(row.revision.0), row.changes.clone());
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable);
@@ -140,7 +135,7 @@ fn nobody_can_forge_or_force_a_schedule() {
     for forced in [ScheduleCommand::Run { id }, ScheduleCommand::Fail { id, failure }] {
         assert_eq!(world.no(step(forced)), RejectionCode::Forbidden);
     }
-    let mut other = self::world();
+    let mut other = two_owners();
     let revert = Command::Revert { of: Revision(1), changes: changes.clone() };
     assert_eq!(other.no(revert), RejectionCode::NotUndoable);
     let apply = Command::Apply { org: row.org.expect("an organisation"), changes };
@@ -149,7 +144,7 @@ fn nobody_can_forge_or_force_a_schedule() {
 
 #[test]
 fn only_those_who_could_make_a_change_see_and_cancel_it() {
-    let mut world = world();
+    let mut world = two_owners();
     let [north, south] =
         ["north-1", "south-1"].map(|it| schedule(&mut world, "acme-ann", close(it)));
     let sees = |world: &World, viewer: &str, schedule| {
@@ -167,7 +162,7 @@ fn only_those_who_could_make_a_change_see_and_cancel_it() {
 #[test]
 fn a_change_without_effect_today_needs_the_rights_for_any_outcome() {
     use bailiwick_fixtures::group_sets::{self, group_sets};
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(create_set("Groups", &[("Administration/User groups", "VE")]));
     world.ok(give("nor", "Groups", "zone:North"));
     let remove = |at: &[&str]| group_sets("nobody", Verb::Remove, vec![group_sets::at("Care", at)]);
@@ -194,7 +189,7 @@ fn a_change_without_effect_today_needs_the_rights_for_any_outcome() {
 
 #[test]
 fn scheduling_does_not_bypass_approval() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(close("north-1"));
     let open = || resume(store_id("north-1"));
     let unapproved = schedule(&mut world, "acme-ann", open());
@@ -217,7 +212,7 @@ fn scheduling_does_not_bypass_approval() {
 
 #[test]
 fn cancelling_an_approved_schedule_needs_approval() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(require_approval(true));
     let [pending, failed] = [(); 2].map(|()| {
         let proposal = world.proposed("acme-ann", at(world.now + HOUR, close("north-1")));
@@ -239,7 +234,7 @@ fn cancelling_an_approved_schedule_needs_approval() {
 
 #[test]
 fn a_preview_shows_the_scheduled_change() {
-    let mut world = world();
+    let mut world = two_owners();
     let later = at(world.now + HOUR, close("north-1"));
     let proposal = world.proposed("acme-ann", later.clone());
     let shown = |command| {
@@ -255,7 +250,7 @@ fn a_preview_shows_the_scheduled_change() {
 
 #[test]
 fn the_number_of_schedules_is_bounded() {
-    let mut world = world();
+    let mut world = two_owners();
     let all: Vec<ScheduleId> = (0..SCHEDULES_OF_ONE_MAX)
         .map(|_| schedule(&mut world, "acme-sam", close("north-1")))
         .collect();
@@ -273,7 +268,7 @@ fn the_number_of_schedules_is_bounded() {
 
 #[test]
 fn an_erasure_reaches_schedules() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(put_users(PutMode::Create, vec![user_row("jzeb", &["zone:North"])]));
     world.ok(give("jzeb", "Desk", "zone:North"));
     world.ok(credential("jzeb-1", CredentialKind::User { org: id("acme"), user: id("jzeb") }, 93));
@@ -287,7 +282,7 @@ fn an_erasure_reaches_schedules() {
 
 #[test]
 fn the_stored_form_never_changes() {
-    let mut world = world();
+    let mut world = two_owners();
     let command = at(1_760_000_000_000, close("north-1"));
     let request = concat!(
         r#"{"schedule":{"create":{"due":1760000000000,"time_zone":null,"#,
@@ -310,7 +305,7 @@ fn the_stored_form_never_changes() {
 
 #[test]
 fn an_approved_schedule_gives_no_more_than_its_approver_was_shown() {
-    let mut world = world();
+    let mut world = two_owners();
     let proposal = world.proposed("acme-ann", at(world.now + HOUR, copy("new", None, "sam")));
     world.ok(assign("sam", Verb::Remove, &[("Desk", &[])]));
     let copying = ScheduleId(world.ok_as(by("acme-bob"), approve(proposal)).revision.0);
@@ -322,7 +317,7 @@ fn an_approved_schedule_gives_no_more_than_its_approver_was_shown() {
 
 #[test]
 fn an_approved_schedule_can_reverse_an_earlier_one() {
-    let mut world = world();
+    let mut world = two_owners();
     world.ok(allocate(&["north-1"], Some("POS")));
     let earlier = schedule(&mut world, "acme-ann", allocate(&["north-1"], Some("Admin")));
     let reversal = at(world.now + 2 * HOUR, allocate(&["north-1"], Some("POS")));

@@ -500,7 +500,7 @@ fn an_undo_tells_of_a_beginning_that_comes_too_early() {
 }
 
 #[test]
-fn a_tick_that_ends_many_allocations_is_split_from_cluster_version_2_on() {
+fn a_tick_that_ends_many_allocations_is_split_except_at_version_1() {
     let mut world = World::acme();
     let codes: Vec<String> = (0..TICK_EXPIRIES_MAX + 1).map(|n| format!("s{n}")).collect();
     let codes: Vec<&str> = codes.iter().map(String::as_str).collect();
@@ -510,15 +510,14 @@ fn a_tick_that_ends_many_allocations_is_split_from_cluster_version_2_on() {
     }
     let end = world.now + HOUR;
 
-    let mut unsplit = world.clone();
+    let mut unsplit = world.clone().at_version_1();
     tick(&mut unsplit, end);
     assert!(unsplit.acme_state().overrides.is_empty());
 
-    world.state.cluster_version = NEWEST;
     tick(&mut world, end);
     assert_eq!((world.acme_state().overrides.len(), world.state.clock), (1, Tick(0)));
     assert!(world.state.next_flip().is_some_and(|due| due.0 <= end), "another tick is due");
     tick(&mut world, end);
     assert_eq!((world.state.clock, world.state.next_flip()), (Tick(end), None));
-    assert_eq!(content(&world.state), content(&unsplit.state));
+    assert_eq!(content(&world.at_version_1().state), content(&unsplit.state));
 }
