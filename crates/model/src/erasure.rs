@@ -122,7 +122,7 @@ impl Org {
 impl State {
     /// The names on a user's invitations that another author has as a label too.
     #[doc(hidden)]
-    pub fn shared_labels(&self, org: &OrgCode, user: &UserId) -> BTreeSet<Name> {
+    pub(crate) fn shared_labels(&self, org: &OrgCode, user: &UserId) -> BTreeSet<Name> {
         let holder = ObjectId::User(org.clone(), user.clone());
         let is_shared = |label: &Name| {
             let mut same = self.credentials.values().filter(|other| other.label == *label);

@@ -101,8 +101,8 @@ pub const REQUESTS_KEPT_MAX: usize = 1_000_000;
 // limits.md: policy
 pub const REQUESTS_OF_ORG_MAX: usize = 50_000;
 
-/// Maximum number of retained outcomes per user, from cluster version 3 on. A user who sends more
-/// changes loses their own oldest outcomes.
+/// Maximum number of retained outcomes per user. A user who sends more changes loses their own
+/// oldest outcomes.
 // limits.md: policy
 pub const REQUESTS_OF_USER_MAX: usize = REQUESTS_OF_ORG_MAX / 2;
 
@@ -162,8 +162,8 @@ pub const GROUP_SCOPES_MAX: usize = 10_000;
 // limits.md: policy
 pub const MEMBER_SCOPES_MAX: usize = 2_000_000;
 
-/// Maximum average number of scopes that an organisation's users hold through user groups, from
-/// cluster version 2 on, unless the limit on their total allows more.
+/// Maximum average number of scopes that an organisation's users hold through user groups, unless
+/// the limit on their total allows more.
 ///
 /// Keeps the index of a large organisation in proportion to the memory that its users take anyway.
 // limits.md: policy

@@ -445,7 +445,7 @@ pub struct Recorded {
     pub at: Tick,
     /// What became of it.
     pub outcome: Outcome,
-    /// The idempotency key of the request, from cluster version 2 on.
+    /// The idempotency key of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idempotency: Option<Box<Idempotency>>,
 }

@@ -434,12 +434,20 @@ impl OrgState {
 }
 
 impl State {
-    /// Whether an organisation's stores need a default access group (AG-26). From cluster version 4
-    /// on, they do not while it has no access groups of its own, allocates none, and has no endpoint
-    /// that one could grant.
+    /// Whether a command on this state is replayed from a log of cluster version 1, which holds
+    /// commands without their results. Planning must then produce the objects and rejection codes
+    /// of [`RULES`](crate::version::RULES), or a node could lose an acknowledged change. Every
+    /// later rule therefore tests this. Messages and warnings may change.
+    #[doc(hidden)]
+    pub fn replays_version_1(&self) -> bool {
+        self.cluster_version == ClusterVersion::V1
+    }
+
+    /// Whether an organisation's stores need a default access group (AG-26). They do not while it
+    /// has no access groups of its own, allocates none, and has no endpoint that one could grant.
     #[doc(hidden)]
     pub fn expects_default_group(&self, org: &OrgState) -> bool {
-        self.cluster_version < ClusterVersion::V4
+        self.replays_version_1()
             || !org.resource_endpoints.is_empty()
             || !org.allocated.is_empty()
             || org.groups.values().any(|group| group.kind == GroupKind::Custom)

@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::outcome::{Rejection, RejectionCode};
 
-/// The rules version of cluster version 1, where every node plans each command. At that cluster
-/// version, `plan` must keep producing the same objects and rejection codes, so this number never
-/// changes. A new or changed rule must test `State::cluster_version`. Messages may change.
+/// The rules under which the commands in a log of cluster version 1 are planned. This number never
+/// changes: see `State::replays_version_1`.
 pub const RULES: u32 = 15;
 
-/// A cluster version. Only `bailiwick cluster upgrade` raises it, and nothing lowers it.
+/// A cluster version. Nothing lowers it. A leader plans only at version 5, so versions 1 to 4
+/// describe data that older releases have stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ClusterVersion(pub u32);

@@ -5,12 +5,10 @@ use std::sync::Arc;
 
 use bailiwick_model::erasure::{Erasure, Redactor};
 use bailiwick_model::ids::{ObjectId, OrgCode, UserId};
-use bailiwick_model::name::Name;
 use bailiwick_model::object::Tombstone;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::Stored;
-use bailiwick_model::version::ClusterVersion;
 
 use super::draft::Draft;
 use super::{Plan, org as org_of, removals};
@@ -50,15 +48,11 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
         );
     }
 
-    if draft.state.cluster_version < ClusterVersion::V3 {
-        check_no_other_author(draft.state, code, id)?;
-    } else {
-        // The ID must never be reused, because applications still name the user as the owner of
-        // their records.
-        let what = org.org.erased_id(id);
-        let meta = draft.new_meta();
-        draft.put(Stored::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
-    }
+    // The ID must never be reused, because applications still name the user as the owner of their
+    // records.
+    let what = org.org.erased_id(id);
+    let meta = draft.new_meta();
+    draft.put(Stored::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
 
     draft.put(erasure.marker(draft.new_meta()));
     draft.erase(erasure);
@@ -67,30 +61,6 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
          the directory",
     );
     Ok(())
-}
-
-/// Rejects an erasure that would also redact somebody else. At cluster version 2, the redactor
-/// treats every author whose name is on one of the user's invitations as that user.
-fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<(), Rejection> {
-    let holder = ObjectId::User(org.clone(), user.clone());
-    let shared = state.shared_labels(org, user);
-    let namesakes: Vec<&str> = shared.iter().map(Name::as_str).collect();
-    let is_by_namesake = |object: &Stored| {
-        let authors = [&object.meta().created_by, &object.meta().updated_by];
-        // Redeeming the invitation recorded the same name.
-        let is_own = matches!(object, Stored::Credential(it) if it.kind.holder() == holder);
-        object.org() == Some(org)
-            && !is_own
-            && authors.iter().any(|author| namesakes.contains(&&***author))
-    };
-    if namesakes.is_empty() || !state.objects().any(|object| is_by_namesake(&object)) {
-        return Ok(());
-    }
-
-    let message = "the user was invited under the name of an operator or of another user, so an \
-                   erasure would also rewrite their changes: raise the cluster version to 3, or \
-                   remove the user instead";
-    Err(Rejection::new(RejectionCode::ErasureAmbiguous, message))
 }
 
 /// Turns the plan of an erasure into what every node will apply: the state is redacted first, and

@@ -1,6 +1,6 @@
 //! Executes a request: detects a retry, plans the command, applies its changes, and records the
-//! outcome. At cluster version 1 every node does this. From version 2 on only the leader does, and
-//! the other nodes apply the resulting [`Step`].
+//! outcome. The leader does this, and the other nodes apply the resulting [`Step`]. Every node does
+//! it to replay a log of cluster version 1.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use bailiwick_model::state::State;
 use bailiwick_model::stored::Delta;
 
 use crate::time::is_ahead;
-use crate::{Plan, erasure, plan_submission, version_gate};
+use crate::{Plan, erasure, plan_submission};
 
 /// The result of executing an envelope.
 #[derive(Clone, Debug)]
@@ -112,8 +112,7 @@ pub fn execute_with(
         return answer;
     }
 
-    let version = state.cluster_version;
-    let decoded = codec::decode(&envelope.command, version);
+    let decoded = codec::decode(&envelope.command, state.cluster_version);
     let idempotency = decoded.as_ref().ok().and_then(|decoded| decoded.idempotency);
 
     // A replay is recorded too, so that its own ID can be queried, but the key stays with the first
@@ -130,10 +129,7 @@ pub fn execute_with(
     });
     let executed = match planned {
         Ok((plan, mutation)) => commit(state, envelope, &mutation, plan, now),
-        Err(rejection) => {
-            let rejection = version_gate::explain(version, &envelope.command, rejection);
-            Executed::without_changes(Outcome::Rejected(rejection))
-        }
+        Err(rejection) => Executed::without_changes(Outcome::Rejected(rejection)),
     };
 
     // After a conflict the key stays free, so that the sender can read again and retry.

@@ -17,7 +17,6 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Delta, Grants, Stored};
-use bailiwick_model::version::ClusterVersion;
 
 use super::access::{catalogue, controls, groups, hours, routes, rules, scopes};
 use super::identity::{applications, directories, followers, issuers};
@@ -94,7 +93,7 @@ pub(super) fn rejected_object(
 /// Whether a change could leave no active owner. The search for one reads every user, so it is
 /// skipped otherwise.
 fn may_lose_owner(state: &State, change: &Delta) -> bool {
-    if state.cluster_version < ClusterVersion::V2 {
+    if state.replays_version_1() {
         return matches!(change.id(), Some(ObjectId::User(..)));
     }
     matches!(&change.before, Some(Stored::User(user)) if user.user_type == UserType::Owner)

@@ -178,10 +178,8 @@ fn with_decoded<T>(
     envelope: &Envelope,
     plan: impl FnOnce(Submission<'_>) -> Result<T, Rejection>,
 ) -> Result<T, Rejection> {
-    let version = state.cluster_version;
-    let decoded = codec::decode(&envelope.command, version)?;
+    let decoded = codec::decode(&envelope.command, state.cluster_version)?;
     plan(Submission::new(envelope, &decoded.mutation))
-        .map_err(|rejection| version_gate::explain(version, &envelope.command, rejection))
 }
 
 /// Where a mutation comes from.
@@ -207,7 +205,6 @@ fn plan_with_origin(
     origin: Origin<'_>,
 ) -> Result<Plan, Rejection> {
     let actor_label = authorize::authorize(state, submission)?;
-    version_gate::check_mutation(state.cluster_version, submission.mutation)?;
     if matches!(origin, Origin::Direct) {
         proposals::check_approval_not_required(state, submission)?;
     }

@@ -5,7 +5,6 @@ use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_model::limits::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::version::ClusterVersion;
 
 pub(super) struct Quota {
     of_org: usize,
@@ -62,7 +61,7 @@ impl Quota {
         }
 
         let author_limit = match author.sees_all(state, org.org.org.as_str()) {
-            true if state.cluster_version < ClusterVersion::V2 => of_org,
+            true if state.replays_version_1() => of_org,
             true => of_org / 2,
             false => of_user,
         };

@@ -15,7 +15,6 @@ use bailiwick_model::moment::moment;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::stored::Stored;
-use bailiwick_model::version::ClusterVersion;
 
 use super::access::groups;
 use super::draft::Draft;
@@ -53,7 +52,7 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
 
     // A tick cannot be rejected as too large. It leaves the rest, and the clock, to the next tick.
     let is_too_large = expired.len() > TICK_EXPIRIES_MAX || !has_all_users;
-    if draft.state.cluster_version >= ClusterVersion::V2 && is_too_large {
+    if is_too_large && !draft.state.replays_version_1() {
         expired.truncate(TICK_EXPIRIES_MAX);
     } else {
         draft.put(Stored::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));

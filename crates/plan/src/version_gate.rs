@@ -1,20 +1,11 @@
 //! The version gate: keeps a plan from storing what some node of the cluster could not read.
+//!
+//! Version 1 rejects every later command without this gate. `codec::decode` leaves such a command
+//! wrapped in an `Apply` of an object that no policy file may contain.
 
-use bailiwick_model::codec;
-use bailiwick_model::command::Command;
-use bailiwick_model::mutation::Mutation;
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::stored::Delta;
 use bailiwick_model::version::{ClusterVersion, Feature};
-
-/// Rejects a mutation that the cluster cannot run. At version 1, the released rules do that.
-pub(super) fn check_mutation(
-    cluster: ClusterVersion,
-    mutation: &Mutation,
-) -> Result<(), Rejection> {
-    let feature = mutation.operation().feature.filter(|_| cluster > ClusterVersion::V1);
-    feature.map_or(Ok(()), |feature| feature.check(cluster))
-}
 
 /// Rejects changes that leave an object which needs a newer version than the cluster's.
 pub(super) fn check_changes(cluster: ClusterVersion, changes: &[Delta]) -> Result<(), Rejection> {
@@ -22,28 +13,12 @@ pub(super) fn check_changes(cluster: ClusterVersion, changes: &[Delta]) -> Resul
     Feature::newest(features).map_or(Ok(()), |feature| feature.check(cluster))
 }
 
-/// Explains the rejection of a command that needs a newer cluster version. At version 1 it must
-/// keep the code that the released rules give it, so only the message is replaced.
-pub(super) fn explain(
-    cluster: ClusterVersion,
-    command: &Command,
-    rejection: Rejection,
-) -> Rejection {
-    if cluster > ClusterVersion::V1 {
-        return rejection;
-    }
-    let decoded = codec::decode(command, ClusterVersion::V2).ok();
-    match decoded.and_then(|decoded| decoded.feature()?.check(cluster).err()) {
-        Some(Rejection { message, .. }) => Rejection { message, ..rejection },
-        None => rejection,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
     use super::*;
+    use bailiwick_model::command::Command;
     use bailiwick_model::ids::{OrgCode, RequestId, Revision, Tick};
     use bailiwick_model::object::{Meta, Proposal};
     use bailiwick_model::stored::Stored;

@@ -18,7 +18,6 @@ use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::sign_in::{SignInCommand, has_node_prefix, rescuing_node};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::Delta;
-use bailiwick_model::version::ClusterVersion;
 
 use super::requirements::{
     Requirement, Requirements, change_requirements, requirements, worst_case_requirements,
@@ -134,7 +133,7 @@ fn label_of_node(state: &State, mutation: &Mutation) -> Arc<str> {
 }
 
 /// Treats a node as an operator, but only to create an operator's credential. The node acts under
-/// its own name or, before cluster version 3, under that of an expired operator. No client can
+/// its own name or, if a credential has that ID, under that of an expired operator. No client can
 /// authenticate as either.
 fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) -> Option<Viewer> {
     let Command::CreateCredential { kind: CredentialKind::Operator, .. } = mutation.command()?
@@ -145,9 +144,7 @@ fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) ->
         Some(known) if known.kind == CredentialKind::Operator && !known.revoked => {
             known.label.as_str().into()
         }
-        None if state.cluster_version >= ClusterVersion::V3 => {
-            format!("node:{}", rescuing_node(id)?).into()
-        }
+        None if !state.replays_version_1() => format!("node:{}", rescuing_node(id)?).into(),
         Some(_) | None => return None,
     };
     Some(Viewer { credential: id.clone(), label, principal: Principal::Operator })
@@ -353,7 +350,7 @@ impl Authorizer<'_> {
     }
 
     fn check_suspends(&self, users: &[&UserId]) -> Result<(), Rejection> {
-        if users.is_empty() || self.state.cluster_version < ClusterVersion::V2 {
+        if users.is_empty() || self.state.replays_version_1() {
             return Err(self.owner_only());
         }
         users.iter().try_for_each(|user| self.check_manages(user, None))

@@ -22,7 +22,7 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
 }
 
 /// Returns the first sub-module of a set that a standard user cannot hold. An auditor holds View on
-/// reserved sub-modules, which needs a custom set and cluster version 4.
+/// reserved sub-modules, which needs a custom set.
 #[doc(hidden)]
 pub fn reserved_for_admins<'a>(
     state: &'a State,
@@ -49,6 +49,9 @@ fn reserved_grants(grants: &[ModuleGrant]) -> impl Iterator<Item = &ModuleGrant>
 
 /// The platform can add reserved grants to a standard set that standard users already have. Those
 /// must stay without effect.
+///
+/// Versions 1 to 3 have no auditors. A node serves such a state until the version is raised, and
+/// must grant no more than the older nodes beside it.
 fn admits_auditors(state: &State, org: &OrgState, set: &SetId) -> bool {
     state.cluster_version >= ClusterVersion::V4 && org.sets.contains_key(set)
 }

@@ -338,8 +338,8 @@ impl fmt::Display for RuleFlaw<'_> {
                 let flags = limits.first().map(limit_flags).unwrap_or_default();
                 return write!(
                     f,
-                    "is an unlinked copy of rule `{general}`, whose edits do not reach it: at \
-                     cluster version 5, convert it with `bailiwick rule limit {general}{flags}`"
+                    "is an unlinked copy of rule `{general}`, whose edits do not reach it: \
+                     convert it with `bailiwick rule limit {general}{flags}`"
                 );
             }
             Self::DriftedCopy(copy) => {

@@ -75,6 +75,7 @@ impl Redactor {
                 redactor.author_labels.insert(credential.label.clone());
             }
         }
+        // Every node redacts its own state, so an entry of version 2 must keep its result.
         if state.cluster_version >= ClusterVersion::V3 {
             redactor.shared_labels = state.shared_labels(org, user);
         }

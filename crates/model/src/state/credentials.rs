@@ -6,7 +6,6 @@ use super::{OrgState, State};
 use crate::credential::CertificateName;
 use crate::ids::ObjectId;
 use crate::object::{Application, Credential, CredentialKind, Secret, User};
-use crate::version::ClusterVersion;
 
 impl State {
     /// Adds a credential to the indexes, or removes it.
@@ -34,7 +33,7 @@ impl State {
     pub fn credential_named(&self, name: &CertificateName) -> Option<&Arc<Credential>> {
         // Only operators can bind names, but version 1 lets a user store the same values.
         self.credential_with(&name.secret()).filter(|credential| {
-            self.cluster_version >= ClusterVersion::V2
+            !self.replays_version_1()
                 && credential.label == *name.label()
                 && self.issuing_user(credential).is_none()
         })

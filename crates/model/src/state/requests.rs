@@ -5,8 +5,8 @@
 //! The floor needn't be stored: the org falls below its limit only when outcomes expire by age, and
 //! then the floor of the whole table has risen past them.
 //!
-//! From cluster version 3 on, each user has a limit and a floor of the same kind. A user falls below
-//! theirs only when the org's floor, or the table's, has risen past them.
+//! Each user has a limit and a floor of the same kind. A user falls below theirs only when the
+//! org's floor, or the table's, has risen past them.
 
 use std::sync::Arc;
 
@@ -21,7 +21,6 @@ use crate::limits::{
 };
 use crate::object::CredentialKind;
 use crate::outcome::{Outcome, Recorded, Rejection, RejectionCode};
-use crate::version::ClusterVersion;
 
 /// Returns the number of outcomes that are kept for an org or for the platform.
 fn share(org: Option<&OrgCode>) -> usize {
@@ -101,7 +100,7 @@ impl State {
         actor: &Actor,
         more_than: usize,
     ) -> impl Iterator<Item = &OrdSet<RequestId>> {
-        let user = self.user_of(actor).filter(|_| self.cluster_version >= ClusterVersion::V3);
+        let user = self.user_of(actor).filter(|_| !self.replays_version_1());
         let org = self.org_of(actor);
         let shares = [
             (user.and_then(|user| self.user_requests.get(&user)), REQUESTS_OF_USER_MAX),

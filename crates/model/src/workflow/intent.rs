@@ -11,7 +11,7 @@ use crate::condition::Property;
 use crate::ids::{CredentialId, ObjectId, RuleId, UserGroupId};
 use crate::stored::Delta;
 
-/// Stored beside a pending proposal or schedule, from cluster version 3 on.
+/// Stored beside a pending proposal or schedule. Work from before cluster version 3 has none.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Intent {

@@ -12,7 +12,6 @@ use bailiwick_model::platform::{Platform, ScopeLevel};
 use bailiwick_model::scopes::{all, canonical, find, generated};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Delta, Stored};
-use bailiwick_model::version::ClusterVersion;
 
 use crate::draft::Draft;
 use crate::invariants::Transition;
@@ -163,7 +162,7 @@ fn defined_by(object: &Stored) -> Vec<ScopeId> {
 
 /// Checks that a reader cannot mistake a new scope for another one.
 fn check_no_imitation(org: Transition<'_>, new: &BTreeSet<ScopeId>) -> Result<(), Rejection> {
-    if org.after.cluster_version < ClusterVersion::V2 {
+    if org.after.replays_version_1() {
         return Ok(());
     }
 

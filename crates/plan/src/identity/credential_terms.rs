@@ -1,7 +1,4 @@
 //! The rules for credential lifetimes, platform roles and certificate names.
-//!
-//! At cluster version 1 these commands must keep the rejection codes that the released rules give
-//! them, so only their messages are replaced.
 
 use std::sync::Arc;
 
@@ -16,7 +13,6 @@ use bailiwick_model::object::{CredentialKind, Secret};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::Stored;
-use bailiwick_model::version::ClusterVersion;
 
 use crate::draft::Draft;
 
@@ -49,14 +45,14 @@ pub(crate) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejec
 
 /// Whether a credential of this kind can be created as a platform role.
 pub(crate) fn is_role(state: &State, kind: &CredentialKind) -> bool {
-    are_supported(state)
+    !state.replays_version_1()
         && platform_role(kind).is_some()
         && !state.orgs.contains_key(reserved_org())
 }
 
 /// Rejects the organisation code under which platform roles are stored.
 pub(crate) fn check_not_reserved(state: &State, org: &OrgCode) -> Result<(), Rejection> {
-    if are_supported(state) && org == reserved_org() {
+    if !state.replays_version_1() && org == reserved_org() {
         let message = format!("organisation code `{org}` is reserved: choose another one");
         return Err(Rejection::new(RejectionCode::OrgExists, message));
     }
@@ -71,7 +67,7 @@ pub(crate) fn check_bindings(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rej
         Some(Stored::Credential(new)) => CertificateName::bound_by(&new.label, &new.secret),
         _ => None,
     });
-    let Some(name) = name.filter(|_| are_supported(draft.state)) else { return Ok(()) };
+    let Some(name) = name.filter(|_| !draft.state.replays_version_1()) else { return Ok(()) };
 
     match Viewer::of_actor(draft.state, actor) {
         Some(viewer) if viewer.principal != Principal::Operator => {
@@ -94,7 +90,7 @@ pub(crate) fn check_rebinding(
     secret: &Secret,
 ) -> Result<bool, Rejection> {
     let state = draft.state;
-    let name = CertificateName::bound_by(label, secret).filter(|_| are_supported(state));
+    let name = CertificateName::bound_by(label, secret).filter(|_| !state.replays_version_1());
     let Some((name, earlier)) = name.zip(state.credential_with(secret)) else { return Ok(false) };
     if state.credentials.contains_key(id) {
         return Ok(false);
@@ -110,8 +106,4 @@ pub(crate) fn check_rebinding(
          this name is accepted again"
     ));
     Ok(true)
-}
-
-fn are_supported(state: &State) -> bool {
-    state.cluster_version >= ClusterVersion::V2
 }

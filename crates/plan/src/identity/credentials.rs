@@ -118,7 +118,7 @@ pub(crate) fn revoke(
     let credential = draft.state.credentials.get(id).ok_or_else(|| not_found::credential(id))?;
 
     let is_own = *actor == Actor::Credential(id.clone());
-    // At version 1, only application keys expire, and applications cannot revoke.
+    // Replay is unaffected: at version 1 only applications' keys expire, and they cannot revoke.
     let has_another = draft
         .state
         .valid_credentials_of(credential.kind.holder())

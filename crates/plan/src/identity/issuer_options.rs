@@ -12,18 +12,18 @@ use bailiwick_model::object::Meta;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
-use bailiwick_model::version::ClusterVersion;
 
 use super::issuers::is_text;
 use crate::draft::Draft;
 
 /// Updates the options of an issuer that the draft adds or replaces.
 pub(crate) fn initialise(draft: &mut Draft<'_>, org: &OrgState, issuer: &Issuer) {
+    if draft.state.replays_version_1() {
+        return;
+    }
+
     let mut all = stored(org);
-    all.insert(
-        issuer.id.clone(),
-        IssuerOptions::after_put(org, issuer, draft.state.cluster_version),
-    );
+    all.insert(issuer.id.clone(), IssuerOptions::after_put(org, issuer));
     put(draft, &org.org.org, all);
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn warnings(before: &State, after: &State, changes: &[Delta]) -> Vec<
             let old_options = old.issuer_options(&issuer.id);
             let new_options = new.issuer_options(&issuer.id);
             if old.issuer(&issuer.id) != Some(issuer) || old_options != new_options {
-                warnings.extend(email_warning(issuer, new_options, after.cluster_version));
+                warnings.extend(email_warning(issuer, new_options));
                 warnings.extend(sign_in_warnings(issuer, old_options, new_options));
             }
         }
@@ -107,11 +107,7 @@ pub(crate) fn warnings(before: &State, after: &State, changes: &[Delta]) -> Vec<
     warnings.into_iter().map(Arc::from).collect()
 }
 
-fn email_warning(
-    issuer: &Issuer,
-    options: &IssuerOptions,
-    version: ClusterVersion,
-) -> Option<String> {
+fn email_warning(issuer: &Issuer, options: &IssuerOptions) -> Option<String> {
     let id = &issuer.id;
     issuer.subject.may_hold_email().then(|| match options.email_verification {
         EmailVerification::Required => format!(
@@ -124,9 +120,8 @@ fn email_warning(
              there can impersonate a user"
         ),
         EmailVerification::Assumed => format!(
-            "email addresses from issuer `{id}` are assumed to be verified: {}set email \
-             verification to `required` or `vouched`",
-            if version < ClusterVersion::V2 { "raise the cluster version, then " } else { "" }
+            "email addresses from issuer `{id}` are assumed to be verified: set email \
+             verification to `required` or `vouched`"
         ),
     })
 }

@@ -11,7 +11,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
 use bailiwick_model::stored::{Delta, Stored};
-use bailiwick_model::version::ClusterVersion;
 
 use super::issuer_options;
 use crate::draft::Draft;
@@ -87,8 +86,8 @@ fn check_sorted(issuers: &[Issuer]) -> Result<(), Rejection> {
 fn check_key_url(state: &State, issuer: &Issuer) -> Result<(), Rejection> {
     let KeySource::Url(url) = &issuer.keys else { return Ok(()) };
     let host = host_of(url).map_err(|why| invalid(issuer, &format!("`{url}`: {why}")))?;
-    if url.contains('@') && state.cluster_version < ClusterVersion::V2 {
-        let why = format!("`{url}`: a URL with `@` requires cluster version 2");
+    if url.contains('@') && state.replays_version_1() {
+        let why = format!("`{url}`: a URL must not contain `@`");
         return Err(invalid(issuer, &why));
     }
 

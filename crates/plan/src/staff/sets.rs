@@ -18,7 +18,6 @@ use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::{OrgState, SET, State};
 use bailiwick_model::stored::Stored;
-use bailiwick_model::version::ClusterVersion;
 
 use super::{group_sets, periods, user_groups, users};
 use crate::draft::Draft;
@@ -446,7 +445,7 @@ fn kept_places<'a>(
     }
 
     let all: BTreeSet<&Place> = held.values().flatten().copied().collect();
-    let keeps = all.len() < named.len() && draft.state.cluster_version >= ClusterVersion::V2;
+    let keeps = all.len() < named.len() && !draft.state.replays_version_1();
     if !keeps {
         return BTreeSet::new();
     }
@@ -522,8 +521,7 @@ pub(crate) fn check_may_hold(
         (UserType::Standard, Some(reserved)) => {
             let message = format!(
                 "permission set `{id}` contains `{reserved}`, which is for admins and owners only: \
-                 a standard user can hold only View on it, through a custom set, from cluster \
-                 version 4"
+                 a standard user can hold only View on it, through a custom set"
             );
             Err(Rejection::new(RejectionCode::PermissionUnavailable, message))
         }

@@ -17,7 +17,6 @@ use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::scopes::{of_control, tighter};
 use bailiwick_model::state::{OrgState, State, USER_GROUP};
 use bailiwick_model::stored::Stored;
-use bailiwick_model::version::ClusterVersion;
 
 use super::{may_assign, periods, placed_memberships, users};
 use crate::access::{controls, rules};
@@ -171,9 +170,7 @@ fn combine_grants(
     had: &ControlGrant,
     grant: ControlGrant,
 ) -> Result<ControlGrant, Rejection> {
-    if supersedes(&grant, had, draft.state.cluster_version)
-        || !periods::is_current(draft, had.bounds)
-    {
+    if supersedes(draft.state, &grant, had) || !periods::is_current(draft, had.bounds) {
         return Ok(grant);
     }
 
@@ -200,9 +197,9 @@ fn combine_grants(
 
 /// Whether a new grant replaces an old one. It must include all the old places. If it adds places,
 /// it must not shorten the period at the old ones.
-fn supersedes(new: &ControlGrant, old: &ControlGrant, version: ClusterVersion) -> bool {
+fn supersedes(state: &State, new: &ControlGrant, old: &ControlGrant) -> bool {
     let includes_period = tighter(old.bounds, new.bounds) == old.bounds;
-    let may_shorten = old.places == new.places || version == ClusterVersion::V1;
+    let may_shorten = old.places == new.places || state.replays_version_1();
 
     // An empty list of places means the whole org.
     match (old.places.is_empty(), new.places.is_empty()) {
@@ -540,7 +537,7 @@ fn total_member_scopes(platform: &Platform, org: &OrgState) -> usize {
 
 /// The number of scopes that all members may hold, which grows with a large organisation.
 fn member_scopes_max(state: &State, org: &OrgState) -> usize {
-    if state.cluster_version < ClusterVersion::V2 {
+    if state.replays_version_1() {
         return MEMBER_SCOPES_MAX;
     }
     MEMBER_SCOPES_MAX.max(org.users.len().saturating_mul(MEMBER_SCOPES_AVERAGE_MAX))

@@ -1,5 +1,5 @@
-//! Applies a deferred change as a patch: a proposal from cluster version 2 on, and a schedule from
-//! version 3 on.
+//! Applies a deferred change as a patch: only the difference that a proposal or a schedule was
+//! meant to make.
 //!
 //! Many commands replace a whole value, such as a cell or a profile, and clients fill in the parts
 //! that they don't mean to change. Replaying such a command later would undo whatever changed
@@ -27,7 +27,6 @@ use bailiwick_model::place::Place;
 use bailiwick_model::state::State;
 use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::{self, without_temporary};
-use bailiwick_model::version::ClusterVersion;
 
 use super::deferred::Pending;
 use crate::draft::Draft;
@@ -66,7 +65,7 @@ pub(crate) fn attach(
     mutation: &Mutation,
     changes: &[Delta],
 ) -> Result<Proposal, Rejection> {
-    if state.cluster_version < ClusterVersion::V2 || mutation.operation().edit == Edit::Exact {
+    if state.replays_version_1() || mutation.operation().edit == Edit::Exact {
         return Ok(proposal);
     }
     Ok(proposal.with_patch(storable(changes)?))
@@ -98,7 +97,7 @@ pub(crate) fn rebase(
     proposal: &Proposal,
     mutation: &Mutation,
 ) -> Result<(), Rejection> {
-    if draft.state.cluster_version < ClusterVersion::V2 {
+    if draft.state.replays_version_1() {
         return Ok(());
     }
     match proposal.patch() {

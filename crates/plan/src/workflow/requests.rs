@@ -16,7 +16,6 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::reassignment::Reassignment;
 use bailiwick_model::state::State;
-use bailiwick_model::version::ClusterVersion;
 
 use super::deferred::{self, Pending};
 use super::proposals;
@@ -26,10 +25,7 @@ use crate::{Plan, org as org_of};
 
 /// Whether a proposal that is refused in this way becomes a request.
 pub(crate) fn is_possible(state: &State, proposed: &Deferred, refusal: &Rejection) -> bool {
-    let is_supported = state.cluster_version >= ClusterVersion::V4
-        || (state.cluster_version >= ClusterVersion::V3 && asks_for_access(&proposed.mutation));
-
-    is_supported && can_be_requested(&proposed.sent, refusal.code_name())
+    !state.replays_version_1() && can_be_requested(&proposed.sent, refusal.code_name())
 }
 
 /// Whether a command that was rejected with this code can be proposed all the same.
@@ -47,24 +43,6 @@ pub fn can_be_requested(command: &Command, code: &str) -> bool {
 /// that the proposer could choose.
 fn is_requestable(mutation: &Mutation) -> bool {
     match mutation {
-        Mutation::Rule { .. } | Mutation::Hours { .. } => true,
-        Mutation::Basic(Command::PutUsers { mode: PutMode::Edit, rows, .. }) => {
-            rows.iter().all(changes_only_name)
-        }
-        Mutation::Compound { parts, edits, .. } => {
-            edits.is_empty() && parts.iter().all(is_requestable)
-        }
-        other => asks_for_access(other),
-    }
-}
-
-fn changes_only_name(row: &UserRow) -> bool {
-    *row == UserRow { name: row.name.clone(), ..UserRow::new(row.id.clone()) }
-}
-
-/// The requests of cluster version 3.
-fn asks_for_access(mutation: &Mutation) -> bool {
-    match mutation {
         Mutation::Basic(
             Command::Allocate { .. }
             | Command::CreateGroup { .. }
@@ -75,13 +53,22 @@ fn asks_for_access(mutation: &Mutation) -> bool {
             | Command::AssignRoles { verb: Verb::Add, .. },
         )
         | Mutation::Reassign { request: Reassignment::Move { .. }, .. }
-        | Mutation::Widen { .. } => true,
+        | Mutation::Widen { .. }
+        | Mutation::Rule { .. }
+        | Mutation::Hours { .. } => true,
         Mutation::PlaceMembers { request, .. } => request.change.verb() == Verb::Add,
+        Mutation::Basic(Command::PutUsers { mode: PutMode::Edit, rows, .. }) => {
+            rows.iter().all(changes_only_name)
+        }
         Mutation::Compound { parts, edits, .. } => {
-            edits.is_empty() && parts.iter().all(asks_for_access)
+            edits.is_empty() && parts.iter().all(is_requestable)
         }
         _other => false,
     }
+}
+
+fn changes_only_name(row: &UserRow) -> bool {
+    *row == UserRow { name: row.name.clone(), ..UserRow::new(row.id.clone()) }
 }
 
 /// Refuses a request for a rule or hours that have changed since. It replaces whole lists, so it

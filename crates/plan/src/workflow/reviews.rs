@@ -24,7 +24,6 @@ use bailiwick_model::review::{
 };
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Record, RecordId, RecordValue};
-use bailiwick_model::version::ClusterVersion;
 
 use crate::draft::Draft;
 use crate::staff::placed_memberships;
@@ -129,9 +128,7 @@ impl<'a> Request<'a> {
             due,
             status: ReviewStatus::Open,
         };
-        if self.state.cluster_version >= ClusterVersion::V3 {
-            record_rights(draft, self.org, &review);
-        }
+        record_rights(draft, self.org, &review);
         self.put(draft, RecordValue::Review(review));
         Ok(())
     }

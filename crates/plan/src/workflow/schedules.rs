@@ -28,7 +28,6 @@ use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{
     Attachment, AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
 };
-use bailiwick_model::version::ClusterVersion;
 
 use super::deferred::{self, Pending};
 use super::patch;
@@ -190,10 +189,7 @@ fn intended_differences(
 ) -> Result<Vec<Vec<Delta>>, Rejection> {
     let Operation { edit, urgency, .. } = scheduled.mutation.operation();
     let state = draft.state;
-    if state.cluster_version < ClusterVersion::V3
-        || edit == Edit::Exact
-        || urgency == Urgency::Urgent
-    {
+    if edit == Edit::Exact || urgency == Urgency::Urgent {
         return Ok(Vec::new());
     }
 

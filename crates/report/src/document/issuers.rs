@@ -13,7 +13,7 @@ use super::parts::{Document, IssuerOptionsPart, OrgPart, PolicyFile};
 use super::{BadDocument, bad};
 
 impl PolicyFile {
-    /// Whether the file lists issuers, so that its changes depend on the cluster version.
+    /// Whether the file lists issuers.
     pub fn lists_issuers(&self) -> bool {
         self.org.iter().flatten().any(|org| org.issuers.is_some())
     }
@@ -54,9 +54,8 @@ pub(super) fn put_options(
         ));
     }
 
-    let version = to.before.cluster_version;
     let options = |issuer: &Issuer| {
-        let kept = IssuerOptions::after_put(org, issuer, version);
+        let kept = IssuerOptions::after_put(org, issuer);
         let options = match part.issuer_options.get(&issuer.id).cloned() {
             None => kept,
             Some(IssuerOptionsPart { email_verification, audience_claim, sign_in }) => {

@@ -4,7 +4,6 @@
 use bailiwick_model::issuer::{EmailVerification, KeySource, host_of};
 use bailiwick_model::report::lint::Finding;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::version::ClusterVersion;
 
 use super::{LintCode, finding};
 
@@ -23,9 +22,7 @@ pub fn issuers(state: &State, org: &OrgState) -> Vec<Finding> {
             );
             found.push(finding(LintCode::IssuerUnreachable, place.clone(), text));
         }
-        // The option cannot be set at cluster version 1.
-        if state.cluster_version >= ClusterVersion::V2
-            && issuer.subject.may_hold_email()
+        if issuer.subject.may_hold_email()
             && org.issuer_options(&issuer.id).email_verification == EmailVerification::Assumed
         {
             let text = "email addresses in its tokens are trusted without a sign that they are \

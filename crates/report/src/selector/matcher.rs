@@ -13,7 +13,6 @@ use bailiwick_model::report::list::GroupFilter;
 use bailiwick_model::selector::pattern::Pattern;
 use bailiwick_model::selector::{Condition, FIELD_KEYS, Field, Selector, SelectorError};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::version::ClusterVersion;
 
 /// The stores that the viewer sees and the selector matches, in order. The result is empty if the
 /// organisation does not exist or is hidden.
@@ -172,11 +171,6 @@ impl<'a> Matcher<'a> {
 
         let remedy = match closest(key.as_str(), known.iter().map(String::as_str)) {
             Some(meant) => format!("did you mean `{meant}`?"),
-            None if self.visibility.state.cluster_version < ClusterVersion::V2 => {
-                "labels require cluster version 2: upgrade every node, then raise the cluster \
-                 version"
-                    .to_owned()
-            }
             None => {
                 let listed: Vec<&str> =
                     known.iter().take(EXAMPLES_MAX).map(String::as_str).collect();

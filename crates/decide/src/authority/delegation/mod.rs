@@ -48,7 +48,6 @@ use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::scopes::tighter;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Attachment, Delta, Grants, Stored};
-use bailiwick_model::version::ClusterVersion;
 
 #[doc(hidden)]
 pub use self::giver::Giver;
@@ -133,7 +132,7 @@ impl<'a> Delegation<'a> {
         let mut excess = BTreeSet::new();
         for change in changes {
             // A new name or description grants nothing, however many hold the object.
-            if change.is_relabelling() && self.after.state.cluster_version >= ClusterVersion::V2 {
+            if change.is_relabelling() && !self.after.state.replays_version_1() {
                 continue;
             }
             self.route_change(change, &mut recipients, &mut excess);

@@ -1,4 +1,4 @@
-//! The names in certificates to which a credential can be bound, from cluster version 2 on.
+//! The names in certificates to which a credential can be bound.
 
 use std::fmt;
 use std::str::FromStr;

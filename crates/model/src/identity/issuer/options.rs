@@ -15,7 +15,6 @@ use crate::ids::{IssuerId, ObjectId, OrgCode};
 use crate::name::abbreviate;
 use crate::state::OrgState;
 use crate::stored::AttachmentEdit;
-use crate::version::ClusterVersion;
 
 /// The claim that holds a token's audience, unless the options name another.
 pub const DEFAULT_AUDIENCE_CLAIM: &str = "aud";
@@ -88,10 +87,10 @@ impl IssuerOptions {
     /// The options of an issuer that is added to an organisation, or replaced in it, without any.
     /// An issuer that already identifies users keeps its options, so that nobody is locked out.
     #[doc(hidden)]
-    pub fn after_put(org: &OrgState, issuer: &Issuer, version: ClusterVersion) -> Self {
+    pub fn after_put(org: &OrgState, issuer: &Issuer) -> Self {
         let mut options = org.issuer_options(&issuer.id).clone();
         let had_users = org.issuer(&issuer.id).is_some_and(Issuer::identifies_users);
-        if version >= ClusterVersion::V2 && !had_users {
+        if !had_users {
             options.email_verification = EmailVerification::Required;
         }
         options.applicable_to(issuer)

@@ -11,7 +11,6 @@ use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::schedule::Failure;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::{Delta, Stored};
-use bailiwick_model::version::ClusterVersion;
 
 use super::{Pending, limit_replanning, references};
 use crate::Plan;
@@ -27,7 +26,7 @@ use crate::workflow::{requests, schedules};
 /// An operator's work can be in any organisation, so it stays pending, and fails when it is due.
 pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>) {
     let state = draft.state;
-    if state.cluster_version < ClusterVersion::V2 {
+    if state.replays_version_1() {
         return;
     }
 
@@ -70,7 +69,7 @@ pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>)
 
 /// Whether there is any pending work that a mutation could void.
 pub(crate) fn may_void(state: &State, mutation: &Mutation) -> bool {
-    if state.cluster_version < ClusterVersion::V2 {
+    if state.replays_version_1() {
         return false;
     }
 
