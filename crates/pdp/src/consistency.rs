@@ -324,7 +324,6 @@ impl Reader {
 
     /// The revision of a receipt, provided that this incarnation of this cluster issued it.
     pub fn revision_of(&self, receipt: &Receipt) -> Result<Revision, ReadError> {
-        // Released clients recognise these errors by the prefix "receipt ".
         let invalid = |reason: &str| Error::BadRequest(format!("receipt `{receipt}`: {reason}"));
         let (cluster, incarnation, revision) = receipt.parts().ok_or_else(|| {
             invalid("invalid format: expected CLUSTER.INCARNATION.REVISION, as returned by a write")

@@ -22,9 +22,7 @@ use serde::{Deserialize, Serialize};
 use tarpc::{ClientMessage, Request, Response, ServerError, context, trace};
 use tokio_util::codec::LengthDelimitedCodec;
 
-use crate::legacy;
 use crate::limits::{DEADLINE_MAX, DEPTH_MAX, FRAME_BYTES_MAX};
-use crate::preface::ClientHello;
 
 /// The first byte of a compressed message, which MessagePack never uses. A DEFLATE stream follows.
 const COMPRESSED: u8 = 0xc1;
@@ -152,35 +150,13 @@ fn decompress(bytes: &[u8]) -> Result<Vec<u8>, CodecError> {
     Ok(message)
 }
 
-/// How replies are encoded for one client.
-#[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct ReplyFormat {
-    /// Whether long replies are compressed.
-    pub compressed: bool,
-    /// Whether replies are converted for a client of the first release.
-    pub legacy: bool,
-}
-
-impl From<&ClientHello> for ReplyFormat {
-    fn from(hello: &ClientHello) -> Self {
-        // Every later client states its rules or its cluster versions.
-        let legacy = hello.rules == 0 && hello.versions.is_none();
-        Self { compressed: hello.reads_compressed, legacy }
-    }
-}
-
 /// Encodes a reply for a client. A reply that is too large is replaced by an error.
 pub(crate) fn encode_response<Resp: Serialize>(
     response: &Response<Resp>,
-    format: ReplyFormat,
+    compresses: bool,
 ) -> Result<Bytes, CodecError> {
-    let mut encoded = encode(response);
-    if format.legacy {
-        encoded = encoded.and_then(legacy::convert_reply);
-    }
-
-    match encoded {
-        Ok(bytes) if format.compressed && COMPRESSED_BYTES.contains(&bytes.len()) => {
+    match encode(response) {
+        Ok(bytes) if compresses && COMPRESSED_BYTES.contains(&bytes.len()) => {
             compress(&bytes).map_err(|e| CodecError::Write(e.to_string()))
         }
         Ok(bytes) => Ok(bytes),
@@ -272,10 +248,6 @@ impl<Resp: DeserializeOwned> tokio_serde::Deserializer<Response<Resp>> for Clien
         let bytes: &[u8] = decompressed.as_deref().unwrap_or(bytes);
 
         decode(bytes).or_else(|error| {
-            if let Ok(response) = legacy::decode_reply(bytes) {
-                return Ok(response);
-            }
-
             let head: ResponseHead = decode(bytes).map_err(|_| error.clone())?;
             let incompatible = ServerError::new(
                 io::ErrorKind::InvalidData,
@@ -295,8 +267,6 @@ struct ResponseHead {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-
-    const COMPRESSING: ReplyFormat = ReplyFormat { compressed: true, legacy: false };
 
     /// A request as tarpc itself would write it, but with any deadline.
     #[derive(Serialize)]
@@ -385,7 +355,7 @@ mod tests {
             request_id: 5,
             message: Ok(serde_bytes::ByteBuf::from(vec![0; FRAME_BYTES_MAX + 1])),
         };
-        let read: Response<()> = decode(&encode_response(&large, COMPRESSING).unwrap()).unwrap();
+        let read: Response<()> = decode(&encode_response(&large, true).unwrap()).unwrap();
         assert_eq!(read.request_id, 5);
         assert!(read.message.unwrap_err().detail.contains("the limit is 8388608"));
     }
@@ -398,8 +368,8 @@ mod tests {
     fn a_long_answer_is_compressed_for_those_who_read_such() {
         let rows: Vec<String> = (0..500).map(|n| format!("Store s{n} of Riverside")).collect();
         let response = Response { request_id: 5, message: Ok(rows.clone()) };
-        let plain = encode_response(&response, ReplyFormat::default()).unwrap();
-        let short = encode_response(&response, COMPRESSING).unwrap();
+        let plain = encode_response(&response, false).unwrap();
+        let short = encode_response(&response, true).unwrap();
         assert!(4 * short.len() < plain.len(), "{} of {} bytes", short.len(), plain.len());
         for bytes in [plain, short] {
             assert_eq!(answer::<Vec<String>>(&bytes).unwrap().message.unwrap(), rows);

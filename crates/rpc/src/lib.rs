@@ -9,7 +9,6 @@
 pub mod limits;
 
 pub mod codec;
-mod legacy;
 pub mod transport;
 
 pub mod certs;

@@ -161,7 +161,8 @@ impl<I> Connection<I> {
         S::Resp: Serialize,
     {
         let Self { hello, from, io, limits, stop, memory, should_yield, .. } = self;
-        let encoder = ResponseEncoder { memory: memory.clone(), format: (&hello).into() };
+        let encoder =
+            ResponseEncoder { memory: memory.clone(), compresses: hello.reads_compressed };
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
 
         let request_limit = limits.in_flight_max.saturating_mul(2).max(1);

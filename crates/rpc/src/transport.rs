@@ -27,7 +27,7 @@ use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 use crate::codec::{
-    CodecError, Incoming, ReplyFormat, decode_request, encode, encode_response, frames, refusal,
+    CodecError, Incoming, decode_request, encode, encode_response, frames, refusal,
 };
 use crate::limits::{FRAME_BYTES_MAX, REFUSALS_PENDING_MAX};
 use crate::net::BoxIo;
@@ -92,13 +92,14 @@ pub struct Answer {
 pub(crate) struct ResponseEncoder {
     /// `None` means unlimited.
     pub memory: Option<MessageMemory>,
-    pub format: ReplyFormat,
+    /// Whether the client accepts compressed responses.
+    pub compresses: bool,
 }
 
 impl ResponseEncoder {
     /// Encodes a response, and reserves its memory. Fails if a budget is exhausted.
     pub fn encode<T: Serialize>(&self, response: &Response<T>) -> Result<Answer, ServerError> {
-        let bytes = encode_response(response, self.format).map_err(|e| e.to_server_error())?;
+        let bytes = encode_response(response, self.compresses).map_err(|e| e.to_server_error())?;
         let memory = match &self.memory {
             Some(memory) => memory.reserve(bytes.len()).map_err(|e| e.to_server_error())?,
             None => Reservation::new(),

@@ -66,7 +66,6 @@ pub use provision::{
     Condition, DirectorySession, DirectoryView, GroupEdit, LinkedGroup, LinkedUser, ProvisionError,
     ScimOutcome,
 };
-pub use write::WriteOptions;
 
 use crate::cluster::{ClusterApi, PeerHealth};
 use access::Access;
@@ -240,10 +239,10 @@ impl Service {
         &self,
         caller: &CallerIdentity,
         request: SubmitRequest,
-        options: WriteOptions,
+        deadline: Instant,
     ) -> Result<SubmitReply, Error> {
         let cx = self.admit(caller, Access::Any, write::request_size(&request)).await?;
-        write::submit(cx, request, options).await
+        write::submit(cx, request, deadline).await
     }
 
     /// Waits for changes after a revision.

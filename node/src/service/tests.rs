@@ -4,15 +4,12 @@ use std::time::Duration;
 
 use bailiwick_pdp::admission::{Limit, Quotas, Tenant, Work};
 use bailiwick_policy::codec::Compound;
-use bailiwick_policy::command::{
-    Command, ConceptRow, Field, Idempotency, NewKey, PutMode, ZoneRow,
-};
+use bailiwick_policy::command::{Command, Field, Idempotency, NewKey};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::issuer::{
     Algorithm, Issuer, IssuerOptionsEdit, KeyNumbers, KeySource, PublicKey, SignIn, TokenSubject,
 };
 use bailiwick_policy::object::{ApplicationType, Secret};
-use bailiwick_policy::plan::RULES;
 use bailiwick_policy::report::list::{List, ListQuery};
 use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
@@ -125,10 +122,6 @@ fn rename(name: &str) -> Command {
     Command::EditOrg { org: acme(), name: name.parse().unwrap() }
 }
 
-fn options() -> WriteOptions {
-    WriteOptions { deadline: deadline(), client_rules: RULES }
-}
-
 /// Calls every operation, and returns each one's name and error.
 async fn call_all(
     service: &Service,
@@ -155,7 +148,7 @@ async fn call_all(
         ("check_many", service.check_many(caller, batch(At::Local, 2), deadline()).await.err()),
         ("explain", service.explain(caller, check(At::Local), deadline()).await.err()),
         ("test_checks", service.read(caller, TestChecksRequest::default()).await.err()),
-        ("submit", service.submit(caller, submission(&rename("Acme")), options()).await.err()),
+        ("submit", service.submit(caller, submission(&rename("Acme")), deadline()).await.err()),
         ("outcome", service.read(caller, OutcomeRequest::new(RequestId(1))).await.err()),
         ("change", service.change(caller, change).await.err()),
         ("replay", service.replay(caller, Idempotency::new(b"key", b"request")).await.err()),
@@ -536,11 +529,11 @@ async fn a_change_is_applied_unless_its_deadline_has_passed() {
     let fixture = Fixture::new(QUOTAS).await;
     let owner = fixture.owner("ann").await.identity;
     let before = fixture.pdp.reader().latest().revision;
-    let late = WriteOptions { deadline: Instant::now(), ..options() };
+    let late = Instant::now();
     let result = fixture.service.submit(&owner, submission(&rename("Late")), late).await;
     assert!(matches!(result, Err(Error::Unavailable(_))), "{result:?}");
 
-    let reply = fixture.service.submit(&owner, submission(&rename("In time")), options()).await;
+    let reply = fixture.service.submit(&owner, submission(&rename("In time")), deadline()).await;
     assert!(
         matches!(reply, Ok(SubmitReply::Committed { revision, .. }) if revision.0 == before.0 + 1),
         "{reply:?}"
@@ -563,7 +556,7 @@ async fn a_revocation_does_not_wait_for_the_quota_that_confirmations_fill() {
     let _all = fixture.pdp.acquire(tenant, Work::Write(1 << 20), Duration::ZERO).await.unwrap();
 
     let revoke = submission(&Command::RevokeCredential { id: gateway.id.clone() });
-    let reply = fixture.service.submit(&owner, revoke, options()).await;
+    let reply = fixture.service.submit(&owner, revoke, deadline()).await;
     assert!(matches!(reply, Ok(SubmitReply::Committed { changed: true, .. })), "{reply:?}");
 }
 
@@ -619,24 +612,12 @@ async fn a_large_revocation_and_its_preview_do_not_wait_for_the_usual_quotas() {
 
         // An admitted request is answered, although the stores do not exist.
         assert_eq!(fixture.service.read(&owner, preview).await.is_err(), active);
-        assert_eq!(fixture.service.submit(&owner, request, options()).await.is_err(), active);
+        assert_eq!(fixture.service.submit(&owner, request, deadline()).await.is_err(), active);
     }
 }
 
 #[tokio::test]
-async fn an_older_client_may_not_replace_the_catalogue() {
-    let fixture = Fixture::new(QUOTAS).await;
-    let platform = Box::new(bailiwick_policy::catalogue::authored());
-    let request = submission(&Command::SetPlatform { platform });
-    let older = WriteOptions { client_rules: RULES - 1, ..options() };
-    let result = fixture.service.submit(&fixture.operator, request.clone(), older).await;
-    assert!(matches!(result, Err(Error::BadRequest(_))), "{result:?}");
-    assert!(fixture.service.submit(&fixture.operator, request, options()).await.is_ok());
-}
-
-/// The released console stops sending its receipt after an error with this prefix.
-#[tokio::test]
-async fn receipt_errors_keep_the_prefix_that_released_clients_match() {
+async fn an_invalid_receipt_is_a_bad_request_that_gives_the_reason() {
     let fixture = Fixture::new(QUOTAS).await;
     for (receipt, reason) in
         [("nonsense", "invalid format"), ("other.1.1", "another cluster"), ("c1.999.1", "restored")]
@@ -647,35 +628,8 @@ async fn receipt_errors_keep_the_prefix_that_released_clients_match() {
             .read(&fixture.operator, ListRequest::new(users(), at))
             .await
             .unwrap_err();
-        let message = ApiError::from(error).message;
-        assert!(message.starts_with("receipt ") && message.contains(reason), "{message}");
-    }
-}
-
-/// A released `import` ignores a `parent` error with these words if the parent is in the file.
-#[tokio::test]
-async fn missing_parent_errors_keep_the_words_that_released_clients_match() {
-    let fixture = Fixture::new(QUOTAS).await;
-    let (name, mode) = (Some("Child".parse().unwrap()), PutMode::Import);
-    let zone = ZoneRow {
-        code: "child".parse().unwrap(),
-        name: name.clone(),
-        parent: Field::To("missing".parse().unwrap()),
-    };
-    let concept = ConceptRow {
-        code: "child".parse().unwrap(),
-        name,
-        parent: Field::To("missing".parse().unwrap()),
-    };
-    for command in [
-        Command::PutZones { org: acme(), mode, rows: vec![zone] },
-        Command::PutConcepts { org: acme(), mode, rows: vec![concept] },
-    ] {
-        let command = encode_command(&command).unwrap();
-        let (_, errors) =
-            fixture.service.read(&fixture.operator, FaultsRequest::new(command)).await.unwrap();
-        let [error] = &errors[..] else { panic!("expected one error: {errors:?}") };
-        assert!(error.column == "parent" && error.cause.contains("there is no"), "{error:?}");
+        assert_eq!(error.code(), ApiError::BAD_REQUEST);
+        assert!(error.to_string().contains(reason), "{error}");
     }
 }
 

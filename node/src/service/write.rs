@@ -6,12 +6,10 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
-use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
-use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::Source;
@@ -33,15 +31,6 @@ const LEADER_WAIT: Duration = Duration::from_secs(2);
 /// How much longer than the leader a forwarding node waits, to learn the cause of a timeout.
 const FORWARD_SLACK: Duration = Duration::from_millis(500);
 
-/// What an API knows about the sender of a change.
-#[derive(Clone, Copy, Debug)]
-pub struct WriteOptions {
-    /// When the sender stops waiting for the reply.
-    pub deadline: Instant,
-    /// The rules version that the sender was built with, or 0 if it is unknown.
-    pub client_rules: u32,
-}
-
 /// Where a write comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
@@ -51,23 +40,24 @@ pub(super) enum Origin {
     Peer,
 }
 
-/// Submits a change, and adds a warning to its result if followers lack it.
+/// Submits a change, and adds a warning to its result if followers lack it. The sender waits for
+/// the reply until `deadline`.
 pub(super) async fn submit(
     cx: Context,
     request: SubmitRequest,
-    options: WriteOptions,
+    deadline: Instant,
 ) -> Result<SubmitReply, Error> {
     if !followers::any_exist(&cx) {
-        return commit(cx, request, options).await;
+        return commit(cx, request, deadline).await;
     }
 
     let command = std::slice::from_ref(&request.command);
     let is_revocation = are_revocations(&cx.service, cx.tenant(), command).await;
-    let mut reply = commit(cx.clone(), request, options).await?;
+    let mut reply = commit(cx.clone(), request, deadline).await?;
 
     if let SubmitReply::Committed { receipt, revision, changed: true, warnings } = &mut reply {
         let delivery = Delivery { cx: &cx, receipt, revision: *revision, is_revocation };
-        warnings.extend(Box::pin(delivery.warning(options.deadline)).await);
+        warnings.extend(Box::pin(delivery.warning(deadline)).await);
     }
     Ok(reply)
 }
@@ -76,18 +66,11 @@ pub(super) async fn submit(
 async fn commit(
     cx: Context,
     request: SubmitRequest,
-    options: WriteOptions,
+    deadline: Instant,
 ) -> Result<SubmitReply, Error> {
     // The sender may already have asked for the outcome, and heard that nothing was applied.
-    if options.deadline <= Instant::now() {
+    if deadline <= Instant::now() {
         return Err(retry_later("the change arrived after its deadline and was not applied"));
-    }
-    if is_catalogue_from_older_client(&cx, &request, options) {
-        return Err(Error::BadRequest(
-            "this client is older than the node, and would remove the parts of the platform \
-             catalogue that it does not support: upgrade the client"
-                .to_owned(),
-        ));
     }
 
     let start = Instant::now();
@@ -108,17 +91,6 @@ async fn commit(
     }
 
     Ok(redact::reply(cx.viewer(), &cx.latest().state, reply))
-}
-
-/// An older client sends the whole platform catalogue without the parts that it does not know.
-fn is_catalogue_from_older_client(
-    cx: &Context,
-    request: &SubmitRequest,
-    options: WriteOptions,
-) -> bool {
-    cx.viewer().org().is_none()
-        && options.client_rules < RULES
-        && matches!(decode_command(&request.command), Ok(Command::SetPlatform { .. }))
 }
 
 /// Replicates a change from a client of this node, and records it in the decision log.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::report::list::ListQuery;
+use bailiwick_policy::version::RULES;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use bailiwick_rpc::identity::{CallerIdentity, Source};
@@ -19,7 +20,7 @@ use futures::future::BoxFuture;
 use serde_bytes::ByteBuf;
 use tarpc::context::Context;
 
-use crate::service::{Service, Session, WriteOptions};
+use crate::service::{Service, Session};
 
 /// Admits client connections and serves the tarpc service that each one asks for.
 pub struct RpcApi(pub Service);
@@ -46,6 +47,11 @@ impl Handler<CallerIdentity> for RpcApi {
     }
 
     fn admit(&self, hello: &ClientHello, who: &CallerIdentity) -> Result<Option<Session>, Refusal> {
+        // Such a client would misread replies, and drop the parts of objects that it does not know.
+        if hello.rules < RULES {
+            let message = "this client is older than the node supports: upgrade the client";
+            return Err(Refusal::new(RefusalCode::PROTOCOL, message));
+        }
         if hello.service == SIGN_IN_SERVICE {
             return Ok(None);
         }
@@ -84,7 +90,6 @@ impl Handler<CallerIdentity> for RpcApi {
                 source: Source::at(&connection.from),
                 ..connection.who.clone()
             },
-            client_rules: connection.hello.rules,
         };
 
         // Serve until the client disconnects or the session ends, as it does after a revocation.
@@ -107,8 +112,6 @@ impl Handler<CallerIdentity> for RpcApi {
 struct Adapter {
     service: Service,
     caller: CallerIdentity,
-    /// The rules version that the client announced, or 0.
-    client_rules: u32,
 }
 
 impl Adapter {
@@ -165,8 +168,7 @@ impl Admin for Adapter {
         context: Context,
         request: SubmitRequest,
     ) -> Result<SubmitReply, ApiError> {
-        let options = WriteOptions { deadline: context.deadline, client_rules: self.client_rules };
-        Ok(self.service.submit(&self.caller, request, options).await?)
+        Ok(self.service.submit(&self.caller, request, context.deadline).await?)
     }
 
     async fn outcome(self, _: Context, request_id: RequestId) -> Result<OutcomeReply, ApiError> {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::{Admin, ApiError, Browse, Check, Reports};
 use bailiwick_rpc::identity::CallerIdentity;
 use serde::Serialize;
@@ -24,7 +23,7 @@ pub async fn call<Reply: DeserializeOwned>(
     let _session = service
         .open_session(caller)
         .map_err(|error| ApiError::new("unauthenticated", error.to_string()))?;
-    let adapter = Adapter { service: service.clone(), caller: caller.clone(), client_rules: RULES };
+    let adapter = Adapter { service: service.clone(), caller: caller.clone() };
     let response = match name {
         "check" => Box::pin(respond(Check::serve(adapter), request)).await,
         "admin" => Box::pin(respond(Admin::serve(adapter), request)).await,

@@ -7,7 +7,6 @@ use bailiwick_admin::submit::{self, Precondition, Submission, SubmitError, Submi
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, RequestId, Revision};
-use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, SubmitRequest,
     encode_command,
@@ -18,7 +17,7 @@ use parking_lot::Mutex;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Planned, to_call_error};
-use crate::service::{Service, WriteOptions};
+use crate::service::Service;
 
 /// How long one batch is retried while the caller's write rate is exceeded or the leader changes.
 const BATCH_WAIT: Duration = Duration::from_secs(15);
@@ -129,8 +128,7 @@ impl Writer for ServiceWriter {
         let mut unknown = None;
         loop {
             let deadline = Instant::now() + BATCH_WAIT;
-            let options = WriteOptions { deadline, client_rules: RULES };
-            let reply = self.service.submit(&self.caller, request.clone(), options).await;
+            let reply = self.service.submit(&self.caller, request.clone(), deadline).await;
             let may_retry = Instant::now() < give_up;
             match reply.map(SubmitOutcome::from).map_err(to_call_error) {
                 Ok(SubmitOutcome::Unknown(message)) if may_retry => unknown = Some(message),

@@ -13,7 +13,6 @@ use bailiwick_policy::codec::Decoded;
 use bailiwick_policy::command::{Actor, Command, Idempotency};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_reads::outcome::rejection_body;
@@ -24,7 +23,7 @@ use bailiwick_storage::AuditReader;
 pub use snapshot::{Entry, Snapshot};
 
 use super::access::{Access, Context};
-use super::{Service, WriteOptions, redact, write};
+use super::{Service, redact, write};
 
 /// How long a request waits for the leader's read index or for a revision.
 const READ_WAIT: Duration = Duration::from_secs(5);
@@ -115,8 +114,7 @@ impl Service {
             return Ok(Resolution::Rejected(rejection_body(&rejection)));
         }
         let deadline = Instant::now() + READ_WAIT;
-        let options = WriteOptions { deadline, client_rules: RULES };
-        let reply = write::submit(cx.clone(), request, options).await?;
+        let reply = write::submit(cx.clone(), request, deadline).await?;
         Ok(resolve(cx, request_id, idempotency, reply).await)
     }
 

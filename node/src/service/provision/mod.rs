@@ -16,7 +16,6 @@ use bailiwick_policy::credential::Principal;
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, OrgCode, RequestId};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::plan::RULES;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_reads::outcome::rejection_body;
@@ -31,7 +30,7 @@ pub use monitor::ScimOutcome;
 pub use view::{Condition, DirectoryView, LinkedGroup, LinkedUser};
 
 use super::access::{Access, Context};
-use super::{Service, WriteOptions, write};
+use super::{Service, write};
 
 /// How long a write may wait before it is submitted.
 const SUBMIT_WAIT: Duration = Duration::from_secs(5);
@@ -157,7 +156,7 @@ impl DirectorySession {
     }
 
     async fn submit(&self, request: SubmitRequest) -> Result<SubmitReply, Error> {
-        let options = WriteOptions { deadline: Instant::now() + SUBMIT_WAIT, client_rules: RULES };
-        write::submit(self.cx.clone(), request, options).await
+        let deadline = Instant::now() + SUBMIT_WAIT;
+        write::submit(self.cx.clone(), request, deadline).await
     }
 }
