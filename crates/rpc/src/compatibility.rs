@@ -1,10 +1,13 @@
 //! Decides from their prefaces whether two nodes can work together. Both ends of a connection apply
 //! the same rule, so its messages name the nodes by ID.
 
-use bailiwick_model::version::{ClusterVersion, RULES, VersionRange};
+use bailiwick_model::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
 use crate::preface::{Refusal, RefusalCode};
+
+/// The cluster version to which a leader raises every older cluster, without asking its members.
+const REQUIRED: ClusterVersion = ClusterVersion::V5;
 
 /// What a node states about cluster versions in its preface.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -21,25 +24,16 @@ impl PeerVersions {
         Self { supports: VersionRange::SUPPORTED, current }
     }
 
-    /// The rules version to state. Release 4a0de200 compares only this number, so stating 0 makes
-    /// it refuse a cluster that it does not support.
-    pub fn rules(self) -> u32 {
-        let is_shared = |version| VersionRange::UNVERSIONED.contains(version);
-        if self.current.is_none_or(is_shared) { RULES } else { 0 }
-    }
-
     /// Checks that the node `local`, which states `self`, can work with the node `remote`, which
-    /// states `rules` and `versions`. Returns the range that the remote node supports.
+    /// states `versions`. Returns the range that the remote node supports.
     pub fn check(
         self,
         (local, remote): (u64, u64),
-        rules: u32,
+        _rules: u32,
         versions: Option<Self>,
     ) -> Result<VersionRange, Refusal> {
-        let theirs = match versions {
-            Some(versions) => versions,
-            None if rules == RULES => Self { supports: VersionRange::UNVERSIONED, current: None },
-            None => return Err(other_rules(remote, rules)),
+        let Some(theirs) = versions.filter(|theirs| theirs.supports.max >= REQUIRED) else {
+            return Err(too_old(remote));
         };
 
         // Versions never fall, so the node with the lower one is lagging.
@@ -49,6 +43,14 @@ impl PeerVersions {
         }
         Ok(theirs.supports)
     }
+}
+
+fn too_old(node: u64) -> Refusal {
+    let message = format!(
+        "node {node} does not support cluster version {REQUIRED}: upgrade that node to 0.1.4 \
+         (9dcfe096) first, or stop all nodes cleanly and start them all on the new build"
+    );
+    Refusal::new(RefusalCode::VERSION, message)
 }
 
 fn ensure_supported(
@@ -64,15 +66,6 @@ fn ensure_supported(
          build on node {node} whose `bailiwick-node --version` includes cluster version {cluster}"
     );
     Err(Refusal::new(RefusalCode::VERSION, message))
-}
-
-fn other_rules(node: u64, rules: u32) -> Refusal {
-    let message = format!(
-        "node {node} runs a build that is older than 4a0de200 (rules version {rules}): install the \
-         build of the other nodes on it. To upgrade a cluster from a176cde, stop all nodes \
-         cleanly, then start them all with the new build"
-    );
-    Refusal::new(RefusalCode::RULES, message)
 }
 
 #[cfg(test)]
@@ -92,45 +85,35 @@ mod tests {
     }
 
     #[test]
-    fn a_node_without_a_range_is_accepted_only_at_version_1() {
-        for current in [None, Some(1)] {
-            let local = node(1, 2, current);
-            assert_eq!(local.rules(), RULES);
-            assert_eq!(local.check((1, 3), RULES, None), Ok(VersionRange::UNVERSIONED));
+    fn a_node_without_version_5_is_refused_whatever_the_cluster_version() {
+        for current in [None, Some(1), Some(4), Some(5)] {
+            for older in [None, Some(node(1, 4, None)), Some(node(1, 4, Some(1)))] {
+                let refusal = node(1, 5, current).check((1, 3), 15, older).unwrap_err();
+                assert!(refusal.code.is_incompatibility());
+                assert!(refusal.message.starts_with("node 3 "), "{refusal}");
+                assert!(refusal.message.contains("0.1.4 (9dcfe096) first"), "{refusal}");
+            }
         }
-        let local = node(1, 2, Some(2));
-        assert_ne!(local.rules(), RULES);
-        let refusal = local.check((1, 3), RULES, None).unwrap_err();
-        assert_eq!(refusal.code, RefusalCode::VERSION);
-        assert!(refusal.message.contains("install a build on node 3"), "{refusal}");
-        assert!(!refusal.message.contains("stop all"), "{refusal}");
     }
 
     #[test]
     fn empty_and_lagging_nodes_join_any_version_that_they_support() {
-        for current in [None, Some(1), Some(2)] {
-            assert_eq!(check(node(1, 3, Some(2)), node(1, 2, current)), Ok(()));
+        for cluster in 1..=5 {
+            for current in [None, Some(1), Some(cluster)] {
+                assert_eq!(check(node(1, 6, Some(cluster)), node(1, 5, current)), Ok(()));
+            }
         }
-        assert_eq!(check(node(1, 2, None), node(1, 3, None)), Ok(()));
+        assert_eq!(check(node(1, 5, None), node(1, 6, None)), Ok(()));
     }
 
     #[test]
     fn both_ends_name_the_node_that_lacks_the_cluster_version() {
         for (cluster, other) in
-            [(3, node(1, 2, Some(2))), (3, node(1, 2, None)), (1, node(2, 3, None))]
+            [(6, node(1, 5, Some(5))), (6, node(1, 5, None)), (5, node(6, 7, None))]
         {
-            let refusal = check(node(1, 3, Some(cluster)), other).unwrap_err();
+            let refusal = check(node(1, 6, Some(cluster)), other).unwrap_err();
             assert_eq!(refusal.code, RefusalCode::VERSION);
             assert!(refusal.message.contains("install a build on node 2"), "{refusal}");
-        }
-    }
-
-    #[test]
-    fn a_node_of_the_first_release_is_always_refused() {
-        for (rules, current) in [(0, None), (0, Some(1)), (1, Some(2))] {
-            let refusal = node(1, 2, current).check((1, 3), rules, None).unwrap_err();
-            assert_eq!(refusal.code, RefusalCode::RULES);
-            assert!(refusal.message.contains("stop all nodes cleanly"), "{refusal}");
         }
     }
 }

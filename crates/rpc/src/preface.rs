@@ -41,7 +41,8 @@ pub struct ClientHello {
     pub token: Option<Token>,
     /// The client's name and version, for logs and the list of connections.
     pub client: String,
-    /// The rules version that it was built with, or 0. Between nodes, see [`PeerVersions::rules`].
+    /// Always [`RULES`]. The client listener refuses a client that states less, and release
+    /// 9dcfe096 would convert its replies for one.
     pub rules: u32,
     /// The ID of its data directory, if it is a node. A node with a new directory has lost the
     /// entries that it acknowledged.
@@ -50,10 +51,10 @@ pub struct ClientHello {
     pub incarnation: u64,
     /// Whether it accepts compressed responses.
     pub reads_compressed: bool,
-    /// Its cluster versions, if it is a node that is newer than release 4a0de200.
+    /// Its cluster versions, if it is a node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub versions: Option<PeerVersions>,
-    /// Which node it is, if it is a node that is newer than release 4a0de200.
+    /// Which node it is, if it is a node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub claim: Option<NodeClaim>,
 }
@@ -87,9 +88,9 @@ impl ClientHello {
         }
     }
 
-    /// States a node's cluster versions, and the rules version that goes with them.
+    /// States a node's cluster versions.
     pub fn with_versions(self, versions: PeerVersions) -> Self {
-        Self { rules: versions.rules(), versions: Some(versions), ..self }
+        Self { versions: Some(versions), ..self }
     }
 
     /// Sets whether the client accepts compressed responses.
@@ -241,7 +242,7 @@ impl RefusalCode {
     pub const PREFACE: Self = Self(std::borrow::Cow::Borrowed("preface"));
     /// The two sides have no protocol version in common.
     pub const PROTOCOL: Self = Self(std::borrow::Cow::Borrowed("protocol"));
-    /// A node that states no cluster versions, and has another rules version.
+    /// Sent only by nodes that predate cluster versions.
     pub const RULES: Self = Self(std::borrow::Cow::Borrowed("rules"));
     /// One of two nodes does not support the cluster version.
     pub const VERSION: Self = Self(std::borrow::Cow::Borrowed("version"));

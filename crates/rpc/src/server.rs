@@ -408,7 +408,6 @@ where
     }
 
     fn accepted(&self, protocol: u16) -> Accepted {
-        let versions = self.handler.versions();
         Accepted {
             magic: MAGIC.to_owned(),
             protocol,
@@ -417,9 +416,9 @@ where
             cluster: self.name.cluster.clone(),
             version: self.name.version.clone(),
             in_flight_max: u32::try_from(self.limits.in_flight_max).unwrap_or(u32::MAX),
-            rules: versions.map_or(RULES, PeerVersions::rules),
+            rules: RULES,
             folder: self.name.folder.clone(),
-            versions,
+            versions: self.handler.versions(),
         }
     }
 }

@@ -161,7 +161,9 @@ mod tests {
         assert_eq!(available(new(Some(1))), Some(ClusterVersion::V5));
         assert_eq!(available(new(None)), Some(ClusterVersion::V5), "an empty learner");
         assert_eq!(available(new(Some(5))), None, "the first member only lags");
-        assert_eq!(available(member(Some(Build::UNVERSIONED), Some(1))), None);
+        let supports = VersionRange { min: ClusterVersion::V1, max: ClusterVersion::V1 };
+        let older = Build { supports, ..Build::current("") };
+        assert_eq!(available(member(Some(older), Some(1))), None);
         assert_eq!(available(member(None, None)), None);
     }
 }

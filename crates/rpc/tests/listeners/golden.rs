@@ -26,37 +26,39 @@ fn golden(name: &str, written: &[u8]) -> Vec<u8> {
     golden
 }
 
-fn released_accepted() -> Accepted {
-    match decode(&read("peer-accepted-4a0de200")).unwrap() {
+fn read_accepted(name: &str) -> Accepted {
+    match decode(&read(&format!("peer-accepted-{name}"))).unwrap() {
         ServerHello::Accepted(accepted) => accepted,
         ServerHello::Refused(refusal) => panic!("{refusal}"),
     }
 }
 
 #[test]
-fn the_prefaces_of_4a0de200_are_accepted_at_version_1_only() {
-    let hello: ClientHello = decode(&read("peer-hello-4a0de200")).unwrap();
-    assert_eq!(hello.agree(), Ok(1));
-    assert_eq!(encode(&hello).unwrap(), read("peer-hello-4a0de200"));
-    let accepted = released_accepted();
-    for (rules, versions) in [(hello.rules, hello.versions), (accepted.rules, accepted.versions)] {
-        let check = |version| PeerVersions::of_state(Some(version)).check((2, 1), rules, versions);
-        assert_eq!(check(ClusterVersion::V1), Ok(VersionRange::UNVERSIONED));
-        assert!(check(ClusterVersion::V2).is_err());
+fn the_prefaces_of_older_nodes_are_refused_with_the_upgrade_step() {
+    let own = PeerVersions::of_state(Some(ClusterVersion::V1));
+    for name in ["4a0de200", "empty", "v1", "v2"] {
+        let hello: ClientHello = decode(&read(&format!("peer-hello-{name}"))).unwrap();
+        assert_eq!(hello.agree(), Ok(1));
+
+        let accepted = read_accepted(name);
+        for (rules, theirs) in [(hello.rules, hello.versions), (accepted.rules, accepted.versions)]
+        {
+            let refusal = own.check((2, 1), rules, theirs).unwrap_err();
+            assert!(refusal.message.contains("9dcfe096"), "{name}: {refusal}");
+        }
     }
 }
 
 #[test]
-fn prefaces_with_cluster_versions_keep_their_encoding() {
+fn prefaces_keep_their_encoding() {
     let supports = VersionRange { min: ClusterVersion::V1, max: ClusterVersion::V2 };
-    for (name, current, rules) in [("empty", None, 15), ("v1", Some(1), 15), ("v2", Some(2), 0)] {
-        let versions = PeerVersions { supports, current: current.map(ClusterVersion) };
+    for (name, current) in [("empty", None), ("v1", Some(ClusterVersion::V1))] {
+        let versions = PeerVersions { supports, current };
         let hello = ClientHello::new(PEER_SERVICE, "bailiwick-node 0.1.0").with_versions(versions);
-        assert_eq!(hello.rules, rules);
         let bytes = golden(&format!("peer-hello-{name}"), &encode(&hello).unwrap());
         assert_eq!(decode::<ClientHello>(&bytes).unwrap(), hello);
 
-        let accepted = Accepted { rules, versions: Some(versions), ..released_accepted() };
+        let accepted = Accepted { versions: Some(versions), ..read_accepted("4a0de200") };
         let reply = ServerHello::Accepted(accepted);
         let bytes = golden(&format!("peer-accepted-{name}"), &encode(&reply).unwrap());
         assert_eq!(decode::<ServerHello>(&bytes).unwrap(), reply);
