@@ -12,8 +12,8 @@ use arc_swap::ArcSwap;
 use bailiwick_model::command::Command;
 use bailiwick_model::ids::{ObjectId, RequestId, Revision};
 use bailiwick_rpc::api::{ApiError, SubmitRequest, encode_command};
-use bailiwick_rpc::call::CALL_SERVICE;
-use bailiwick_rpc::codec::{NO_ROOM, context_within};
+use bailiwick_rpc::call::{Call, OutcomeRequest, encode_body};
+use bailiwick_rpc::codec::{NO_ROOM, context_within, decode};
 use bailiwick_rpc::connect::{ConnectError, connect};
 use bailiwick_rpc::pool::Link;
 use bailiwick_rpc::preface::{ClientHello, RefusalCode};
@@ -29,21 +29,19 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
 use crate::arrivals::Counted;
+use crate::calls::call;
 use crate::clock::{ClusterClock, is_rejected_for_its_time};
 use crate::config::{ClientConfig, Credential};
 use crate::error::ClientError;
 use crate::failover::{Event, Failover, Place as NodeIndex, Purpose};
 use crate::health::{ClusterHealth, picture};
-use crate::pool::{Changes, Dialled, Live, NodeSlots, Service};
+use crate::pool::{Calling, Changes, Dialled, Live, NodeSlots, Service};
 use crate::write::{Heard, Next, NotMade, Write, WriteOutcome, is_passing};
 use round::Round;
 pub(crate) use stale::Quality;
 
 mod round;
 mod stale;
-
-#[expect(deprecated, reason = "this is the alias itself")]
-pub use crate::deprecated::Patience;
 
 /// How long the client waits for an answer beyond the deadline that the node was given.
 const ANSWER_SLACK: Duration = Duration::from_millis(250);
@@ -146,7 +144,7 @@ pub fn new_request_id() -> RequestId {
 
 /// The time limits of a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct TimeLimits {
+pub(crate) struct TimeLimits {
     /// The timeout of the whole call, over all nodes.
     pub whole: Duration,
     /// How long one node may be silent before the next is tried.
@@ -290,7 +288,7 @@ impl Client {
 
     /// Returns the configured time limits of a read. One node gets at most half of the time, so
     /// that another can be tried.
-    pub fn limits(&self) -> TimeLimits {
+    pub(crate) fn limits(&self) -> TimeLimits {
         let config = &self.inner.config;
         TimeLimits {
             whole: config.read_timeout,
@@ -300,8 +298,11 @@ impl Client {
     }
 
     /// Sends a read to any node, and fails over to the others.
-    #[doc(hidden)]
-    pub async fn read<S, T, F, Fut>(&self, limits: TimeLimits, call: F) -> Result<T, ClientError>
+    pub(crate) async fn read<S, T, F, Fut>(
+        &self,
+        limits: TimeLimits,
+        call: F,
+    ) -> Result<T, ClientError>
     where
         S: Service,
         F: Fn(S::Stub, Context) -> Fut,
@@ -377,22 +378,11 @@ impl Client {
                     last_refusal = Some(error);
                 }
                 // During a rolling upgrade, another node may know the read.
-                Ok(Err(error))
-                    if S::NAME == CALL_SERVICE && error.code == ApiError::UNSUPPORTED =>
-                {
+                Ok(Err(error)) if error.code == ApiError::UNSUPPORTED => {
                     is_unsupported = true;
                     last_refusal.get_or_insert(error);
                 }
                 Ok(Err(error)) => return Err(ClientError::Api(error)),
-                // During a rolling upgrade, another node may offer the service.
-                Err(fault) if lacks_service(&fault) => {
-                    is_unsupported = true;
-                    last_refusal.get_or_insert_with(|| {
-                        let message =
-                            "the nodes' version does not support this request: upgrade them";
-                        ApiError::new(ApiError::UNSUPPORTED, message)
-                    });
-                }
                 Err(CallFault::Unsendable(cause) | CallFault::Garbled(cause)) => {
                     return Err(ClientError::Message(cause));
                 }
@@ -441,8 +431,7 @@ impl Client {
     }
 
     /// Sends a call to one node, without failover.
-    #[doc(hidden)]
-    pub async fn ask_node<S, T, F, Fut>(
+    pub(crate) async fn ask_node<S, T, F, Fut>(
         &self,
         index: usize,
         limits: TimeLimits,
@@ -576,12 +565,18 @@ impl Client {
     }
 
     async fn ask_outcome(&self, index: NodeIndex, id: RequestId, left: Duration) -> Heard {
-        let call = |stub: <Changes as Service>::Stub, context| async move {
-            stub.outcome(context, id).await
+        let body = match encode_body(&OutcomeRequest::new(id)) {
+            Ok(body) => body,
+            Err(error) => return Heard::NotSent(error.to_string()),
         };
+        let name = OutcomeRequest::NAME.to_owned();
+
         let limits = TimeLimits::uniform(self.inner.config.attempt_timeout.min(left));
-        match self.inner.call::<Changes, _, _, _>(index, limits, call).await {
-            Ok(Ok(reply)) => Heard::Outcome(reply),
+        match self.inner.call::<Calling, _, _, _>(index, limits, call!(call, name, body)).await {
+            Ok(Ok(reply)) => match decode(&reply) {
+                Ok(outcome) => Heard::Outcome(outcome),
+                Err(error) => heard(CallFault::Garbled(error.to_string()), &self.inner, index),
+            },
             Ok(Err(error)) => Heard::Error(error),
             Err(fault) => heard(fault, &self.inner, index),
         }
@@ -632,12 +627,6 @@ fn with_current_cas(tls: &Arc<rustls::ClientConfig>, ca: &Path) -> Arc<rustls::C
     Arc::make_mut(&mut renewed).client_auth_cert_resolver =
         Arc::clone(&tls.client_auth_cert_resolver);
     renewed
-}
-
-/// Whether the node does not offer the service of a call.
-fn lacks_service(fault: &CallFault) -> bool {
-    let CallFault::NotConnected(error) = fault else { return false };
-    matches!(&**error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::SERVICE)
 }
 
 /// Whether the node refused the connection because it is overloaded.
@@ -761,8 +750,6 @@ impl Inner {
         match fault {
             // The fault lies in this call, not in the node.
             CallFault::Unsendable(_) | CallFault::Garbled(_) => {}
-            // The node still serves its other services.
-            _ if lacks_service(fault) => {}
             CallFault::NotConnected(_) | CallFault::Busy | CallFault::Lost(_) | CallFault::Late => {
                 self.failed(index, lasting, fault.to_string());
             }

@@ -1,15 +1,15 @@
-//! `Client::call`, which sends any read.
+//! `Client::call`, which sends every read, and what some reads need besides.
 
 use std::any::Any;
+use std::time::Duration;
 
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use bailiwick_rpc::codec::{CodecError, decode};
-use futures::future::BoxFuture;
 use serde_bytes::ByteBuf;
 
 use crate::calls::call;
-use crate::client::Client;
+use crate::client::{Client, Quality, TimeLimits};
 use crate::error::ClientError;
 use crate::pool::Calling;
 
@@ -17,87 +17,102 @@ impl Client {
     /// Sends a read to any node. Nodes that do not know the read are skipped, and if no reachable
     /// node knows it, the error has the code `unsupported`.
     pub async fn call<C: Call>(&self, request: C) -> Result<C::Reply, ClientError> {
-        if let Some(sending) = send_to_older_service(self, &request) {
-            let reply = sending.await?.downcast().map_err(|_| {
-                ClientError::Message(format!("the reply to `{}` has the wrong type", C::NAME))
-            })?;
-            return Ok(*reply);
+        let body = encode_body(&request).map_err(invalid_message)?;
+        let reply = self.send_read(C::NAME, &request, body).await?;
+
+        let reply = decode(&reply).map_err(invalid_message)?;
+        self.learn_from(&reply);
+        Ok(reply)
+    }
+
+    /// Sends `request`, whose encoding is `body`, and returns the encoded reply. This is not
+    /// generic, so that failover is compiled only once for all reads.
+    async fn send_read(
+        &self,
+        name: &str,
+        request: &(dyn Any + Sync + Send),
+        body: ByteBuf,
+    ) -> Result<ByteBuf, ClientError> {
+        // Checks have a connection of their own, so that no long reply delays them.
+        if let Some(check) = request.downcast_ref::<CheckRequest>() {
+            return encode_body(&self.check(check.clone()).await?).map_err(invalid_message);
         }
-        self.call_by_name(&request).await
-    }
+        if let Some(explain) = request.downcast_ref::<ExplainRequest>() {
+            return encode_body(&self.explain(explain.check.clone()).await?)
+                .map_err(invalid_message);
+        }
 
-    /// Sends a read to the call service.
-    pub(crate) async fn call_by_name<C: Call>(&self, request: &C) -> Result<C::Reply, ClientError> {
-        let invalid = |error: CodecError| ClientError::Message(error.to_string());
-        let reply = self.call_encoded(C::NAME, encode_body(request).map_err(invalid)?).await?;
-        decode(&reply).map_err(invalid)
-    }
-
-    /// Sends an encoded read to the call service.
-    #[doc(hidden)]
-    pub async fn call_encoded(&self, name: &str, body: ByteBuf) -> Result<ByteBuf, ClientError> {
+        let limits = self.limits_of_read(request);
+        let is_feed = name == AuditFeedRequest::NAME;
+        let quality = |reply: &ByteBuf| if is_feed { feed_quality(reply) } else { Quality::Final };
         let name = name.to_owned();
-        self.read::<Calling, _, _, _>(self.slow(), call!(call, name, body)).await
+        self.read_until::<Calling, _, _, _>(limits, call!(call, name, body), quality).await
+    }
+
+    /// A read counts as slow unless a node only looks something up, or waits for a known time.
+    fn limits_of_read(&self, request: &dyn Any) -> TimeLimits {
+        if request.is::<WhoAmIRequest>() {
+            self.limits()
+        } else if let Some(get) = request.downcast_ref::<GetRequest>() {
+            self.limits_at(&get.at)
+        } else if let Some(holdings) = request.downcast_ref::<HoldingsRequest>() {
+            self.limits_at(&holdings.at)
+        } else if let Some(list) = request.downcast_ref::<ListRequest>()
+            && list.query.list.as_selection().is_none()
+        {
+            self.limits_at(&list.at)
+        } else if asks_other_nodes(request) {
+            self.unmeasured()
+        } else if let Some(watch) = request.downcast_ref::<WatchRequest>() {
+            let attempt = Duration::from_millis(watch.wait_ms.saturating_add(LONG_POLL_SLACK_MS));
+            TimeLimits { whole: attempt + self.limits().whole, attempt, measures: false }
+        } else if let Some(feed) = request.downcast_ref::<AuditFeedRequest>() {
+            self.slow_with_wait(Duration::from_millis(feed.wait_ms))
+        } else if request.is::<VerifyAuditRequest>() {
+            self.slow_with_wait(Duration::from_millis(AUDIT_VERIFY_WAIT_MS))
+        } else {
+            self.slow()
+        }
+    }
+
+    /// Records the cluster's time or its leader, if the reply has them.
+    fn learn_from(&self, reply: &dyn Any) {
+        if let Some(now) = reply.downcast_ref::<WhoAmI>().and_then(|who| who.now) {
+            self.clock().set(now);
+        }
+        if let Some(leader) = reply.downcast_ref().and_then(leader_of) {
+            self.leader_is(Some(leader));
+        }
     }
 }
 
-type Sending<'a> = BoxFuture<'a, Result<Box<dyn Any + Send>, ClientError>>;
+/// Whether a node answers at once, apart from a short wait for other nodes.
+fn asks_other_nodes(request: &dyn Any) -> bool {
+    request.is::<OutcomeRequest>()
+        || request.is::<DeniesRequest>()
+        || request.is::<StatusRequest>()
+        || request.is::<VersionsRequest>()
+        || request.is::<MemberRef>()
+}
 
-/// Starts a read that is older than the call service. Such a read keeps using its own service,
-/// which released nodes offer too. This list does not grow.
-fn send_to_older_service<'a>(client: &'a Client, request: &dyn Any) -> Option<Sending<'a>> {
-    macro_rules! routes {
-        ($($kind:ty => |$request:pat_param| $send:expr;)*) => {$(
-            if let Some($request) = request.downcast_ref::<$kind>().cloned() {
-                return Some(Box::pin(async move {
-                    let reply: <$kind as Call>::Reply = $send.await?;
-                    Ok(Box::new(reply) as Box<dyn Any + Send>)
-                }));
-            }
-        )*};
+/// A node that has deleted the requested entries names no next position. Another may retain them.
+fn feed_quality(reply: &ByteBuf) -> Quality {
+    match decode(reply) {
+        Ok(AuditFeedReply { next: None, .. }) => Quality::Undecided,
+        Ok(_) | Err(_) => Quality::Final,
     }
-    routes! {
-        AbilitiesRequest => |request| client.abilities(request);
-        AssumedChecksRequest => |request| client.check_assuming(request);
-        AttachmentsRequest => |request| client.attachments(request);
-        AuditEntryRequest => |request| client.audit_entry(request.revision);
-        AuditFeedRequest => |request| client.audit_feed(request);
-        AuditQuery => |query| client.audit(query);
-        CheckRequest => |request| client.check(request);
-        DecisionHistoryRequest => |request| client.decision_history(request);
-        DenialsRequest => |request| client.denials(request);
-        DeniesRequest => |request| client.denies(request);
-        DiffRequest => |request| client.diff(request.org, request.from, request.to);
-        DirectoriesRequest => |request| client.directories(request);
-        ExplainRequest => |request| client.explain(request.check);
-        FaultsRequest => |request| client.faults_of_encoded(request.command);
-        GetRequest => |request| client.get(request.id, request.at);
-        HistoryRequest => |request| client.object_history(request.query);
-        HoldersRequest => |request| client.holders(request);
-        HoldingsRequest => |request| client.holdings(request);
-        InverseRequest => |request| client.inverse(request.of);
-        LintRequest => |request| client.lint(request.org);
-        ListRequest => |request| client.list(request.query, request.at);
-        MatrixRequest => |request| client.matrix(request);
-        MemberRef => |member| client.member(member);
-        OutcomeRequest => |request| client.outcome(request.id);
-        OverviewRequest => |request| client.overview(request);
-        PreviewRequest => |request| client.preview(request);
-        ReviewRequest => |request| client.review(request);
-        ReviewsRequest => |request| client.reviews(request);
-        RevisionAtRequest => |request| client.revision_at(request);
-        RightsRequest => |request| client.rights(request);
-        SchedulesRequest => |request| client.schedules(request);
-        ScopesRequest => |request| client.effective_scopes(request);
-        StatusRequest => |request| client.status(request.hashes);
-        SuggestRequest => |request| client.suggest(request);
-        UsageRequest => |request| client.usage(request);
-        VerifyAuditRequest => |_| client.verify_audit();
-        VersionsRequest => |_| client.version_report();
-        WatchRequest => |request| client.watch(request);
-        WhatCanRequest => |request| client.what_can(request);
-        WhoAmIRequest => |_| client.whoami();
-        WhoCanRequest => |request| client.who_can(request);
-    }
-    None
+}
+
+/// The leader that the node with the newest term names.
+fn leader_of(status: &ClusterStatus) -> Option<u64> {
+    status
+        .nodes
+        .iter()
+        .filter(|node| node.error.is_none())
+        .max_by_key(|node| node.term)
+        .and_then(|node| node.leader)
+}
+
+fn invalid_message(error: CodecError) -> ClientError {
+    ClientError::Message(error.to_string())
 }

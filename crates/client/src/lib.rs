@@ -14,28 +14,25 @@
 #![doc = concat!("```no_run\n", include_str!("../examples/check.rs"), "```")]
 
 // Of the internals, `failover` chooses the next node and `write` tracks the state of one write;
-// both are pure. `pool`, `arrivals` and `client` do the I/O. Modules that are hidden from the
-// documentation stay public, because released programs use them.
+// both are pure. `pool`, `arrivals` and `client` do the I/O. The modules that are hidden from the
+// documentation are public only for Bailiwick's own programs and tests.
 
 pub mod authz;
 
 #[doc(hidden)]
 pub mod failover;
-#[doc(hidden)]
-pub mod write;
+mod write;
 
 mod arrivals;
-pub mod calls;
-pub mod client;
+mod calls;
+mod client;
 mod clock;
-pub mod config;
-mod deprecated;
-pub mod error;
+mod config;
+mod error;
 mod generic;
 pub mod health;
-#[doc(hidden)]
-pub mod pool;
-pub mod session;
+mod pool;
+mod session;
 mod sign_in;
 
 #[doc(hidden)]
@@ -45,11 +42,8 @@ pub mod home;
 #[doc(hidden)]
 pub mod profile;
 
-pub use client::{Change, Client, TimeLimits, new_request_id};
+pub use client::{Change, Client, new_request_id};
 pub use config::{ClientConfig, Credential};
-#[expect(deprecated, reason = "this is the alias itself")]
-pub use deprecated::Patience;
 pub use error::ClientError;
 pub use session::Session;
-#[doc(inline)]
 pub use write::{Committed, WriteOutcome};

@@ -4,14 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use bailiwick_rpc::api::{
-    AdminClient, BrowseClient, CheckClient, ClusterClient, ReportsClient, SingleSignOnClient,
-    VersionsClient,
-};
 use bailiwick_rpc::connect::Connected;
 use bailiwick_rpc::pool::{self, Link};
 use bailiwick_rpc::preface::Accepted;
-use bailiwick_rpc::services::CallsClient;
+use bailiwick_rpc::services::{
+    AdminClient, CallsClient, CheckClient, ClusterClient, SingleSignOnClient, VersionsClient,
+};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio_util::task::TaskTracker;
@@ -34,13 +32,8 @@ pub trait Service: Sized + Send + Sync + 'static {
     fn open(connected: Connected) -> (Self::Stub, BoxFuture<'static, Result<(), String>>);
 
     /// Where a node's connection for this service is kept.
-    #[doc(hidden)]
     fn slot(node: &NodeSlots) -> &pool::Slot<Live<Self>>;
 }
-
-/// Where a node's connection for a service is kept.
-#[deprecated(note = "moved to `bailiwick_rpc::pool::Slot`")]
-pub type Slot<S> = pool::Slot<Live<S>>;
 
 macro_rules! services {
     ($($(#[$doc:meta])* $service:ident, $name:literal, $long:literal, $stub:ident, $field:ident;)*) => {
@@ -94,17 +87,13 @@ services! {
     Checks, "check", false, CheckClient, check;
     /// The service for changes.
     Changes, "admin", true, AdminClient, admin;
-    /// The service for lists, objects and reports.
-    Browsing, "browse", true, BrowseClient, browse;
-    /// The service for reports across many objects.
-    Reporting, "reports", true, ReportsClient, reports;
     /// The service for the cluster and its members.
     Members, "cluster", true, ClusterClient, cluster;
     /// The service for the cluster version.
     Versioning, "versions", true, VersionsClient, versions;
     /// The service for single sign-on.
     SigningIn, "sign-in", true, SingleSignOnClient, sign_in;
-    /// The service for the reads that have no method of their own.
+    /// The service for reads.
     Calling, "call", true, CallsClient, call;
 }
 

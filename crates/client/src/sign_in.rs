@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bailiwick_model::ids::OrgCode;
-use bailiwick_rpc::api::{ApiError, SignInIssuer, SignInReply, SignInRequest, SignOutReply};
+use bailiwick_rpc::api::{SignInIssuer, SignInReply, SignInRequest, SignOutReply};
 use bailiwick_rpc::token::Token;
 
 use crate::calls::call;
@@ -17,15 +17,7 @@ const NODE_WAIT: Duration = Duration::from_secs(6);
 impl Client {
     /// Returns the issuers through which the users of an organisation can sign in.
     pub async fn sign_in_issuers(&self, org: OrgCode) -> Result<Vec<SignInIssuer>, ClientError> {
-        let result = self.read::<SigningIn, _, _, _>(self.limits(), call!(issuers, org)).await;
-        result.map_err(|error| match error {
-            ClientError::Api(error) if error.code == ApiError::UNSUPPORTED => {
-                let message = "the nodes' version does not support single sign-on: upgrade the \
-                               cluster, or sign in with an invitation code";
-                ApiError::new(ApiError::UNSUPPORTED, message).into()
-            }
-            other => other,
-        })
+        self.read::<SigningIn, _, _, _>(self.limits(), call!(issuers, org)).await
     }
 
     /// Exchanges an ID token for a short-lived credential, whose secret is the request's token.

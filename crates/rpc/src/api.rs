@@ -15,10 +15,7 @@ use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 pub use crate::reports::*;
-pub use crate::services::{
-    Admin, AdminClient, Browse, BrowseClient, Check, CheckClient, Cluster, ClusterClient, Reports,
-    ReportsClient, SingleSignOn, SingleSignOnClient, Versions, VersionsClient,
-};
+pub use crate::services::{AdminClient, BrowseClient, CheckClient, ClusterClient};
 pub use abilities::*;
 pub use assumed::*;
 pub use attachments::*;
@@ -67,13 +64,9 @@ mod sign_in;
 mod usage;
 mod versions;
 
-/// The services that every release offers, as the preface names them.
-pub const SERVICES: [&str; 4] = ["check", "admin", "browse", "cluster"];
-/// The name of the [`Reports`] service. Nodes up to release 4a0de200 do not offer it.
-pub const REPORTS_SERVICE: &str = "reports";
-/// The name of the [`Versions`] service. Nodes up to release 4a0de200 do not offer it.
+/// The name of the [`Versions`](crate::services::Versions) service.
 pub const VERSIONS_SERVICE: &str = "versions";
-/// The name of the [`SingleSignOn`] service. Nodes up to release 4a0de200 do not offer it.
+/// The name of the [`SingleSignOn`](crate::services::SingleSignOn) service.
 pub const SIGN_IN_SERVICE: &str = "sign-in";
 
 /// Milliseconds by which the deadline of a long poll exceeds its wait.

@@ -15,14 +15,14 @@ pub use actions::{ActionMatrixRequest, ActionsRequest};
 pub use followers::FollowersReply;
 pub use requests::*;
 
-/// The name of the [`Calls`](crate::services::Calls) service. Nodes up to release e555e51f do not
-/// offer it.
+/// The name of the [`Calls`](crate::services::Calls) service.
 pub const CALL_SERVICE: &str = "call";
 
 /// Passes the table of reads to a macro, which needs the items of [`api`](crate::api) and
 /// [`call`](crate::call) in scope. Names are part of the wire protocol.
 ///
 /// `bailiwick-reads` implements the reads under `policy`. The node implements those under `node`.
+/// Of those, `check` and `explain` are sent to the [`Check`](crate::services::Check) service.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! with_calls {

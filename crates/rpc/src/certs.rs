@@ -22,7 +22,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::identity::{NODE_SUFFIX, check_cluster, node_dns_name, shared_dns_name};
 
-pub use crate::identity::fingerprint;
+use crate::identity::fingerprint;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 

@@ -36,11 +36,5 @@ pub mod api;
 pub mod call;
 pub mod discovery;
 pub mod peer;
-pub mod reports;
+mod reports;
 pub mod services;
-
-/// The former name of [`reports`].
-#[deprecated(note = "renamed to `reports`")]
-pub mod insight {
-    pub use crate::reports::*;
-}

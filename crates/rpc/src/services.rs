@@ -30,8 +30,6 @@ pub trait Admin {
     async fn outcome(request_id: RequestId) -> Result<api::OutcomeReply, api::ApiError>;
     /// Previews changes without applying them.
     async fn preview(request: api::PreviewRequest) -> Result<api::PreviewReply, api::ApiError>;
-    /// Every invalid row of an encoded command, and the revision at which it was validated.
-    async fn faults(command: ByteBuf) -> Result<(Revision, Vec<api::RowFault>), api::ApiError>;
     /// The encoded command that would undo an audit log entry. It is previewed and submitted like
     /// any other.
     async fn inverse(of: Revision) -> Result<ByteBuf, api::ApiError>;
@@ -59,12 +57,6 @@ pub trait Browse {
         from: Revision,
         to: Revision,
     ) -> Result<api::DiffReply, api::ApiError>;
-    /// Recent denials, merged from all nodes.
-    async fn denies(request: api::DeniesRequest) -> Result<api::DeniesReply, api::ApiError>;
-    /// When grants were last used, merged from all nodes.
-    async fn usage(request: api::UsageRequest) -> Result<api::UsageReply, api::ApiError>;
-    /// Suggests an access group that permits the given calls.
-    async fn suggest(request: api::SuggestRequest) -> Result<api::SuggestReply, api::ApiError>;
     /// Who may do something.
     async fn who_can(request: api::WhoCanRequest) -> Result<api::WhoCanReply, api::ApiError>;
     /// What a subject may do.
@@ -77,65 +69,6 @@ pub trait Browse {
     async fn holdings(request: api::HoldingsRequest) -> Result<api::HoldingsReply, api::ApiError>;
     /// Likely mistakes in an organisation's policy.
     async fn lint(org: Option<OrgCode>) -> Result<api::LintReply, api::ApiError>;
-}
-
-/// Reports across many objects. This is a service of its own because the requests of [`Browse`] are
-/// a released enum, which cannot gain variants.
-#[tarpc::service]
-pub trait Reports {
-    /// A window of a permission matrix.
-    async fn matrix(request: api::MatrixRequest) -> Result<api::MatrixReply, api::ApiError>;
-    /// Everyone who may do something within a place, with where, through what and until when.
-    async fn holders(request: api::HoldersRequest) -> Result<api::HoldersReply, api::ApiError>;
-    /// The revision that was current at a time.
-    async fn revision_at(
-        request: api::RevisionAtRequest,
-    ) -> Result<api::RevisionAtReply, api::ApiError>;
-    /// The current decision on a request, and the change that led to it.
-    async fn decision_history(
-        request: api::DecisionHistoryRequest,
-    ) -> Result<api::DecisionHistoryReply, api::ApiError>;
-    /// Decisions as if the caller had made a change.
-    async fn check_assuming(
-        request: api::AssumedChecksRequest,
-    ) -> Result<api::AssumedChecksReply, api::ApiError>;
-    /// Recently denied requests that the caller may see, with their revisions.
-    async fn denials(request: api::DenialsRequest) -> Result<api::DenialsReply, api::ApiError>;
-    /// The access reviews that the caller sees, with their progress.
-    async fn reviews(request: api::ReviewsRequest) -> Result<api::ReviewsReply, api::ApiError>;
-    /// A page of the rights in an access review, with their last use.
-    async fn review(request: api::ReviewRequest) -> Result<api::ReviewReply, api::ApiError>;
-    /// The rights of one subject, with where, through what and until when.
-    async fn rights(request: api::RightsRequest) -> Result<api::RightsReply, api::ApiError>;
-    /// What the caller may change and assign.
-    async fn abilities(
-        request: api::AbilitiesRequest,
-    ) -> Result<api::AbilitiesReply, api::ApiError>;
-    /// An organisation's key figures.
-    async fn overview(request: api::OverviewRequest) -> Result<api::OverviewReply, api::ApiError>;
-    /// The audit log entries after a receipt, also across a restore. Waits if there is none yet.
-    async fn audit_feed(
-        request: api::AuditFeedRequest,
-    ) -> Result<api::AuditFeedReply, api::ApiError>;
-    /// A page of the audit log, with the entries that changed the relations of the query's object.
-    async fn object_history(query: api::AuditQuery) -> Result<api::HistoryReply, api::ApiError>;
-    /// Has every member verify the hash chain of its audit log.
-    async fn verify_audit() -> Result<api::AuditVerification, api::ApiError>;
-    /// A page of the attachments of some objects, or of a whole organisation.
-    async fn attachments(
-        request: api::AttachmentsRequest,
-    ) -> Result<api::AttachmentsReply, api::ApiError>;
-    /// An organisation's directories, and when they last synchronised.
-    async fn directories(
-        request: api::DirectoriesRequest,
-    ) -> Result<api::DirectoriesReply, api::ApiError>;
-    /// A window of a list that has a selector. An older node refuses this request, whereas it would
-    /// answer [`Browse::list`] with no rows.
-    async fn select(query: ListQuery, at: api::At) -> Result<api::ListReply, api::ApiError>;
-    /// The scheduled changes that the caller may see.
-    async fn schedules(
-        request: api::SchedulesRequest,
-    ) -> Result<api::SchedulesReply, api::ApiError>;
 }
 
 /// The status, membership and backups of the cluster.
@@ -154,16 +87,11 @@ pub trait Cluster {
     async fn backup(request: api::BackupRequest) -> Result<api::BackupReply, api::ApiError>;
 }
 
-/// The cluster version and member names. This is a service of its own because the requests of
-/// [`Cluster`] are a released enum, which cannot gain variants.
+/// Upgrades of the cluster version.
 #[tarpc::service]
 pub trait Versions {
-    /// The build and the cluster version of every member.
-    async fn report() -> Result<api::VersionReport, api::ApiError>;
     /// Raises the cluster version. The upgrade continues if the caller disconnects.
     async fn upgrade(request: api::UpgradeRequest) -> Result<api::UpgradeReply, api::ApiError>;
-    /// Looks up a member by its name or ID. This needs a quorum, so that the result is current.
-    async fn member(member: api::MemberRef) -> Result<api::MemberDetails, api::ApiError>;
 }
 
 /// Single sign-on. Its connections need no credential, and each request can safely be repeated.
@@ -179,8 +107,7 @@ pub trait SingleSignOn {
     async fn sign_out(token: Token) -> Result<api::SignOutReply, api::ApiError>;
 }
 
-/// Every read in the [table of reads](crate::call). The requests of the other services are released
-/// enums, which cannot gain variants, so new reads are served only here.
+/// Every read in the [table of reads](crate::call), except for checks.
 #[tarpc::service]
 pub trait Calls {
     /// Serves the read with this name, or fails with `unsupported` if the node does not know it.

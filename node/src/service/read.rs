@@ -101,9 +101,7 @@ impl Service {
 
         serve!(AssumedChecksRequest, |request| self.check_assuming(caller, request, deadline));
         serve!(AuditFeedRequest, |request| self.audit_feed(caller, request));
-        serve!(CheckRequest, |request| self.check(caller, request, deadline));
         serve!(DiagnosticsRequest, |_| self.diagnostics(caller));
-        serve!(ExplainRequest, |request| self.explain(caller, request.check, deadline));
         serve!(FailedNodesRequest, |_| self.failed_nodes(caller));
         serve!(LastBackupRequest, |_| self.last_backup(caller));
         serve!(MemberRef, |member| self.member(caller, member));
@@ -154,12 +152,15 @@ mod tests {
     #[tokio::test]
     async fn every_declared_read_is_served_and_no_other() {
         let fixture = Fixture::new(QUOTAS).await;
-        for name in NAMES {
+        let checks = [CheckRequest::NAME, ExplainRequest::NAME];
+        for name in NAMES.iter().filter(|name| !checks.contains(name)) {
             let error = call(&fixture, name, ByteBuf::new()).await.unwrap_err();
             assert_eq!(error.code(), ApiError::BAD_REQUEST, "{name}");
         }
-        let error = call(&fixture, "newer", ByteBuf::new()).await.unwrap_err();
-        assert_eq!(error.code(), ApiError::UNSUPPORTED);
+        for name in checks.into_iter().chain(["newer"]) {
+            let error = call(&fixture, name, ByteBuf::new()).await.unwrap_err();
+            assert_eq!(error.code(), ApiError::UNSUPPORTED, "{name}");
+        }
     }
 
     #[tokio::test]

@@ -1,26 +1,65 @@
-//! The generic call, against nodes of different ages.
+//! What `Client::call` does for particular reads.
 
-use bailiwick_client::ClientError;
-use bailiwick_rpc::api::{ApiError, CheckRequest};
-use serde_bytes::ByteBuf;
+use std::time::Duration;
 
-use crate::fake::{Fakes, NODE_WITHOUT_CALLS};
+use bailiwick_client::{Client, ClientConfig, ClientError};
+use bailiwick_model::ids::Tick;
+use bailiwick_rpc::api::{ApiError, AuditFeedRequest, CheckRequest};
+use bailiwick_rpc::call::*;
+
+use crate::fake::Fakes;
 
 #[tokio::test]
-async fn a_call_skips_the_nodes_that_lack_the_service_or_the_read() {
+async fn a_call_skips_the_nodes_that_lack_the_read() {
     let fakes = Fakes::start(3).await;
-    let (client, body) = (fakes.client(), ByteBuf::from(*b"body"));
-    for name in ["echo-2", "echo-3", "echo-2"] {
-        assert_eq!(client.call_encoded(name, body.clone()).await.unwrap(), body);
-    }
-    let error = client.call_encoded("unknown", body).await.unwrap_err();
+    let client = fakes.client();
+    assert_eq!(client.call(HistoryStartRequest::new()).await.unwrap(), Some(Tick(5)));
+
+    let error = client.call(RetentionRequest::new()).await.unwrap_err();
     assert!(matches!(&error, ClientError::Api(it) if it.code == ApiError::UNSUPPORTED), "{error}");
     assert!(client.health().borrow().nodes.iter().all(|node| node.up != Some(false)));
 }
 
 #[tokio::test]
-async fn a_released_read_works_on_a_node_without_the_call_service() {
-    let fakes = Fakes::start(NODE_WITHOUT_CALLS).await;
+async fn a_check_goes_to_the_check_service() {
+    let fakes = Fakes::start(1).await;
     let reply = fakes.client().call(CheckRequest::default()).await.unwrap();
-    assert_eq!((reply.decision.as_str(), reply.revision.0), ("permit", NODE_WITHOUT_CALLS));
+
+    assert_eq!(reply.decision, "permit");
+    assert!(fakes.truth().read_timeouts.is_empty());
+}
+
+#[tokio::test]
+async fn the_audit_feed_comes_from_a_node_that_retains_the_entries() {
+    let fakes = Fakes::start(3).await;
+    // Each client starts at a random node.
+    for _ in 0..8 {
+        let config = ClientConfig { attempt_timeout: Duration::from_secs(5), ..fakes.config() };
+        let reply = Client::connect(config).unwrap().call(AuditFeedRequest::default()).await;
+        assert!(reply.unwrap().next.is_some());
+    }
+}
+
+#[tokio::test]
+async fn a_read_in_which_the_node_waits_gets_that_time_too() {
+    let fakes = Fakes::start(1).await;
+    let config = ClientConfig { read_timeout: Duration::from_secs(2), ..fakes.config() };
+    let client = Client::connect(config).unwrap();
+
+    client.call(AuditFeedRequest { wait_ms: 20_000, ..Default::default() }).await.unwrap();
+    client.call(VerifyAuditRequest::new()).await.unwrap();
+
+    let timeouts = fakes.truth().read_timeouts.clone();
+    assert_eq!(timeouts.len(), 2);
+    assert!(timeouts.iter().all(|timeout| *timeout > Duration::from_secs(20)), "{timeouts:?}");
+}
+
+#[tokio::test]
+async fn the_status_tells_the_client_who_leads() {
+    let fakes = Fakes::start(2).await;
+    let client = fakes.client();
+    let status = client.call(StatusRequest::new(false)).await.unwrap();
+
+    let health = client.health().borrow().clone();
+    assert_eq!(health.leader, Some(status.answered_by));
 }

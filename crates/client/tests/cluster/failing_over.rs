@@ -2,15 +2,14 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use bailiwick_client::failover::Settings;
 use bailiwick_client::health::ClusterHealth;
-use bailiwick_client::pool::Browsing;
-use bailiwick_client::{Client, ClientConfig, ClientError, Credential, TimeLimits};
+use bailiwick_client::{Client, ClientConfig, ClientError, Credential};
 use bailiwick_model::ids::Revision;
 use bailiwick_rpc::api::{ApiError, At, CheckRequest, Receipt, WatchRequest};
+use bailiwick_rpc::call::LintRequest;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::net::{BoxIo, Listener, Net, Tcp};
 use bailiwick_rpc::token::Token;
@@ -49,19 +48,6 @@ async fn reads_stay_with_one_node_and_go_on_with_another_when_it_dies() {
         }
     }
     assert_eq!(within("the first is found again", client.whoami()).await.unwrap().node, first);
-}
-
-#[tokio::test]
-async fn nodes_that_lack_a_service_stay_in_use_for_the_others() {
-    let fakes = Fakes::start(3).await;
-    let client = fakes.client();
-    let error = within("it fails at once", client.holders(Default::default())).await.unwrap_err();
-    assert!(
-        matches!(&error, ClientError::Api(api) if api.code == ApiError::UNSUPPORTED),
-        "{error}"
-    );
-    assert!(client.health().borrow().nodes.iter().all(|node| node.up != Some(false)));
-    client.whoami().await.unwrap();
 }
 
 /// Otherwise all clients would end up on one node when the nodes are restarted one after the other.
@@ -407,22 +393,14 @@ async fn a_node_at_the_end_of_a_slow_line_is_not_silent() {
 #[tokio::test]
 async fn a_read_that_is_too_slow_for_a_healthy_node_is_not_repeated_with_less_time() {
     let fakes = Fakes::start(2).await;
-    let client = fakes.client();
+    let config = ClientConfig { read_timeout: Duration::from_secs(2), ..fakes.config() };
+    let client = Client::connect(config).unwrap();
     client.node_status(0, false).await.unwrap();
     client.node_status(1, false).await.unwrap();
 
-    let attempts = AtomicU32::new(0);
-    let attempt = Duration::from_secs(2);
-    let limits = TimeLimits { whole: 2 * attempt, attempt, measures: false };
-    let read = client.read::<Browsing, _, _, _>(limits, |stub, context| {
-        attempts.fetch_add(1, Ordering::Relaxed);
-        let endless = WatchRequest { wait_ms: 600_000, ..WatchRequest::default() };
-        async move { stub.watch(context, endless).await }
-    });
-
-    let error = read.await.unwrap_err().to_string();
+    let error = client.call(LintRequest::new(None)).await.unwrap_err().to_string();
     assert!(error.contains("the node is responsive"), "{error}");
-    assert_eq!(attempts.into_inner(), 1);
+    assert_eq!(fakes.truth().read_timeouts.len(), 1);
 }
 
 #[tokio::test]
@@ -515,11 +493,7 @@ async fn a_probe_without_an_answer_says_nothing_while_checks_are_answered() {
 async fn a_hundred_calls_at_once_share_one_connection() {
     let fakes = Fakes::start(1).await;
     let client = fakes.client();
-    let calls = (0..100).map(|_| {
-        client.read::<Browsing, _, _, _>(client.limits(), |stub, context| async move {
-            stub.whoami(context).await
-        })
-    });
+    let calls = (0..100).map(|_| client.whoami());
     let answers = within("all are answered", futures::future::join_all(calls)).await;
     assert!(answers.iter().all(Result::is_ok));
 }

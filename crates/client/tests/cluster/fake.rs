@@ -7,17 +7,17 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bailiwick_client::{Client, ClientConfig, Credential, new_request_id};
-use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_model::ids::{RequestId, Revision, Tick};
 use bailiwick_model::limits::REQUEST_KEPT_MS;
-use bailiwick_model::report::list::ListQuery;
 use bailiwick_rpc::api::*;
-use bailiwick_rpc::call::CALL_SERVICE;
+use bailiwick_rpc::call::*;
 use bailiwick_rpc::certs::Authority;
+use bailiwick_rpc::codec::decode;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::net::{Net, Tcp};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, Stats, serve_connections};
-use bailiwick_rpc::services::Calls;
+use bailiwick_rpc::services::{Admin, Calls, Check, Cluster};
 use bailiwick_rpc::tls::{CallerTls, KeyFiles, NodeFiles};
 use bailiwick_rpc::token::Token;
 use futures::future::BoxFuture;
@@ -29,9 +29,6 @@ use tokio_util::sync::CancellationToken;
 
 /// Longer than anything here takes; a test that needs it has failed.
 pub const PATIENCE: Duration = Duration::from_secs(20);
-
-/// The ID of the node that predates the call service.
-pub const NODE_WITHOUT_CALLS: u64 = 1;
 
 /// How a node treats its next requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -83,6 +80,8 @@ pub struct Truth {
     /// The checks and the batches that the nodes received.
     pub checks: Vec<CheckRequest>,
     pub batches: Vec<CheckManyRequest>,
+    /// The time until the deadline of each read that a node received.
+    pub read_timeouts: Vec<Duration>,
 }
 
 impl Truth {
@@ -249,10 +248,7 @@ impl Handler<CallerIdentity> for Mind {
     type Admitted = ();
 
     fn services(&self) -> &[&'static str] {
-        if self.id == NODE_WITHOUT_CALLS {
-            return &SERVICES;
-        }
-        &["check", "admin", "browse", "cluster", CALL_SERVICE]
+        &["check", "admin", "cluster", CALL_SERVICE]
     }
 
     fn stale_after_ms(&self) -> Option<u64> {
@@ -274,7 +270,6 @@ impl Handler<CallerIdentity> for Mind {
         match connection.hello.service.as_str() {
             "check" => Box::pin(connection.run(Check::serve(mind))),
             "admin" => Box::pin(connection.run(Admin::serve(mind))),
-            "browse" => Box::pin(connection.run(Browse::serve(mind))),
             "cluster" => Box::pin(connection.run(Cluster::serve(mind))),
             CALL_SERVICE => Box::pin(connection.run(Calls::serve(mind))),
             other => panic!("nothing here asks for `{other}`"),
@@ -320,12 +315,46 @@ fn unasked<T>() -> Result<T, ApiError> {
 }
 
 impl Calls for Mind {
-    /// Node N knows one read, `echo-N`.
-    async fn call(self, _: Context, name: String, body: ByteBuf) -> Result<ByteBuf, ApiError> {
-        if name == format!("echo-{}", self.id) {
-            return Ok(body);
-        }
-        Err(ApiError::new(ApiError::UNSUPPORTED, "unknown read"))
+    /// Only node 2 knows `history_start`, and only node 3 retains the audit log. `lint` never ends.
+    async fn call(
+        self,
+        context: Context,
+        name: String,
+        body: ByteBuf,
+    ) -> Result<ByteBuf, ApiError> {
+        let timeout = context.deadline.saturating_duration_since(Instant::now());
+        self.truth.send_modify(|truth| truth.read_timeouts.push(timeout));
+        self.mood().await?;
+
+        let reply = match name.as_str() {
+            WhoAmIRequest::NAME => {
+                let now = Some(self.truth.borrow().now());
+                encode_body(&WhoAmI { node: self.id, now, ..WhoAmI::default() })
+            }
+            OutcomeRequest::NAME => {
+                let request: OutcomeRequest = decode(&body).unwrap();
+                let known = self.truth.borrow().applied.get(&request.id).cloned();
+                encode_body(&known.map_or(OutcomeReply::NotApplied, OutcomeReply::Known))
+            }
+            WatchRequest::NAME => {
+                let request: WatchRequest = decode(&body).unwrap();
+                tokio::time::sleep(Duration::from_millis(request.wait_ms)).await;
+                encode_body(&WatchReply::default())
+            }
+            StatusRequest::NAME => {
+                let nodes = vec![NodeStatus { leader: Some(self.id), ..NodeStatus::default() }];
+                encode_body(&ClusterStatus { answered_by: self.id, nodes, ..Default::default() })
+            }
+            AuditFeedRequest::NAME => {
+                let next = (self.id == 3).then(|| Receipt::new("demo", 1, Revision(7)));
+                encode_body(&AuditFeedReply { next, ..AuditFeedReply::default() })
+            }
+            VerifyAuditRequest::NAME => encode_body(&AuditVerification::default()),
+            HistoryStartRequest::NAME if self.id == 2 => encode_body(&Some(Tick(5))),
+            LintRequest::NAME => std::future::pending().await,
+            _ => return Err(ApiError::new(ApiError::UNSUPPORTED, "unknown read")),
+        };
+        Ok(reply.unwrap())
     }
 }
 
@@ -394,97 +423,15 @@ impl Admin for Mind {
         }
     }
 
-    async fn outcome(self, _: Context, id: RequestId) -> Result<OutcomeReply, ApiError> {
-        self.mood().await?;
-        Ok(self
-            .truth
-            .borrow()
-            .applied
-            .get(&id)
-            .cloned()
-            .map_or(OutcomeReply::NotApplied, OutcomeReply::Known))
+    async fn outcome(self, _: Context, _: RequestId) -> Result<OutcomeReply, ApiError> {
+        unasked()
     }
 
     async fn preview(self, _: Context, _: PreviewRequest) -> Result<PreviewReply, ApiError> {
         unasked()
     }
 
-    async fn faults(self, _: Context, _: ByteBuf) -> Result<(Revision, Vec<RowFault>), ApiError> {
-        unasked()
-    }
-
     async fn inverse(self, _: Context, _: Revision) -> Result<ByteBuf, ApiError> {
-        unasked()
-    }
-}
-
-impl Browse for Mind {
-    async fn whoami(self, _: Context) -> Result<WhoAmI, ApiError> {
-        self.mood().await?;
-        Ok(WhoAmI { node: self.id, now: Some(self.truth.borrow().now()), ..WhoAmI::default() })
-    }
-
-    async fn list(self, _: Context, _: ListQuery, _: At) -> Result<ListReply, ApiError> {
-        unasked()
-    }
-
-    async fn get(self, _: Context, _: ObjectId, _: At) -> Result<GetReply, ApiError> {
-        unasked()
-    }
-
-    async fn watch(self, _: Context, request: WatchRequest) -> Result<WatchReply, ApiError> {
-        self.mood().await?;
-        tokio::time::sleep(Duration::from_millis(request.wait_ms)).await;
-        Ok(WatchReply::default())
-    }
-
-    async fn audit(self, _: Context, _: AuditQuery) -> Result<AuditReply, ApiError> {
-        unasked()
-    }
-
-    async fn audit_entry(self, _: Context, _: Revision) -> Result<AuditEntry, ApiError> {
-        unasked()
-    }
-
-    async fn diff(
-        self,
-        _: Context,
-        _: Option<OrgCode>,
-        _: Revision,
-        _: Revision,
-    ) -> Result<DiffReply, ApiError> {
-        unasked()
-    }
-
-    async fn denies(self, _: Context, _: DeniesRequest) -> Result<DeniesReply, ApiError> {
-        unasked()
-    }
-
-    async fn suggest(self, _: Context, _: SuggestRequest) -> Result<SuggestReply, ApiError> {
-        unasked()
-    }
-
-    async fn who_can(self, _: Context, _: WhoCanRequest) -> Result<WhoCanReply, ApiError> {
-        unasked()
-    }
-
-    async fn what_can(self, _: Context, _: WhatCanRequest) -> Result<WhatCanReply, ApiError> {
-        unasked()
-    }
-
-    async fn effective_scopes(self, _: Context, _: ScopesRequest) -> Result<ScopesReply, ApiError> {
-        unasked()
-    }
-
-    async fn holdings(self, _: Context, _: HoldingsRequest) -> Result<HoldingsReply, ApiError> {
-        unasked()
-    }
-
-    async fn usage(self, _: Context, _: UsageRequest) -> Result<UsageReply, ApiError> {
-        unasked()
-    }
-
-    async fn lint(self, _: Context, _: Option<OrgCode>) -> Result<LintReply, ApiError> {
         unasked()
     }
 }

@@ -3,10 +3,7 @@
 
 use std::time::Duration;
 
-use bailiwick_client::pool::Browsing;
-use bailiwick_client::{
-    Change, Client, ClientConfig, ClientError, TimeLimits, WriteOutcome, new_request_id,
-};
+use bailiwick_client::{Change, Client, ClientConfig, ClientError, WriteOutcome, new_request_id};
 use bailiwick_model::command::Command;
 use bailiwick_model::ids::RequestId;
 use bailiwick_rpc::api::ApiError;
@@ -52,14 +49,6 @@ async fn a_time_limit_may_be_as_long_as_a_duration_can() {
     })
     .unwrap();
     client.whoami().await.unwrap();
-    let limits = TimeLimits { whole: most, attempt: most, measures: true };
-    client
-        .read::<Browsing, _, _, _>(
-            limits,
-            |stub, context| async move { stub.whoami(context).await },
-        )
-        .await
-        .unwrap();
     let id = new_request_id();
     client.outcome(id).await.unwrap();
     assert_committed(

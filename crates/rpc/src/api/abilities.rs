@@ -1,4 +1,4 @@
-//! The messages of `Reports::abilities`.
+//! The messages of the read `abilities`.
 
 use bailiwick_model::report::abilities::Abilities;
 use serde::{Deserialize, Serialize};

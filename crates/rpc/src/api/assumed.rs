@@ -1,4 +1,4 @@
-//! The messages of `Reports::check_assuming`, and of the read `test_checks`.
+//! The messages of the reads `check_assuming` and `test_checks`.
 
 use bailiwick_model::ids::Tick;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! The messages of `Reports::attachments`.
+//! The messages of the read `attachments`.
 
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_model::limits::PAGE_ROWS_MAX;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{At, bounded};
 
-/// A request for `Reports::attachments`.
+/// A request for the read `attachments`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AttachmentsRequest {

@@ -1,4 +1,4 @@
-//! The messages of `Reports::audit_feed`.
+//! The messages of the read `audit_feed`.
 
 use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};

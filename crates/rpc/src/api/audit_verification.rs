@@ -1,4 +1,4 @@
-//! The messages of `Reports::verify_audit`.
+//! The messages of the read `verify_audit`.
 
 use bailiwick_model::ids::Revision;
 use serde::{Deserialize, Serialize};

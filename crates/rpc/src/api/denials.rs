@@ -1,6 +1,6 @@
-//! The messages of `Reports::denials`.
+//! The messages of the read `denials`.
 //!
-//! Nodes also exchange them. Each has all fields of its counterpart in `Browse::denies`, under the
+//! Nodes also exchange them. Each has all fields of its counterpart in the read `denies`, under the
 //! same names, so a node that knows only those messages can take part.
 
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{DeniesReply, DeniesRequest, DenyRow};
 
-/// A request for `Reports::denials`.
+/// A request for the read `denials`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DenialsRequest {

@@ -1,4 +1,4 @@
-//! The messages of `Reports::directories`.
+//! The messages of the read `directories`.
 
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use bailiwick_model::report::directories::DirectorySummary;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::At;
 
-/// A request for `Reports::directories`.
+/// A request for the read `directories`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DirectoriesRequest {

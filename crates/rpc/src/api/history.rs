@@ -1,11 +1,11 @@
-//! The messages of `Reports::revision_at` and `Reports::decision_history`.
+//! The messages of the reads `revision_at` and `decision_history`.
 
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
 use super::{At, AuditEntry, CheckContext, CheckReply};
 
-/// A request for `Reports::revision_at`.
+/// A request for the read `revision_at`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RevisionAtRequest {
@@ -26,7 +26,7 @@ pub struct RevisionAtReply {
     pub has_overdue_limits: bool,
 }
 
-/// A request for `Reports::decision_history`.
+/// A request for the read `decision_history`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DecisionHistoryRequest {

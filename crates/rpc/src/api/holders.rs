@@ -1,4 +1,4 @@
-//! The messages of `Reports::holders`.
+//! The messages of the read `holders`.
 
 use bailiwick_model::ids::{OrgCode, Revision};
 use bailiwick_model::report::holders::Holder;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{AbleRow, At, CheckContext, WhoCanReply, WhoCanRequest};
 
-/// A request for `Reports::holders`.
+/// A request for the read `holders`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HoldersRequest {

@@ -1,4 +1,4 @@
-//! The messages of `Reports::matrix`.
+//! The messages of the read `matrix`.
 
 use bailiwick_model::ids::{OrgCode, Revision};
 use bailiwick_model::report::matrix::query::MatrixQuery;

@@ -1,4 +1,4 @@
-//! The reply of `Reports::object_history`.
+//! The reply of the read `object_history`.
 
 use bailiwick_model::ids::{ObjectId, Revision};
 pub use bailiwick_model::report::history::HistoryEvent;

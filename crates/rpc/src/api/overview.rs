@@ -1,4 +1,4 @@
-//! The messages of `Reports::overview`.
+//! The messages of the read `overview`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{At, Denial};
 
-/// A request for `Reports::overview`.
+/// A request for the read `overview`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OverviewRequest {

@@ -1,4 +1,4 @@
-//! The messages of `Reports::reviews` and `Reports::review`.
+//! The messages of the reads `reviews` and `review`.
 
 use bailiwick_model::ids::{OrgCode, ReviewId, Revision, Tick};
 use bailiwick_model::report::reviews::{ItemFilter, ReviewPage, ReviewSummary};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::At;
 
-/// A request for `Reports::reviews`.
+/// A request for the read `reviews`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReviewsRequest {
@@ -25,7 +25,7 @@ pub struct ReviewsReply {
     pub staleness_ms: u64,
 }
 
-/// A request for `Reports::review`.
+/// A request for the read `review`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ReviewRequest {
     /// Defaults to the caller's organisation.

@@ -1,4 +1,4 @@
-//! The messages of `Reports::rights`.
+//! The messages of the read `rights`.
 
 use bailiwick_model::ids::OrgCode;
 use bailiwick_model::report::rights::Rights;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::At;
 
-/// A request for `Reports::rights`.
+/// A request for the read `rights`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RightsRequest {

@@ -1,4 +1,4 @@
-//! The messages of `Reports::schedules`.
+//! The messages of the read `schedules`.
 
 use bailiwick_model::command::Command;
 use bailiwick_model::ids::{OrgCode, Revision};

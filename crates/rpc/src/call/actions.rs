@@ -1,7 +1,6 @@
 //! Requests for the actions of subjects and user groups.
 //!
-//! The replies have rules only on request, because older clients take every entry for a row of an
-//! action table. Older nodes ignore that part of the request, and have no rules.
+//! The replies have rules only on request. Otherwise every entry is a row of an action table.
 
 use std::ops::Not;
 

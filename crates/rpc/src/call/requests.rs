@@ -1,4 +1,4 @@
-//! Request types for the reads whose methods in the older services take plain arguments.
+//! The requests and replies that consist of a few plain fields.
 
 use std::collections::BTreeMap;
 

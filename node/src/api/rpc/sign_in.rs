@@ -3,11 +3,10 @@
 use std::pin::pin;
 
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_rpc::api::{
-    ApiError, SignInIssuer, SignInReply, SignInRequest, SignOutReply, SingleSignOn,
-};
+use bailiwick_rpc::api::{ApiError, SignInIssuer, SignInReply, SignInRequest, SignOutReply};
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::server::Connection;
+use bailiwick_rpc::services::SingleSignOn;
 use bailiwick_rpc::token::Token;
 use tarpc::context::Context;
 

@@ -1,19 +1,20 @@
-//! Calls the RPC services without a listener.
+//! Sends RPC requests without a listener.
 
-use std::collections::BTreeMap;
+use std::time::Instant;
 
-use bailiwick_rpc::api::{Admin, ApiError, Browse, Check, Reports};
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::*;
+use bailiwick_rpc::codec::decode;
 use bailiwick_rpc::identity::CallerIdentity;
-use serde::Serialize;
+use bailiwick_rpc::limits::DEADLINE_MAX;
 use serde::de::DeserializeOwned;
+use serde_bytes::ByteBuf;
 use serde_json::Value;
-use tarpc::server::Serve;
 
-use super::Adapter;
 use crate::service::Service;
 
-/// Sends a request as the first of a new connection. `request` is the JSON form of a request of
-/// the named service, such as `{"Lint": {"org": "acme"}}` for `browse`.
+/// Sends a request as the first of a new connection. `name` is `submit`, or that of a read.
+/// `request` is in its JSON form, such as `{"org": "acme"}` for `lint`.
 pub async fn call<Reply: DeserializeOwned>(
     service: &Service,
     caller: &CallerIdentity,
@@ -23,26 +24,39 @@ pub async fn call<Reply: DeserializeOwned>(
     let _session = service
         .open_session(caller)
         .map_err(|error| ApiError::new("unauthenticated", error.to_string()))?;
-    let adapter = Adapter { service: service.clone(), caller: caller.clone() };
-    let response = match name {
-        "check" => Box::pin(respond(Check::serve(adapter), request)).await,
-        "admin" => Box::pin(respond(Admin::serve(adapter), request)).await,
-        "browse" => Box::pin(respond(Browse::serve(adapter), request)).await,
-        "reports" => Box::pin(respond(Reports::serve(adapter), request)).await,
-        other => panic!("unknown RPC service `{other}`"),
-    };
-    // A response is an enum with one variant for each method.
-    let mut variant: BTreeMap<String, Result<Reply, ApiError>> =
-        rmp_serde::from_slice(&response).unwrap();
-    variant.pop_first().unwrap().1
+    let reply = Box::pin(call_encoded(service, caller, name, request)).await?;
+    Ok(decode(&reply).unwrap())
 }
 
-async fn respond<S>(server: S, request: Value) -> Vec<u8>
-where
-    S: Serve<Req: DeserializeOwned, Resp: Serialize>,
-{
-    let decoded = serde_json::from_value::<S::Req>(request.clone());
-    let decoded = decoded.unwrap_or_else(|error| panic!("{request}: {error}"));
-    let response = server.serve(tarpc::context::current(), decoded).await.unwrap();
-    rmp_serde::to_vec_named(&response).unwrap()
+/// Like [`call`], on a connection that is already open. Returns the encoded reply.
+pub(super) async fn call_encoded(
+    service: &Service,
+    caller: &CallerIdentity,
+    name: &str,
+    request: Value,
+) -> Result<ByteBuf, ApiError> {
+    let deadline = Instant::now() + DEADLINE_MAX;
+    let reply = match name {
+        "submit" => encode_body(&service.submit(caller, parse(request), deadline).await?),
+        "check" => encode_body(&service.check(caller, parse(request), deadline).await?),
+        "explain" => encode_body(&service.explain(caller, parse(request), deadline).await?),
+        _ => Ok(service.call(caller, name, encode_read(name, request), deadline).await?),
+    };
+    Ok(reply.unwrap())
+}
+
+fn encode_read(name: &str, request: Value) -> ByteBuf {
+    macro_rules! encode {
+        ($($section:ident { $($name:literal: $kind:ty => $reply:ty,)* })*) => {
+            match name {
+                $($($name => encode_body(&parse::<$kind>(request)).unwrap(),)*)*
+                other => panic!("unknown read `{other}`"),
+            }
+        };
+    }
+    bailiwick_rpc::with_calls!(encode)
+}
+
+fn parse<T: DeserializeOwned>(request: Value) -> T {
+    T::deserialize(&request).unwrap_or_else(|error| panic!("{request}: {error}"))
 }

@@ -135,24 +135,24 @@ async fn rpc(
     row: &Row,
     is_dry_run: bool,
 ) -> Result<Verdict, ApiError> {
-    for (service, request) in &row.calls {
-        world.call::<IgnoredAny>(caller, service, request.clone()).await?;
+    for (name, request) in &row.calls {
+        world.call::<IgnoredAny>(caller, name, request.clone()).await?;
     }
     if let Some(id) = &row.get {
-        let request = json!({ "Get": { "id": id, "at": "linearizable" } });
-        world.call::<IgnoredAny>(caller, "browse", request).await?;
+        let request = json!({ "id": id, "at": "linearizable" });
+        world.call::<IgnoredAny>(caller, "get", request).await?;
     }
     if let Some(id) = row.schedule {
-        let request = json!({ "Schedules": { "request": { "org": "acme", "id": id } } });
-        if world.call::<SchedulesReply>(caller, "reports", request).await?.schedules.is_empty() {
+        let request = json!({ "org": "acme", "id": id });
+        if world.call::<SchedulesReply>(caller, "schedules", request).await?.schedules.is_empty() {
             return Ok(Verdict::Refused);
         }
     }
     if let Some(list) = &row.list {
         let org = row.url.split('?').next().filter(|path| *path != "/v1/orgs").map(|_| "acme");
         let query = json!({ "org": org, "list": list, "limit": 100 });
-        let request = json!({ "List": { "query": query, "at": "linearizable" } });
-        let reply: ListReply = world.call(caller, "browse", request).await?;
+        let request = json!({ "query": query, "at": "linearizable" });
+        let reply: ListReply = world.call(caller, "list", request).await?;
         return Ok(match reply.window.items.len() {
             // The RPC API hides another organisation by listing nothing of it.
             0 if caller == "other_owner" => Verdict::Refused,
@@ -168,8 +168,8 @@ async fn rpc(
         });
     }
     let commands = [encode_command(&command(change))?];
-    let request = json!({ "Preview": { "request": { "commands": commands } } });
-    let reply: PreviewReply = world.call(caller, "admin", request).await?;
+    let request = json!({ "commands": commands });
+    let reply: PreviewReply = world.call(caller, "preview", request).await?;
     Ok(match reply.rejected {
         Some((_, it)) => Verdict::of_error(&it.code, &it.message),
         None => Verdict::Permitted((!row.records_usage).then_some(reply.changes_total)),

@@ -4,8 +4,8 @@
 #   url            the path and the query; a relative path is below /v1/orgs/acme/
 #   headers, body  if needed; a body that is a string is sent as it is
 # The equivalent RPC calls, all of which must succeed:
-#   calls          pairs of a service and a request
-#   get, list      a `Browse` call; both APIs must list the same number of items
+#   calls          pairs of a read's name and its request
+#   get, list      the read of that name; both APIs must list the same number of items
 #   schedule       the ID of a schedule that the report must contain
 #   change         a command; both APIs must preview the same number of changes
 # An intended difference:
@@ -51,7 +51,7 @@ clearDefaultAccessGroup:
   change: {set_default: {org: acme, group: null}}
 getRequestOutcome:
   url: requests/$request
-  calls: [[admin, {Outcome: {request_id: $request}}]]
+  calls: [[outcome, {id: $request}]]
   stricter_for: [other_owner]
 
 # Places
@@ -558,7 +558,7 @@ removeUserGroupPermissionSet:
     assign_group_sets: {group: staff, verb: remove, sets: [{bundle: membercare-explore}]}
 listUserGroupMembers:
   url: user-groups/staff/members
-  calls: [[browse, {Get: {id: {user_group: [acme, staff]}, at: local}}]]
+  calls: [[get, {id: {user_group: [acme, staff]}, at: local}]]
   list: {members: {group: staff}}
 setUserGroupMembers:
   url: user-groups/staff/members
@@ -794,7 +794,7 @@ unlinkFromDirectory:
     compound: {org: acme, commands: [], attachments: [{clear: {target: {user: [acme, lina]}, kind: link}}]}
 getDirectoryReport:
   url: reports/directories
-  calls: [[reports, {Directories: {request: {org: acme}}}]]
+  calls: [[directories, {org: acme}]]
 
 # Settings
 getSettings:
@@ -876,95 +876,95 @@ check:
   url: check
   body: {subject: "application:erp", action: GET, resource: /v2/leads}
   calls:
-    - [check, {Check: {request: {org: acme, subject: "application:erp", action: GET, resource: /v2/leads}}}]
+    - [check, {org: acme, subject: "application:erp", action: GET, resource: /v2/leads}]
   # The RPC API answers with a denial, for the reason `org_unknown`.
   stricter_for: [other_owner]
 explain:
   url: explain
   body: {subject: "application:erp", action: GET, resource: /v2/leads}
   calls:
-    - [check, {Explain: {request: {org: acme, subject: "application:erp", action: GET, resource: /v2/leads}}}]
+    - [explain, {org: acme, subject: "application:erp", action: GET, resource: /v2/leads}]
   stricter_for: [other_owner]
 whoAmI:
   url: whoami
-  calls: [[browse, {Whoami: {}}]]
+  calls: [[whoami, {}]]
   stricter_for: [other_owner]
 whoCan:
   url: reports/who-can?action=GET&resource=/v2/leads
-  calls: [[reports, {Holders: {request: {org: acme, action: GET, resource: /v2/leads}}}]]
+  calls: [[holders, {org: acme, action: GET, resource: /v2/leads}]]
 whoCould:
   url: reports/who-could?action=GET&resource=/v2/leads&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z
   # Like this call, it needs a view of the whole organisation.
-  calls: [[browse, {Lint: {org: acme}}]]
+  calls: [[lint, {org: acme}]]
 listFollowers:
   url: reports/followers
-  calls: [[reports, {Matrix: {request: {org: acme}}}]]
+  calls: [[matrix, {org: acme}]]
 countStoresByZoneAndGroup:
   url: reports/zone-groups
-  calls: [[reports, {Matrix: {request: {org: acme}}}]]
+  calls: [[matrix, {org: acme}]]
 listGroupActions:
   url: reports/group-actions
-  calls: [[reports, {Matrix: {request: {org: acme}}}]]
+  calls: [[matrix, {org: acme}]]
 whatCan:
   url: reports/what-can?subject=application:erp
-  calls: [[browse, {WhatCan: {request: {org: acme, subject: "application:erp"}}}]]
+  calls: [[what_can, {org: acme, subject: "application:erp"}]]
 listEffectiveScopes:
   url: reports/effective-scopes?subject=user:stan
-  calls: [[browse, {EffectiveScopes: {request: {org: acme, subject: "user:stan"}}}]]
+  calls: [[effective_scopes, {org: acme, subject: "user:stan"}]]
 getEntitlements:
   url: reports/entitlements?subject=user:tess
-  calls: [[browse, {Holdings: {request: {org: acme, subject: "user:tess"}}}]]
+  calls: [[holdings, {org: acme, subject: "user:tess"}]]
 compareSubjects:
   url: reports/comparison?first=user:stan&second=user:tess
   calls:
-    - [browse, {WhatCan: {request: {org: acme, subject: "user:stan"}}}]
-    - [browse, {WhatCan: {request: {org: acme, subject: "user:tess"}}}]
+    - [what_can, {org: acme, subject: "user:stan"}]
+    - [what_can, {org: acme, subject: "user:tess"}]
 getOverview:
   url: reports/overview
-  calls: [[reports, {Overview: {request: {org: acme, part: summary}}}]]
+  calls: [[overview, {org: acme, part: summary}]]
 getTraffic:
   url: reports/traffic
-  calls: [[reports, {Overview: {request: {org: acme, part: traffic}}}]]
+  calls: [[overview, {org: acme, part: traffic}]]
 lint:
   url: reports/lint
-  calls: [[browse, {Lint: {org: acme}}]]
+  calls: [[lint, {org: acme}]]
 listUsage:
   url: reports/usage
-  calls: [[browse, {Usage: {request: {org: acme}}}]]
+  calls: [[usage, {org: acme}]]
 listDenials:
   url: reports/denials
-  calls: [[reports, {Denials: {request: {org: acme, max: 100}}}]]
+  calls: [[denials, {org: acme, max: 100}]]
 suggestAccessGroup:
   url: reports/suggested-access-group
   body: "method,path\nGET,/v2/leads\n"
-  calls: [[browse, {Suggest: {request: {org: acme, calls: [[GET, /v2/leads, 1]]}}}]]
+  calls: [[suggest, {org: acme, calls: [[GET, /v2/leads, 1]]}]]
 getMatrix:
   url: matrices/groups_data
-  calls: [[reports, {Matrix: {request: {org: acme, query: {kind: groups_data}}}}]]
+  calls: [[matrix, {org: acme, query: {kind: groups_data}}]]
 
 # Audit log
 listAuditEntries:
   url: audit/entries
-  calls: [[browse, {Audit: {query: {org: acme}}}]]
+  calls: [[audit, {org: acme}]]
 getAuditEntry:
   url: audit/entries/$revision
-  calls: [[browse, {AuditEntry: {revision: $revision}}]]
+  calls: [[audit_entry, {revision: $revision}]]
 undoAuditEntry:
   url: audit/entries/$revision/undo
-  calls: [[admin, {Inverse: {of: $revision}}]]
+  calls: [[inverse, {of: $revision}]]
   change: {put_stores: {org: acme, mode: edit, rows: [{code: s1, name: One}]}}
 readAuditFeed:
   url: audit/feed
-  calls: [[reports, {AuditFeed: {request: {query: {org: acme}, start: oldest}}}]]
+  calls: [[audit_feed, {query: {org: acme}, start: oldest}]]
 diffRevisions:
   url: audit/diff?from=8
-  calls: [[browse, {Diff: {org: acme, from: 8, to: $revision}}]]
+  calls: [[diff, {org: acme, from: 8, to: $revision}]]
 getRevisionAt:
   url: audit/revision?time=2026-05-28T20:26:40.020Z
-  calls: [[reports, {RevisionAt: {request: {org: acme, time: 1780000000020}}}]]
+  calls: [[revision_at, {org: acme, time: 1780000000020}]]
 streamEvents:
   url: events?after=1&count=1
-  calls: [[browse, {Watch: {request: {org: acme, max: 1, wait_ms: 0, from: 1}}}]]
+  calls: [[watch, {org: acme, max: 1, wait_ms: 0, from: 1}]]
 
 # Proposals
 listProposals:
@@ -986,7 +986,7 @@ withdrawProposal:
 # Schedules
 listSchedules:
   url: schedules
-  calls: [[reports, {Schedules: {request: {org: acme}}}]]
+  calls: [[schedules, {org: acme}]]
 getSchedule:
   url: schedules/$schedule
   schedule: $schedule
@@ -997,17 +997,17 @@ cancelSchedule:
 # Access reviews. A fingerprint is what `getReview` reports for that right.
 listReviews:
   url: reviews
-  calls: [[reports, {Reviews: {request: {org: acme}}}]]
+  calls: [[reviews, {org: acme}]]
 createReview:
   url: reviews
   body: {id: q1, place: "zone:north"}
   change: {review: {create: {id: q1, place: "zone:north"}}}
 getReview:
   url: reviews/q4
-  calls: [[reports, {Review: {request: {org: acme, id: q4}}}]]
+  calls: [[review, {org: acme, id: q4}]]
 exportReview:
   url: reviews/q4/export
-  calls: [[reports, {Review: {request: {org: acme, id: q4}}}]]
+  calls: [[review, {org: acme, id: q4}]]
 confirmRights:
   url: reviews/q4/confirm
   body: {targets: ["tess/permission-set:loyalty-explore"]}
@@ -1045,7 +1045,7 @@ deleteReview:
 # Files, which the CLI turns into these calls
 exportPolicy:
   url: policy
-  calls: [[browse, {Lint: {org: acme}}]]
+  calls: [[lint, {org: acme}]]
 applyPolicy:
   url: policy/apply
   body: {resources: {Spare: New}}
@@ -1060,7 +1060,7 @@ testPolicy:
   body:
     {tests: [{name: Leads, subject: "till:s1/t1", action: GET, resource: /v2/leads, expect: deny}]}
   calls:
-    - [check, {Check: {request: {org: acme, subject: "till:s1/t1", action: GET, resource: /v2/leads}}}]
+    - [check, {org: acme, subject: "till:s1/t1", action: GET, resource: /v2/leads}]
   # The node reads a file only for users and operators.
   stricter_for: [application, enforcement_point, other_owner]
 importCsv:
@@ -1075,13 +1075,13 @@ importOpenApi:
       {org: acme, mode: import, rows: [{method: GET, path: /new, resource: {to: Customer}}]}
 exportRows:
   url: exports/stores
-  calls: [[browse, {List: {query: {org: acme, list: {stores: {}}, limit: 100}, at: local}}]]
+  calls: [[list, {query: {org: acme, list: {stores: {}}, limit: 100}, at: local}]]
   stricter_for: [other_owner]
 
 # Exclusions and custom modules
 listExclusions:
   url: exclusions
-  calls: [[reports, {Attachments: {request: {org: acme}}}]]
+  calls: [[attachments, {org: acme}]]
 setExclusion:
   url: exclusions/new
   body: {permission_sets: [spare], user_groups: [staff]}
@@ -1104,7 +1104,7 @@ setCustomModule:
 # Rules, which are as visible as user groups, and hours, which are as visible as their place
 listRules:
   url: rules
-  calls: [[reports, {Attachments: {request: {org: acme}}}]]
+  calls: [[attachments, {org: acme}]]
 getRule:
   url: rules/till
   get: {user_group: [acme, temps]}
@@ -1132,7 +1132,7 @@ removeLimits:
   change: {rule: [till, {limit: {remove: {place: "store:s3", bounds: {}}}}]}
 listHours:
   url: hours
-  calls: [[reports, {Attachments: {request: {org: acme}}}]]
+  calls: [[attachments, {org: acme}]]
 getHours:
   url: hours/store:s3/weekly
   get: {store: [acme, s3]}

@@ -110,11 +110,11 @@ impl World {
     pub async fn call<Reply: DeserializeOwned>(
         &self,
         caller: &str,
-        service: &str,
+        name: &str,
         request: Value,
     ) -> Result<Reply, ApiError> {
         let identity = self.keys.get(caller).map(|key| key.identity.clone()).unwrap_or_default();
-        rpc::testing::call(&self.node.fixture.service, &identity, service, request).await
+        rpc::testing::call(&self.node.fixture.service, &identity, name, request).await
     }
 
     pub async fn submit(
@@ -127,8 +127,7 @@ impl World {
         let command = encode_command(change)?;
         // Break-glass access needs a reason.
         let request = json!({ "request_id": id, "command": command, "reason": "test" });
-        let request = json!({ "Submit": { "request": request } });
-        Ok((id, self.call(caller, "admin", request).await?))
+        Ok((id, self.call(caller, "submit", request).await?))
     }
 }
 
