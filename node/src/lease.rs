@@ -65,7 +65,7 @@ pub struct Poll {
     pub age_ms: Option<u64>,
     /// Why it could not use or save the last copy.
     pub problem: Option<String>,
-    /// With a problem, the lease that it saved last. Earlier followers never send this.
+    /// With a problem, the lease that it saved last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_saved: Option<(Position, Terms)>,
     /// The newest cluster version whose objects it can decode.
@@ -144,11 +144,11 @@ pub struct Packed {
 }
 
 impl Poll {
-    /// The cluster version for the follower's copy. The earliest followers name none, and support
-    /// version 3. No copy is for an older version, because omitting an object such as an action
-    /// table could widen access.
-    pub fn supported_version(&self) -> ClusterVersion {
-        self.version.unwrap_or_default().max(ClusterVersion::V3)
+    /// Whether the follower is too old to decode every object that a copy can have. It refuses such
+    /// a copy, and misses all later changes.
+    pub fn is_outdated(&self) -> bool {
+        // The poll that confirms a deletion states nothing else.
+        !self.has_deleted_copy && self.version < Some(ClusterVersion::V5)
     }
 
     /// The lease on the follower's disk, if it is known. Only that one outlasts a restart.

@@ -127,16 +127,8 @@ pub(crate) fn denial_codes() -> impl Iterator<Item = &'static str> {
     of_policy.map(DecisionReason::as_str).chain([PLACES_TOO_MANY, OBLIGATIONS_UNSUPPORTED])
 }
 
-/// Gives a row the reason that followers report, because older nodes drop a row with any other.
-fn with_released_reason(mut row: Denial) -> Denial {
-    if let Some(reason) = DecisionReason::from_code(&row.reason) {
-        reason.to_released().as_str().clone_into(&mut row.reason);
-    }
-    row
-}
-
-/// The reason of a row from a follower or an older node. Their code for a failed condition is the
-/// released one, but the resource names the test.
+/// The reason of a row from a follower. Those of release 9dcfe096 report a failed condition under a
+/// more general code, but the resource names the test.
 fn restored_reason(row: &Denial) -> &str {
     let failed = DecisionReason::ConditionFailed;
     if row.reason == failed.to_released().as_str() && failed_test(&row.path).is_some() {
@@ -175,10 +167,10 @@ impl DenyFeed {
         self.shards.get(usize::try_from(hash % SHARDS as u64).ok()?)
     }
 
-    /// Removes all rows, and returns them as a follower reports them.
+    /// Removes all rows, and returns them for a follower to report.
     pub fn drain(&self) -> Vec<Denial> {
         let rows = self.shards.iter().flat_map(|shard| std::mem::take(&mut shard.lock().rows));
-        rows.map(|row| with_released_reason(to_denial(&row))).collect()
+        rows.map(|row| to_denial(&row)).collect()
     }
 
     /// Adds the rows that a follower has drained. Rows with an unknown reason are dropped.
@@ -337,8 +329,7 @@ pub fn merge(replies: impl IntoIterator<Item = DenialsReply>, max: usize) -> Den
         merged.silent.extend(reply.silent);
         merged.since = merged.since.max(reply.since);
         merged.dropped = merged.dropped.saturating_add(reply.dropped);
-        for mut row in reply.rows {
-            row.reason = restored_reason(&row).to_owned();
+        for row in reply.rows {
             let key = (
                 row.subject.clone(),
                 row.method.clone(),
@@ -450,19 +441,19 @@ mod tests {
     }
 
     #[test]
-    fn a_followers_report_has_released_reasons_and_the_node_restores_them() {
+    fn a_failed_condition_keeps_its_reason_in_the_report_of_any_follower() {
         let follower = DenyFeed::default();
         let limited = get("acme", "user:ann", "action:pay/issue#resource.amount <= 50");
         follower.record(limited, &answer(DecisionReason::ConditionFailed));
         follower.record(get("acme", "user:bob", "action:pay/issue"), &answer(Reason::ScopeMissing));
         let report = follower.drain();
-        let reported = Vec::from_iter(report.iter().map(|row| row.reason.as_str()));
-        assert_eq!(reported, ["scope_missing"; 2]);
+        let mut from_9dcfe096 = report.clone();
+        from_9dcfe096.iter_mut().for_each(|row| row.reason = "scope_missing".to_owned());
 
-        let node = DenyFeed::default();
-        node.import("acme", &report);
-        let from_older_node = DenialsReply { rows: report, ..DenialsReply::default() };
-        for reply in [node.query("acme", "", None, |_| true), merge([from_older_node], 0)] {
+        for rows in [report, from_9dcfe096] {
+            let node = DenyFeed::default();
+            node.import("acme", &rows);
+            let reply = node.query("acme", "", None, |_| true);
             let reasons = reply.rows.iter().map(|row| (&*row.subject, &*row.reason));
             let expected = [("user:ann", "condition_failed"), ("user:bob", "scope_missing")];
             assert_eq!(BTreeMap::from_iter(reasons), BTreeMap::from(expected));

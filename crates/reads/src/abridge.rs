@@ -39,7 +39,7 @@ pub(crate) fn preview(reply: &mut PreviewReply) {
 }
 
 /// Replaces the rows about people that do not fit with rows that have only counts, so that a client
-/// of any release adds up the whole impact. Returns whether there were any.
+/// adds up the whole impact. Returns whether there were any.
 pub(crate) fn impact(impact: &mut Impact) -> bool {
     if count_fitting(&impact.people) == impact.people.len() {
         return false;

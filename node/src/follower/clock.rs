@@ -40,7 +40,6 @@ pub struct Anchor {
     boot_id: Option<Arc<str>>,
     /// Whether the machine has just rebooted without a hardware clock, and has not reached a node.
     /// Setting the clock then tells how long it was off, and is no jump.
-    // Earlier builds refuse a stored copy with an unknown field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     awaits_time: bool,
 }

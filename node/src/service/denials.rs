@@ -18,8 +18,7 @@ pub(super) const TOPIC: &str = "denies";
 /// How long the other nodes have to answer. The reply names those that do not.
 const PEER_WAIT: Duration = Duration::from_secs(1);
 
-/// The request between nodes. A node that reads it as a `DeniesRequest` ignores the additional
-/// filters, so the asking node applies them again.
+/// The request between nodes.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct PeerRequest {
     #[serde(flatten)]
@@ -57,28 +56,4 @@ pub(super) fn local(service: &Inner, peer: &PeerRequest) -> DenialsReply {
     let feed = service.pdp.deny_feed();
     let reply = feed.query(org, &peer.request.text, peer.request.observed, is_visible);
     DenialsReply { answered_by: vec![service.node], ..reply }
-}
-
-#[cfg(test)]
-mod tests {
-    use bailiwick_rpc::api::DeniesRequest;
-
-    use super::*;
-    use crate::cluster::wire;
-
-    #[test]
-    fn the_request_between_nodes_is_compatible_in_both_directions() {
-        let older = DeniesRequest {
-            org: Some("acme".parse().unwrap()),
-            text: "coupons".to_owned(),
-            max: 7,
-            observed: Some(true),
-        };
-        let read: PeerRequest = wire::decode(&wire::encode(&older).unwrap()).unwrap();
-        assert_eq!((&read.request, &read.seen_by), (&older.clone().into(), &None));
-        let newer = PeerRequest { seen_by: Some("nora".parse().unwrap()), ..read };
-        let bytes = wire::encode(&newer).unwrap();
-        assert_eq!(wire::decode::<DeniesRequest>(&bytes).unwrap(), older);
-        assert_eq!(wire::decode::<PeerRequest>(&bytes).unwrap().seen_by, newer.seen_by);
-    }
 }

@@ -39,7 +39,7 @@ pub struct FollowerRecord {
     pub problem: Option<String>,
     /// Whether its disk may still hold a user who has been erased.
     pub erasure_pending: bool,
-    /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
+    /// Whether its build is too old for the cluster, so that it may miss revocations.
     pub outdated: bool,
     /// Its version and commit.
     pub build: Option<String>,
@@ -120,7 +120,7 @@ impl FollowerRecord {
 
         let notes = [
             self.erasure_pending.then_some("an erasure has not reached it"),
-            self.outdated.then_some("upgrade it: it ignores rules, hours and loans"),
+            self.outdated.then_some("upgrade it: it may miss revocations"),
             self.problem.as_deref(),
             blocks.as_deref(),
             self.certificate_note(),

@@ -23,7 +23,7 @@ pub struct Contact {
     pub revision: Option<Revision>,
     /// Why it could not use or save the last copy.
     pub problem: Option<String>,
-    /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
+    /// Whether its build is too old to decode every copy, so that it can miss revocations.
     pub is_outdated: bool,
     pub machine: Machine,
     /// The offline period in its copy, which an edit may not have reached.

@@ -1,7 +1,4 @@
-//! The messages of the read `denials`.
-//!
-//! Nodes also exchange them. Each has all fields of its counterpart in the read `denies`, under the
-//! same names, so a node that knows only those messages can take part.
+//! The messages of the read `denials`, which nodes also exchange.
 
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
@@ -106,35 +103,5 @@ impl From<Denial> for DenyRow {
     fn from(row: Denial) -> Self {
         let Denial { subject, method, path, reason, observed, count, first, last, .. } = row;
         Self { subject, method, path, reason, observed, count, first, last }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::codec::{decode, encode};
-
-    #[test]
-    fn nodes_with_and_without_revisions_understand_each_other() {
-        let request = DenialsRequest {
-            text: "coupons".to_owned(),
-            since: Some(Tick(5)),
-            ..DenialsRequest::default()
-        };
-        let read: DeniesRequest = decode(&encode(&request).unwrap()).unwrap();
-        assert_eq!(read, request.into());
-
-        let row = Denial {
-            subject: "user:ann".to_owned(),
-            place: Some("zone:north".to_owned()),
-            count: 3,
-            revision: Some(Revision(40)),
-            ..Denial::default()
-        };
-        let newer = DenialsReply { rows: vec![row], answered_by: vec![2], ..Default::default() };
-        let older: DeniesReply = decode(&encode(&newer).unwrap()).unwrap();
-        assert_eq!(older, newer.into());
-        let read: DenialsReply = decode(&encode(&older).unwrap()).unwrap();
-        assert_eq!(read, older.into());
     }
 }

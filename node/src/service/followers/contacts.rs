@@ -136,13 +136,7 @@ pub(in crate::service) fn known_contacts(service: &Inner, org: Option<&OrgCode>)
     let view = service.views.policy();
     let orgs = view.state.orgs.iter().filter(|(code, _)| org.is_none_or(|org| org == *code));
     let ids = orgs.flat_map(|(_, org)| org.attachments.followers().keys());
-    let mut all: Contacts =
-        ids.filter_map(|id| Some((id.clone(), service.followers.contacts.get(id)?))).collect();
-
-    for id in service.followers.publisher.outdated() {
-        all.entry(id).and_modify(|contact| contact.is_outdated = true);
-    }
-    all
+    ids.filter_map(|id| Some((id.clone(), service.followers.contacts.get(id)?))).collect()
 }
 
 /// Merges the contacts of the other nodes, and returns the nodes that did not reply.

@@ -102,8 +102,7 @@ impl Service {
         poll: &Poll,
     ) -> Result<Offer, Error> {
         let (org, id) = follower_of(&cx)?;
-        let (mut offers, superseded) =
-            self.0.followers.publisher.subscribe(&org, &id, poll.supported_version())?;
+        let (mut offers, superseded) = self.0.followers.publisher.subscribe(&org, &id)?;
         self.0.pdp.admission().admit_connection(cx.tenant(), connection)?;
         let key = cx.viewer().credential.clone();
         // A follower has only one waiting poll, which therefore needs no memory quota.
@@ -187,6 +186,7 @@ impl Service {
         contact.revision = self.confirmed_revision(&id, poll);
         contact.offline_seconds = held_period.max(saved_period);
         contact.problem = poll.problem.as_deref().map(printable);
+        contact.is_outdated = poll.is_outdated();
         contact.machine = poll.machine.clone();
         contact.machine.build = poll.machine.build.as_deref().map(printable);
 
@@ -299,5 +299,74 @@ fn follower_of(cx: &Context) -> Result<(OrgCode, CredentialId), Error> {
     match key.and_then(|key| view.state.follower_of(key)) {
         Some(follower) => Ok((org, follower.id.clone())),
         None => Err(Error::Forbidden("this is not a follower's key".to_owned())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use bailiwick_policy::follower::{self, Follower};
+    use bailiwick_policy::version::ClusterVersion;
+    use tokio::sync::Semaphore;
+
+    use super::*;
+    use crate::lease::Terms;
+    use crate::service::testing::{Fixture, Key, QUOTAS};
+
+    async fn create_follower(fixture: &Fixture) -> Key {
+        let key = Key::generate("shop");
+        let settings = Follower::new("org".parse().unwrap());
+        let new = (key.id.clone(), Secret::TokenHash(key.token.hash()), settings);
+        fixture.commit(follower::create(&"acme".parse().unwrap(), [new]).into_command()).await;
+        key
+    }
+
+    /// Returns the offer that answers a poll, and the contact that the node then has.
+    async fn send(service: &Service, key: &Key, poll: &Poll) -> (Offer, Contact) {
+        let connection = ConnectionSlot::new(Arc::new(Semaphore::new(1)), None);
+        let cx = service.admit(&key.identity, Access::Follow, 0).await.unwrap();
+        let offer = service.wait_for_offer(cx, &connection, poll).await.unwrap();
+        (offer, service.0.followers.contacts.get(&key.id).unwrap())
+    }
+
+    fn publish(service: &Service) -> tokio::task::JoinHandle<()> {
+        let service = service.clone();
+        tokio::spawn(async move { service.publish_copies().await })
+    }
+
+    #[tokio::test]
+    async fn a_follower_below_version_5_raises_an_alarm_until_it_is_upgraded() {
+        let fixture = Fixture::new(QUOTAS).await;
+        let key = create_follower(&fixture).await;
+        let _publisher = publish(&fixture.service);
+
+        for (version, is_outdated) in [(None, true), (Some(4), true), (Some(5), false)] {
+            let poll = Poll { version: version.map(ClusterVersion), ..Poll::default() };
+            let (_, contact) = send(&fixture.service, &key, &poll).await;
+
+            let alarms = alarms(&fixture.service.0);
+            let has_alarm = alarms.iter().any(|it| it.message.contains("a follower is too old"));
+            assert_eq!((has_alarm, contact.is_outdated), (is_outdated, is_outdated), "{version:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_follower_does_not_confirm_a_copy_that_it_cannot_decode() {
+        let fixture = Fixture::new(QUOTAS).await;
+        let key = create_follower(&fixture).await;
+        let _publisher = publish(&fixture.service);
+        let (current, _) = send(&fixture.service, &key, &Poll::default()).await;
+
+        // The follower holds an earlier copy, and reports its problem from the second poll on.
+        let position = Position { revision: Revision(2), ..current.position };
+        let terms = Terms { parts: [Hash::new([0; 32]); 2], ..current.content.terms().unwrap() };
+        for problem in [None, Some("the copy has a newer format".to_owned())] {
+            let poll = Poll { position, terms: Some(terms), problem, ..Poll::default() };
+            let (offer, contact) = send(&fixture.service, &key, &poll).await;
+
+            assert!(offer.position > position);
+            assert_eq!(contact.revision, Some(position.revision));
+        }
     }
 }

@@ -14,7 +14,6 @@ use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::report::projection::{Changes, Projector, Selection};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::At;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -47,14 +46,11 @@ pub struct Publisher {
 
 type Fleet = BTreeMap<CredentialId, Subscription>;
 type Offers = watch::Sender<Option<Offer>>;
-/// The newest cluster version that each follower supports.
-type Versions = BTreeMap<CredentialId, ClusterVersion>;
 
 #[derive(Clone)]
 struct Subscription {
     /// Notifies only if the content changes.
     offers: Offers,
-    version: ClusterVersion,
     polled: Instant,
     /// Ends the waiting poll.
     superseded: CancellationToken,
@@ -72,12 +68,7 @@ pub struct Offer {
 
 #[derive(Clone)]
 pub enum Content {
-    Copy {
-        terms: Terms,
-        parts: [Packed; 2],
-        /// Whether it omits objects that are too new for the follower.
-        is_partial: bool,
-    },
+    Copy { terms: Terms, parts: [Packed; 2] },
     Revoked,
     Failed(String),
 }
@@ -87,7 +78,6 @@ pub enum Content {
 struct Cache {
     /// The state of the last pass, and the time of the last full one.
     selected: Option<(State, Instant)>,
-    versions: Versions,
     common: Option<CachedPart>,
     local: BTreeMap<CredentialId, CachedPart>,
     contents: BTreeMap<CredentialId, Content>,
@@ -95,9 +85,7 @@ struct Cache {
 
 struct CachedPart {
     selection: Selection,
-    version: ClusterVersion,
     packed: Result<Packed, String>,
-    is_partial: bool,
 }
 
 impl Publisher {
@@ -106,7 +94,6 @@ impl Publisher {
         &self,
         org: &OrgCode,
         id: &CredentialId,
-        version: ClusterVersion,
     ) -> Result<(watch::Receiver<Option<Offer>>, CancellationToken), Error> {
         let mut fleets = self.fleets.lock();
         let fleet = fleets.entry(org.clone()).or_insert_with(|| {
@@ -123,23 +110,11 @@ impl Publisher {
             )));
         }
 
-        // What was offered to another build may be unreadable or incomplete for this one.
-        let previous = previous.filter(|it| it.version == version);
         let offers = previous.map(|it| it.offers).unwrap_or_default();
         let superseded = CancellationToken::new();
         let result = (offers.subscribe(), superseded.clone());
-        fleet.insert(
-            id.clone(),
-            Subscription { offers, version, polled: Instant::now(), superseded },
-        );
+        fleet.insert(id.clone(), Subscription { offers, polled: Instant::now(), superseded });
         Ok(result)
-    }
-
-    /// The followers whose copies omit objects that are too new for them.
-    pub fn outdated(&self) -> Vec<CredentialId> {
-        let fleets = self.fleets.lock();
-        let partial = fleets.values().flatten().filter(|(_, it)| it.has_partial_copy());
-        partial.map(|(id, _)| id.clone()).collect()
     }
 
     /// Runs the organisations' tasks. Never returns.
@@ -198,14 +173,14 @@ async fn run_pass(
     cache: &mut Cache,
 ) -> Result<ReadView, Error> {
     let read = pdp.reader().read(&At::Local).await?;
-    let versions: Versions = subscribers.iter().map(|(id, it)| (id.clone(), it.version)).collect();
+    let ids = Vec::from_iter(subscribers.keys().cloned());
 
     let update = {
         let pdp = pdp.clone();
         let org = org.clone();
         let view = read.view.clone();
         let old = std::mem::take(cache);
-        move || old.update(&pdp, &view.state, &org, versions)
+        move || old.update(&pdp, &view.state, &org, ids)
     };
     *cache = pdp.admission().pool().run_blocking(update).await?;
     Ok(read)
@@ -226,11 +201,6 @@ impl Subscription {
             matches!(*self.offers.borrow(), Some(Offer { content: Content::Revoked, .. }));
         self.polled.elapsed() < SUBSCRIPTION_TTL && !is_revoked
     }
-
-    fn has_partial_copy(&self) -> bool {
-        let offer = self.offers.borrow();
-        matches!(*offer, Some(Offer { content: Content::Copy { is_partial: true, .. }, .. }))
-    }
 }
 
 impl Content {
@@ -250,7 +220,7 @@ impl Content {
             offline_seconds: follower.offline_seconds,
             last_erasure,
         };
-        Self::Copy { terms, parts, is_partial: local.is_partial }
+        Self::Copy { terms, parts }
     }
 
     pub fn terms(&self) -> Option<Terms> {
@@ -259,20 +229,20 @@ impl Content {
 }
 
 impl Cache {
-    fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, versions: Versions) -> Self {
+    fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, ids: Vec<CredentialId>) -> Self {
         let Some(org) = state.orgs.get(org) else { return Self::default() };
 
         // Between full passes, only what has changed since the last pass is selected again.
         let previous = self.selected.take().filter(|(_, at)| at.elapsed() < FULL_PASS_INTERVAL);
         let old = previous.as_ref().and_then(|(old, _)| Some((old, old.orgs.get(&org.org.org)?)));
-        if self.versions == versions && old.is_some_and(|old| is_unchanged(old, (state, org))) {
+        let has_same_followers = self.contents.keys().eq(&ids);
+        if has_same_followers && old.is_some_and(|old| is_unchanged(old, (state, org))) {
             return Self { selected: previous, ..self };
         }
 
         let projector = Projector::new(state, org);
         let common = projector.common(|issuer, url| pdp.fetched_keys(issuer, url, &state.platform));
-        // Every build can decode all of the common part.
-        let common = CachedPart::new(common, VersionRange::SUPPORTED.max, self.common);
+        let common = CachedPart::new(common, self.common);
 
         let changes =
             old.map(|(state, org)| Changes::between(&Projector::new(state, org), &projector));
@@ -284,14 +254,14 @@ impl Cache {
         let valid = BTreeMap::from_iter(state.followers(org));
         let last_erasure = org.last_erasure();
         let mut new = Self::default();
-        for (id, version) in versions.clone() {
+        for id in ids {
             let Some(follower) = valid.get(&id) else {
                 new.contents.insert(id, Content::Revoked);
                 continue;
             };
             let local = match self.local.remove(&id) {
-                Some(part) if part.version == version && !is_concerned(&id, follower) => part,
-                stale => CachedPart::new(projector.local(follower), version, stale),
+                Some(part) if !is_concerned(&id, follower) => part,
+                stale => CachedPart::new(projector.local(follower), stale),
             };
 
             let content = Content::new(&common, &local, follower, last_erasure);
@@ -300,12 +270,7 @@ impl Cache {
         }
 
         let last_full_pass = previous.as_ref().map_or_else(Instant::now, |(_, at)| *at);
-        Self {
-            selected: Some((state.clone(), last_full_pass)),
-            versions,
-            common: Some(common),
-            ..new
-        }
+        Self { selected: Some((state.clone(), last_full_pass)), common: Some(common), ..new }
     }
 }
 
@@ -320,14 +285,12 @@ fn is_unchanged(
 }
 
 impl CachedPart {
-    fn new(selection: Selection, version: ClusterVersion, old: Option<Self>) -> Self {
-        if let Some(old) = old.filter(|old| old.version == version && old.selection == selection) {
+    fn new(selection: Selection, old: Option<Self>) -> Self {
+        if let Some(old) = old.filter(|old| old.selection == selection) {
             return Self { selection, ..old };
         }
 
-        let mut part = selection.redact();
-        let is_partial = part.limit_to(version);
-        let packed = Packed::new(&part).map_err(|error| error.to_string());
-        Self { selection, version, packed, is_partial }
+        let packed = Packed::new(&selection.redact()).map_err(|error| error.to_string());
+        Self { selection, packed }
     }
 }

@@ -24,13 +24,14 @@ pub(in crate::service) fn alarms(service: &Inner) -> Vec<Alarm> {
     let contacts = followers.filter_map(|(id, _)| service.followers.contacts.get(id));
     let now = service.pdp.reader().now();
     let recent = contacts.filter(|contact| now.0.saturating_sub(contact.at.0) < ALARM_AGE_MS);
-    let machines = Vec::from_iter(recent.map(|contact| contact.machine));
+    let recent = Vec::from_iter(recent);
+    let machines = Vec::from_iter(recent.iter().map(|contact| &contact.machine));
 
     let mut alarms = Vec::new();
-    if !service.followers.publisher.outdated().is_empty() {
+    if recent.iter().any(|contact| contact.is_outdated) {
         alarms.push(AlarmKind::FollowerOutdated.alarm(
-            "a follower is too old for rules, opening hours or memberships at places, and denies \
-             what only they grant: find it with `bailiwick follower list`, and upgrade it",
+            "a follower is too old for this cluster, and may miss revocations: find it with \
+             `bailiwick follower list`, and upgrade it",
         ));
     }
 
