@@ -144,11 +144,6 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     let mut command =
         Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
     if let Some(lasts_ms) = request.lasts_ms {
-        if view.state.cluster_version < ClusterVersion::V2 {
-            let message =
-                "--ttl requires cluster version 2: omit it, and revoke the credential later";
-            return Err(Error::BadRequest(message.to_owned()));
-        }
         command =
             command.with_expiry(Tick(request.request_id.made_at().0.saturating_add(lasts_ms)));
     }
@@ -163,8 +158,9 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     receive(service, &actor, &Source::default(), request).await
 }
 
-/// The actor and the reason of a rescue. The actor is the node, unless the leader may not know that
-/// kind of actor, or a credential has its ID. It is then an operator, which may have expired.
+/// The actor and the reason of a rescue. The actor is the node, unless a credential has its ID, or a
+/// leader of release 9dcfe096 still runs a version without that kind of actor. It is then an
+/// operator, which may have expired.
 fn rescuer(state: &State, node: u64) -> Result<(CredentialId, String), Error> {
     let reason = format!("made by `bailiwick-node operator` on node {node}");
     if let Ok(own) = format!("{RESCUE_ACTOR_PREFIX}{node}").parse::<CredentialId>()

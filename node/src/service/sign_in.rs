@@ -101,13 +101,8 @@ impl Service {
 
     async fn admit_anonymous(&self, from: &str) -> Result<(), Error> {
         self.0.sign_in_limits.admit_request(from, Instant::now())?;
-        let view = self.0.pdp.reader().read(&At::Local).await?.view;
-        if view.state.cluster_version >= ClusterVersion::V2 {
-            return Ok(());
-        }
-        let message = "single sign-on requires cluster version 2: upgrade every node, then raise \
-                       the cluster version";
-        Err(ApiError::new("version_required", message).into())
+        self.0.pdp.reader().read(&At::Local).await?;
+        Ok(())
     }
 
     async fn exchange(
@@ -156,9 +151,12 @@ async fn exchange(
         issued_at,
         expires_at: claims.expires_at,
     };
+
+    // A leader of release 9dcfe096 may still run version 2, which cannot store the session.
     let can_record = view.state.cluster_version >= ClusterVersion::V3;
     let session = if can_record { claims.session } else { ProviderSession::default() };
     commit(service, source, &org, command(secret.clone(), verified), session).await?;
+
     let view = service.views.policy();
     let credential = view.state.credential_with(&secret).ok_or_else(unconfirmed)?;
     let until = credential.bounds.not_after.ok_or_else(unconfirmed)?;

@@ -66,8 +66,16 @@ pub struct MemoryStore {
 
 impl MemoryStore {
     pub async fn new() -> Self {
+        Self::at_version(VersionRange::SUPPORTED.max).await
+    }
+
+    async fn at_version(version: ClusterVersion) -> Self {
         let disk = MemoryDisk::new().unwrap();
         let mut store = Self { store: Storage::open_disk(&disk, Driver::Inline).unwrap(), disk };
+        if version > ClusterVersion::V1 {
+            store.append_effects(Vec::new()).await;
+        }
+
         let operator = Secret::CertificateFingerprint(OPERATOR_FINGERPRINT);
         store.commit(Command::InitCluster { cluster: "c1".into(), operator }).await;
         for code in ["acme", "rival"] {
@@ -432,7 +440,15 @@ pub struct Fixture {
 
 impl Fixture {
     pub async fn new(quotas: Quotas) -> Self {
-        let store = MemoryStore::new().await;
+        Self::with_store(MemoryStore::new().await, quotas)
+    }
+
+    /// A node that applies the commands of a leader of release 9dcfe096 at cluster version 1.
+    pub async fn at_version_1() -> Self {
+        Self::with_store(MemoryStore::at_version(ClusterVersion::V1).await, QUOTAS)
+    }
+
+    fn with_store(store: MemoryStore, quotas: Quotas) -> Self {
         let (views, audit) = (store.store.views.clone(), store.store.audit.clone());
         let cluster = Arc::new(MemoryCluster {
             store: store.into(),

@@ -296,9 +296,7 @@ async fn a_caller_without_a_credential_learns_only_how_to_sign_in() {
         let errors = call_anonymous(&fixture.service, from, org).await;
         errors.map(|error| error.map_or("ok".to_owned(), |error| error.code().to_owned()))
     };
-    assert_eq!(codes("192.0.2.1:1", "acme").await, ["version_required"; 4]);
 
-    fixture.cluster.raise_version().await;
     let numbers = KeyNumbers::P256 { x: "A".repeat(43).into(), y: "A".repeat(43).into() };
     let issuer = Issuer {
         id: "login".parse().unwrap(),

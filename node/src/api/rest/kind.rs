@@ -55,8 +55,7 @@ pub trait Editable: Kind {
     type Body: DeserializeOwned + JsonSchema + Send + 'static;
 
     fn create(edits: &mut Edits<'_>, body: Self::Body) -> Result<(), Problem>;
-    /// Adds a command only for the parts that differ, because each command needs its own permission
-    /// and several commands need cluster version 2.
+    /// Adds a command only for the parts that differ, because each command needs its own permission.
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: Self::Body) -> Result<(), Problem>;
 }
 

@@ -222,9 +222,6 @@ impl Write {
         let service = self.call.service();
         let caller = self.call.caller();
         let snapshot = self.snapshot().await?;
-        if let Some(rejection) = snapshot.version_rejection(command) {
-            return Err(rejection.into());
-        }
         let request = PreviewRequest {
             commands: vec![encode_command(command)?],
             without_impact: false,

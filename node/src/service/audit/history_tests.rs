@@ -109,14 +109,13 @@ async fn a_group_lists_who_joined_and_left_by_command_undo_and_removal() {
     assert_eq!(lines[..3], [(created, false), (joined, true), (joined, true)]);
     let request = AuditFeedRequest { query: query("user-group:leads"), ..Default::default() };
     assert_eq!(service.audit_feed(operator, request).await.unwrap().events, all.events);
-    let released = service.read(operator, query("user-group:leads")).await.unwrap();
-    assert_eq!(released.entries.len(), 1, "the released call lists only the group's own changes");
+    let own = service.read(operator, query("user-group:leads")).await.unwrap();
+    assert_eq!(own.entries.len(), 1, "`audit` lists only the group's own changes");
 }
 
 #[tokio::test]
 async fn a_set_lists_members_only_while_their_group_has_it() {
     let (fixture, _) = two_zones().await;
-    fixture.cluster.raise_version().await;
     create_group(&fixture).await;
     for command in [
         members(Verb::Add, &["sid"], None),

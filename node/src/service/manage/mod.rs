@@ -9,13 +9,10 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Work};
-use bailiwick_policy::codec::Decoded;
 use bailiwick_policy::command::{Actor, Command, Idempotency};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
-use bailiwick_reads::outcome::rejection_body;
 use bailiwick_rpc::api::{At, Receipt, RejectionBody, SubmitReply, SubmitRequest, encode_command};
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::AuditReader;
@@ -96,7 +93,6 @@ impl Service {
         submission: Submission,
     ) -> Result<Resolution, Error> {
         let Submission { mut command, reads, expect, reason, idempotency } = submission;
-        let feature = Decoded { idempotency, mutation: Mutation::from(&command) }.feature();
         if let Some(idempotency) = idempotency {
             command = command.with_idempotency(idempotency);
         }
@@ -104,15 +100,6 @@ impl Service {
         let command = encode_command(&command)?;
         let request = SubmitRequest { request_id, command, reads, expect, reason, job: None };
         let cx = self.admit(caller, Access::Any, write::request_size(&request)).await?;
-        // A leader of the first release would reject the command without saying why. This node
-        // may lag behind an upgrade, so it asks the leader before it refuses.
-        if let Some(feature) = feature
-            && cx.latest().state.cluster_version < feature.version
-            && let Err(rejection) =
-                feature.check(cx.read(&At::Linearizable).await?.view.state.cluster_version)
-        {
-            return Ok(Resolution::Rejected(rejection_body(&rejection)));
-        }
         let deadline = Instant::now() + READ_WAIT;
         let reply = write::submit(cx.clone(), request, deadline).await?;
         Ok(resolve(cx, request_id, idempotency, reply).await)

@@ -5,15 +5,11 @@ use std::sync::Arc;
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::rule_view::RuleView;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
-use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserGroupId, UserId};
-use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::list::{self, Item, ListQuery};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
 use bailiwick_reads::browse;
-use bailiwick_reads::outcome::rejection_body;
-use bailiwick_rpc::api::RejectionBody;
 
 use crate::service::access::Context;
 use crate::service::credential_expiry;
@@ -59,12 +55,6 @@ impl Snapshot {
     /// The version of the platform's catalogue, which defines the predefined objects.
     pub fn catalogue_version(&self) -> u32 {
         self.state.platform.version
-    }
-
-    /// Why the cluster's version is too old for a command, if it is.
-    pub fn version_rejection(&self, command: &Command) -> Option<RejectionBody> {
-        let feature = Mutation::from(command).operation().feature?;
-        feature.check(self.state.cluster_version).err().as_ref().map(rejection_body)
     }
 
     /// One object.

@@ -90,8 +90,7 @@ struct Acme {
 }
 
 impl Acme {
-    async fn at_version_1() -> Self {
-        let fixture = Fixture::new(QUOTAS).await;
+    async fn on(fixture: Fixture) -> Self {
         let rows = vec![UserRow { email: Field::To(ADDRESS.into()), ..UserRow::new(id("ann")) }];
         fixture.commit(Command::PutUsers { org: id("acme"), mode: PutMode::Edit, rows }).await;
         let register = Command::RegisterApplication {
@@ -111,10 +110,9 @@ impl Acme {
         Self { fixture, gateway }
     }
 
-    /// Like [`Self::at_version_1`], at version 2 and with the external IDs of `ann` and `erp`.
+    /// Also sets the external IDs of `ann` and `erp`.
     async fn with_external_ids(user: &str, application: &str) -> Self {
-        let acme = Self::at_version_1().await;
-        acme.fixture.cluster.raise_version().await;
+        let acme = Self::on(Fixture::new(QUOTAS).await).await;
         let targets = [
             (ObjectId::User(id("acme"), id("ann")), user),
             (ObjectId::Application(id("acme"), id("erp")), application),
@@ -189,7 +187,7 @@ async fn a_new_issuer_requires_a_sign_that_the_address_is_verified() {
 
 #[tokio::test]
 async fn an_issuer_from_version_1_keeps_its_users_after_the_upgrade_and_an_edit() {
-    let acme = Acme::at_version_1().await;
+    let acme = Acme::on(Fixture::at_version_1().await).await;
     let unmarked = [(json!({"aud": "api", "email": ADDRESS}), ANN)];
     acme.trust(users("email")).await;
     acme.assert_callers(&unmarked).await;

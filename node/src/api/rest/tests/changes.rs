@@ -6,6 +6,7 @@ use bailiwick_policy::place::Place;
 use serde_json::json;
 
 use super::Node;
+use crate::service::testing::Fixture;
 
 async fn with_store(node: Node) -> Node {
     node.send("POST stores", json!({"code": "s1", "name": "One"})).await.expect(201);
@@ -210,15 +211,15 @@ async fn a_user_gets_only_what_they_may_see_and_do() {
 }
 
 #[tokio::test]
-async fn cluster_version_1_accepts_only_requests_that_need_one_command() {
-    let node = with_store(Node::at_version_1().await).await;
+async fn until_the_raise_from_version_1_a_request_is_applied_whole_or_refused() {
+    let node = with_store(Node::on(Fixture::at_version_1().await).await).await;
     node.send("PATCH stores/s1", json!({"group": "POS"})).await.expect(200);
     let both = json!({"name": "Two", "active": false});
     for line in ["PATCH stores/s1", "PATCH stores/s1?dry_run=true", "PATCH stores/s1?propose=true"]
     {
-        node.send(line, both.clone()).await.problem(409, "version_required");
+        node.send(line, both.clone()).await.problem(422, "wrong_kind");
     }
     let keyed = node.request("DELETE stores/s1").header("idempotency-key", "k");
-    keyed.send().await.problem(409, "version_required");
+    keyed.send().await.problem(422, "wrong_kind");
     assert_eq!(node.call("GET stores/s1").await.json["name"], "One");
 }

@@ -46,15 +46,11 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts at cluster version 2.
     pub async fn new() -> Self {
-        let node = Self::at_version_1().await;
-        node.fixture.cluster.raise_version().await;
-        node
+        Self::on(Fixture::new(QUOTAS).await).await
     }
 
-    pub async fn at_version_1() -> Self {
-        let fixture = Fixture::new(QUOTAS).await;
+    pub async fn on(fixture: Fixture) -> Self {
         let owner = fixture.owner("ann-key").await;
         Self { router: tls_router(&fixture.pdp, &fixture.service, None), fixture, owner }
     }

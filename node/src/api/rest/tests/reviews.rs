@@ -41,10 +41,3 @@ async fn a_review_is_paged_decided_closed_and_exported() {
     assert_eq!(node.call("GET reviews").await.json["reviews"], json!([]));
     node.call("GET reviews/q4").await.expect(404);
 }
-
-#[tokio::test]
-async fn a_review_requires_cluster_version_2() {
-    let node = Node::at_version_1().await;
-    let refused = node.send("POST reviews", json!({"id": "q4", "place": "org"})).await;
-    refused.problem(409, "version_required");
-}

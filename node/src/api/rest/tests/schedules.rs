@@ -81,9 +81,3 @@ async fn an_invalid_time_names_its_parameter() {
     }
     node.call("GET schedules/x").await.invalid("id");
 }
-
-#[tokio::test]
-async fn scheduling_requires_cluster_version_2() {
-    let node = with_store(Node::at_version_1().await).await;
-    node.call("POST stores/s1/suspend?schedule_at=2h").await.problem(409, "version_required");
-}

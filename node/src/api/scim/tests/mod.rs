@@ -63,7 +63,6 @@ impl Node {
 
     async fn with_quotas(quotas: Quotas) -> Self {
         let fixture = Fixture::new(quotas).await;
-        fixture.cluster.raise_version().await;
         let key = create_directory(&fixture, "staff").await;
         Self { router: tls_router(&fixture.pdp, &fixture.service, None), fixture, key }
     }

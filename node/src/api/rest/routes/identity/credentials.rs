@@ -271,19 +271,18 @@ async fn create(
     let name = body.name()?;
     let derive = async {
         let snapshot = write.snapshot().await?;
-        let has_version_2 = snapshot.cluster_version() >= ClusterVersion::V2;
-        // Version 1 would store the name as a fingerprint that no certificate has.
-        if name.is_some() && !has_version_2 {
-            let cause = "requires cluster version 2: send `certificate` instead";
+        // A leader of release 9dcfe096 may still run version 1, which lets anyone bind a name.
+        if name.is_some() && snapshot.cluster_version() == ClusterVersion::V1 {
+            let cause = "is unavailable at cluster version 1: finish upgrading the nodes first";
             return Err(Problem::invalid("certificate_name", cause));
         }
+
         let (secret, certificate_expiry) = match (&name, body.certificate.clone()) {
             (Some(name), _) => (name.secret(), None),
             (None, Some(pem)) => verify(&call, pem).await?,
             (None, None) => (write.new_secret()?, None),
         };
-        let expiries =
-            [body.expiry(&write, snapshot.now())?, certificate_expiry.filter(|_| has_version_2)];
+        let expiries = [body.expiry(&write, snapshot.now())?, certificate_expiry];
         let id: CredentialId = or_generated(&write, body.id.clone())?;
         let label = name.as_ref().map(|name| name.label().clone());
         let label = label_or_id(label.or(body.label.clone().map(|it| it.0)), &id)?;

@@ -169,8 +169,7 @@ impl Issuer {
         }
     }
 
-    /// The options that differ from the stored ones. A request that changes none therefore works at
-    /// cluster version 1 too.
+    /// The options that differ from the stored ones.
     fn options_edit(&self, snapshot: &Snapshot, org: &OrgCode) -> IssuerOptionsEdit {
         fn field<T: PartialEq>(wanted: Option<T>, stored: Option<&T>) -> Field<T> {
             match wanted {

@@ -42,8 +42,8 @@ fn lists() -> [(&'static str, Value, Value, &'static str); 4] {
 }
 
 #[tokio::test]
-async fn every_list_is_replaced_extended_and_reduced_at_version_1() {
-    let node = populated(Node::at_version_1().await).await;
+async fn every_list_is_replaced_extended_and_reduced() {
+    let node = populated(Node::new().await).await;
     for (path, first, second, id) in lists() {
         let both = json!({"items": [&first, &second]});
         let put = format!("PUT {path}");
@@ -132,14 +132,6 @@ async fn the_permission_sets_of_a_user_group_are_a_list_and_a_field() {
     assert_eq!(node.read("user-groups/copy").await["sets"], sets);
     let cleared = node.send("PATCH user-groups/copy", json!({"sets": null})).await;
     assert_eq!(cleared.json["sets"], json!([]));
-}
-
-#[tokio::test]
-async fn the_permission_sets_of_a_user_group_require_version_2() {
-    let node = populated(Node::at_version_1().await).await;
-    let assignment = json!({"set": "a", "places": ["org"]});
-    let reply = node.send("POST user-groups/team/permission-sets", assignment).await;
-    assert_eq!(reply.json["code"], "version_required");
 }
 
 #[tokio::test]

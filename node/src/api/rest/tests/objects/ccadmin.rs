@@ -25,7 +25,7 @@ fn application(role: &str) -> Value {
 
 #[tokio::test]
 async fn app_14_a_role_is_created_and_assigned_and_then_replaced() {
-    let node = Node::at_version_1().await;
+    let node = Node::new().await;
     node.send("PATCH users/ann", json!({"first": "Ann"})).await.expect(200);
     let created = send(&node, ROLES, role("CustomAppRole1")).await.expect(200).json;
     let expected = json!({

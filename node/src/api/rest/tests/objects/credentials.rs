@@ -5,7 +5,7 @@ use bailiwick_rpc::certs::Authority;
 use serde_json::{Value, json};
 
 use super::{Node, assert_has};
-use crate::service::testing::CA;
+use crate::service::testing::{CA, Fixture};
 
 impl Node {
     /// Whether a response's `secret` authenticates. No key can list users unless it is a user's.
@@ -89,7 +89,9 @@ async fn only_a_certificate_of_the_clusters_ca_is_registered() {
     node.send("POST credentials", named.clone()).await.problem(403, "forbidden");
     let bound = node.request("POST credentials").operator().json(named.clone()).send().await;
     assert_eq!(bound.expect(201).json["label"], "DNS:gate.example");
-    Node::at_version_1().await.send("POST credentials", named).await.invalid("certificate_name");
+
+    let upgrading = Node::on(Fixture::at_version_1().await).await;
+    upgrading.send("POST credentials", named).await.invalid("certificate_name");
 }
 
 #[tokio::test]
@@ -112,7 +114,7 @@ async fn contradictory_fields_are_refused() {
 
 #[tokio::test]
 async fn app_19_a_rotation_inherits_the_lifetime_and_can_overlap() {
-    let node = Node::at_version_1().await;
+    let node = Node::new().await;
     let rotate = "applications/erp/rotate-key";
     let body = json!({"id": "erp", "name": "ERP"});
     let first = node.create("applications?key_id=k1&key_duration_s=172800", body).await;

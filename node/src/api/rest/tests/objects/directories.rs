@@ -86,12 +86,3 @@ async fn the_report_has_the_last_request_and_the_last_change() {
         json!({"linked_users": 1, "deactivated_users": 1, "last_change_revision": revision});
     assert_has(&status().await, &expected);
 }
-
-#[tokio::test]
-async fn a_directory_needs_cluster_version_2() {
-    let node = Node::at_version_1().await;
-    let body = json!({"id": "okta", "name": "Okta", "places": ["org"]});
-    let refused = node.send("POST directories", body).await;
-    assert_eq!(refused.json["code"], "version_required");
-    assert!(refused.text.contains("a directory requires cluster version 2"), "{}", refused.text);
-}

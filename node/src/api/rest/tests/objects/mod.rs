@@ -187,7 +187,7 @@ async fn every_kind_is_created_read_replaced_patched_and_deleted() {
 
 #[tokio::test]
 async fn the_objects_of_a_new_organisation_round_trip_through_get_and_put() {
-    let node = Node::at_version_1().await;
+    let node = Node::new().await;
     let registered = node.create("applications", json!({"id": "erp", "name": "ERP"})).await;
     assert_eq!(registered["roles"], json!([{"role": ROLE}]));
     let revision = node.latest_revision().await;
