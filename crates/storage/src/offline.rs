@@ -6,9 +6,7 @@ use bailiwick_model::state::State;
 use bailiwick_model::version::ClusterVersion;
 use bailiwick_plan::execute::execute;
 
-use crate::codec::{
-    EncodedStep, Logged, StepError, decode_payload, encode_effects, encode_envelope,
-};
+use crate::codec::{EncodedStep, Logged, StepError, decode_payload, encode_effects};
 use crate::fault::Fault;
 use crate::types::Payload;
 
@@ -28,13 +26,10 @@ pub fn replay(state: &mut State, payload: &Payload) -> Result<(), Fault> {
     Ok(())
 }
 
-/// The payload that executes a command on `state`, in the format of its cluster version.
+/// Plans a command on `state`, and returns the entry with its effects. The entry also sets the
+/// cluster version to that of `state`.
 pub fn payload_for(state: &State, envelope: &Envelope) -> Result<Payload, StepError> {
     let version = state.cluster_version;
-    if version == ClusterVersion::V1 {
-        return Ok(encode_envelope(envelope));
-    }
-
     let position = Position { id: EntryId(rand::random()), follows: state.last_entry, version };
     let mut state = state.clone();
     let step = execute(&mut state, envelope).step(&state);

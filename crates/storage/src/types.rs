@@ -4,7 +4,6 @@
 use std::fmt;
 
 use bailiwick_model::ids::Revision;
-use bailiwick_model::outcome::Outcome;
 use bytes::Bytes;
 use openraft::RaftTypeConfig;
 use serde::{Deserialize, Serialize};
@@ -130,27 +129,21 @@ impl fmt::Debug for Payload {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reply {
-    /// A command was planned: committed or rejected.
-    Applied {
-        /// The command's outcome.
-        outcome: Outcome,
+    /// A command of cluster version 1 was executed. This build proposes none.
+    Command {
         /// The revision of the state after it.
         revision: Revision,
-        /// Whether the outcome is that of an earlier entry with the same request ID.
-        repeated: bool,
-        /// The cost to each node: the size of the audit row, plus the work of updating the index,
-        /// expressed in bytes. Zero if nothing changed.
-        cost_bytes: usize,
     },
     /// Effects were applied.
     Effects {
         /// The revision of the state after the last step.
         revision: Revision,
-        /// The `cost_bytes` of each step, as in [`Reply::Applied`].
+        /// The cost of each step to each node: the size of the audit row, plus the work of updating
+        /// the index, expressed in bytes. Zero if nothing changed.
         costs: Vec<usize>,
     },
     /// The entry changed nothing on any node: its effects were planned on another state, or it is
-    /// a command that came after the upgrade to cluster version 2.
+    /// a command that came after the cluster version was raised.
     Void {
         /// The revision of the state.
         revision: Revision,
@@ -171,22 +164,11 @@ impl Reply {
     /// The revision of the state after the entry.
     pub fn revision(&self) -> Revision {
         match self {
-            Self::Applied { revision, .. }
+            Self::Command { revision }
             | Self::Effects { revision, .. }
             | Self::Void { revision }
             | Self::Blank { revision }
             | Self::Membership { revision } => *revision,
-        }
-    }
-
-    /// The command's outcome, if the entry carried a command.
-    pub fn outcome(&self) -> Option<&Outcome> {
-        match self {
-            Self::Applied { outcome, .. } => Some(outcome),
-            Self::Effects { .. }
-            | Self::Void { .. }
-            | Self::Blank { .. }
-            | Self::Membership { .. } => None,
         }
     }
 }

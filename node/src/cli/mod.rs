@@ -293,7 +293,7 @@ fn variables() -> Variables {
 /// Reads the configuration of a node.
 fn load(file: Option<&Path>, overrides: &Overrides) -> Result<Config, BoxError> {
     let config = Config::resolve_for_serving(file, &variables(), overrides)?;
-    for key in config.shares.obsolete_keys() {
+    for key in config.obsolete_keys() {
         tracing::warn!(key, "this setting has no effect and can be removed");
     }
     Ok(config)

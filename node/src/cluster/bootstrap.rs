@@ -7,7 +7,6 @@ use std::time::Duration;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::At;
 use bailiwick_storage::PeerNode;
 use futures::future::join_all;
@@ -127,28 +126,21 @@ async fn find_existing_member(cluster: &Cluster) -> Option<u64> {
     join_all(probes).await.into_iter().flatten().next()
 }
 
-/// Sets the cluster version, and then creates the cluster with its first operator. If the leader
-/// dies between the two, the next leader repeats both, which never lowers the version.
+/// Creates the cluster with its first operator.
 async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
-    // A new leader may not have applied the first entry of its predecessor yet, and must not raise
-    // the version of a cluster that exists.
+    // A new leader may not have applied the first entry of its predecessor yet.
     if cluster.reader.read(&At::Linearizable).await.is_err() || is_formed(cluster) {
         return;
     }
 
     let Some(at) = cluster.clock.timestamp().await else { return };
-    let version = initial_version(cluster).await;
-
+    let command = Command::InitCluster {
+        cluster: cluster.config.cluster.as_str().into(),
+        operator: operator.clone(),
+    };
     let consensus = &cluster.consensus;
-    let mut proposed = consensus.raise_version(version, None, FIRST_ENTRY_WAIT).await;
-    if let Proposed::Applied { .. } = proposed {
-        let command = Command::InitCluster {
-            cluster: cluster.config.cluster.as_str().into(),
-            operator: operator.clone(),
-        };
-        proposed =
-            consensus.propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT).await;
-    }
+    let proposed =
+        consensus.propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT).await;
 
     match proposed {
         Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => info!("cluster formed"),
@@ -156,15 +148,9 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
             info!(code = rejection.code_name(), "cluster initialisation rejected")
         }
         Proposed::NotLeader | Proposed::PreviewOutdated => {}
-        Proposed::Failed(error) => error!(%error, "cannot initialise the cluster"),
+        Proposed::Failed(error) => warn!(%error, "cannot initialise the cluster: retrying"),
         Proposed::Unknown(reason) => warn!(reason, "outcome of cluster initialisation unknown"),
     }
-}
-
-/// The newest version that all reachable members support, but not beyond the configured one.
-async fn initial_version(cluster: &Cluster) -> ClusterVersion {
-    let common = super::versions::common_max(cluster).await;
-    cluster.config.initial_version.map_or(common, |limit| common.min(ClusterVersion(limit)))
 }
 
 #[cfg(test)]

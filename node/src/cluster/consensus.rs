@@ -16,7 +16,6 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftMetrics;
 use tokio::time::timeout;
 
-use super::command_log::{self, CommandQueue};
 use super::network::Network;
 use super::peers::{PeerError, Peers, Purpose};
 use super::planner::Planner;
@@ -42,7 +41,6 @@ pub struct Consensus {
     pub peers: Peers,
     pub(super) views: Views,
     pub(super) planner: Planner,
-    pub(super) commands: CommandQueue,
     leader_changes: Arc<AtomicU64>,
 }
 
@@ -63,21 +61,13 @@ impl Consensus {
         // state on disk lacks. Later entries are applied once a leader has committed them.
         let raft = Raft::new(config.node, raft_config(config)?, network, log, machine).await?;
 
-        // Both write paths run, because the cluster version can be raised while the node runs.
         let raft_log = RaftLog { raft: raft.clone(), views: views.clone() };
         let (planner, planning) = Planner::start(raft_log, pool)?;
-        let (commands, batching) = command_log::start(raft.clone());
-        let proposing = async {
-            tokio::select! {
-                () = planning => {}
-                () = batching => {}
-            }
-        };
 
         let leader_changes = Arc::default();
         let consensus =
-            Self { id: config.node, raft, peers, views, planner, commands, leader_changes };
-        Ok((consensus, proposing.boxed()))
+            Self { id: config.node, raft, peers, views, planner, leader_changes };
+        Ok((consensus, planning.boxed()))
     }
 
     /// A copy of Raft's current metrics.

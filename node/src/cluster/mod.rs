@@ -13,7 +13,6 @@ mod backup;
 mod bootstrap;
 mod certificates;
 mod clock;
-mod command_log;
 mod commits;
 mod consensus;
 mod damaged_files;
@@ -249,6 +248,10 @@ impl Cluster {
                 if let Some(operator) = first_operator {
                     bootstrap::run(&cluster, operator).await;
                 }
+                std::future::pending().await
+            }),
+            self.task("cluster version", async |cluster| {
+                versions::raise::run(&cluster).await;
                 std::future::pending().await
             }),
             self.task("freshness", async |cluster| {

@@ -1,4 +1,4 @@
-//! Proposes entries to Raft as the leader, in the form that the cluster version requires.
+//! Proposes entries to Raft as the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,15 +11,16 @@ use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
-use bailiwick_storage::{Payload, Reply, TypeConfig, Views, encode_envelope};
+use bailiwick_storage::{Payload, Reply, Views};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use openraft::errors::{ClientWriteError, Fatal};
-use openraft::raft::{WriteOption, WriteResult};
-use tokio::time::timeout;
+use openraft::raft::WriteOption;
+use tokio::time::Instant;
 
 use super::consensus::{Consensus, Raft};
 use super::planner::{Appended, Log, Request, Unanswered};
+use super::versions::raise::Unwritable;
 
 /// A leader counts as having a quorum if one has acknowledged it within this time.
 const QUORUM_SILENCE_MAX: Duration = Duration::from_secs(2);
@@ -33,34 +34,28 @@ pub enum Proposed {
     PreviewOutdated,
     /// The leader could not plan the change, or not in time. Nothing was changed.
     Failed(ApiError),
-    /// This node is not the leader, or the cluster version was raised meanwhile. Nothing was
-    /// changed, and the proposal can be repeated.
+    /// This node is not the leader. Nothing was changed, and the proposal can be repeated.
     NotLeader,
     /// The entry may have been appended, and may still be applied.
     Unknown(String),
 }
 
 impl Consensus {
-    /// The cluster version that this node has applied.
-    pub fn cluster_version(&self) -> ClusterVersion {
-        self.views.load().state.cluster_version
-    }
-
     /// Hands a request to the planner, and waits up to `wait` until it is applied here. A
     /// confirmation gets further time for its comparison. `permit` is held until Raft has finished
     /// with the entry, which can be later.
     pub async fn plan(&self, request: Request, wait: Duration, permit: Permit) -> Proposed {
-        let answer = self.planner.submit(request, wait, permit).await;
-        answer.unwrap_or_else(|unanswered| self.unknown_outcome(unanswered, wait))
+        let started = Instant::now();
+        match self.wait_until_writable(wait).await {
+            Ok(()) => self.submit(request, wait.saturating_sub(started.elapsed()), permit).await,
+            Err(Unwritable::NotLeader) => Proposed::NotLeader,
+            Err(Unwritable::Raising(error)) => Proposed::Failed(error),
+        }
     }
 
-    /// Like [`Self::plan`], for an encoded command at cluster version 1.
-    pub async fn log_command(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
-        match timeout(wait, self.commands.propose(payload, permit)).await {
-            Ok(Some(proposed)) => proposed,
-            Ok(None) => self.unknown_outcome(Unanswered::Stopped, wait),
-            Err(_) => self.unknown_outcome(Unanswered::NotApplied, wait),
-        }
+    async fn submit(&self, request: Request, wait: Duration, permit: Permit) -> Proposed {
+        let answer = self.planner.submit(request, wait, permit).await;
+        answer.unwrap_or_else(|unanswered| self.unknown_outcome(unanswered, wait))
     }
 
     /// Explains why the outcome of a proposal is unknown.
@@ -115,10 +110,6 @@ impl Consensus {
             command,
         };
 
-        if self.cluster_version() == ClusterVersion::V1 {
-            return self.log_command(encode_envelope(&envelope), wait, Permit::default()).await;
-        }
-
         let request = Request::Command {
             envelope: Arc::new(envelope),
             expect: None,
@@ -139,7 +130,7 @@ impl Consensus {
         }
     }
 
-    /// Raises the cluster version. The caller has confirmed that every member supports it.
+    /// Raises the cluster version. The caller ensures that every member supports it.
     pub async fn raise_version(
         &self,
         to: ClusterVersion,
@@ -153,7 +144,7 @@ impl Consensus {
             return Proposed::Applied { outcome, cost_bytes: 0 };
         }
 
-        self.plan(Request::RaiseVersion { to, event }, wait, Permit::default()).await
+        self.submit(Request::RaiseVersion { to, event }, wait, Permit::default()).await
     }
 }
 
@@ -181,39 +172,19 @@ impl Log for RaftLog {
                 Err(fatal) => Err(fatal),
             };
 
-            match EntryResult::new(written) {
-                EntryResult::Applied(Reply::Effects { revision, costs }) => {
-                    Appended::Applied { revision, costs }
-                }
-                EntryResult::Applied(Reply::Void { .. }) => Appended::Void,
-                EntryResult::Applied(other) => {
-                    Appended::Unknown(format!("unexpected reply {other:?}"))
-                }
-                EntryResult::NotAppended => Appended::Refused,
-                EntryResult::Unknown(reason) => Appended::Unknown(reason),
+            match written {
+                Ok(Ok(written)) => match written.response {
+                    Reply::Effects { revision, costs } => Appended::Applied { revision, costs },
+                    Reply::Void { .. } => Appended::Void,
+                    other => Appended::Unknown(format!("unexpected reply {other:?}")),
+                },
+                // Raft refused the entry before appending it, so it is in no node's log.
+                Ok(Err(ClientWriteError::ForwardToLeader(_))) => Appended::Refused,
+                // The entry may be in another node's log, from which a later leader can commit it.
+                Ok(Err(error)) => Appended::Unknown(error.to_string()),
+                Err(fatal) => Appended::Unknown(fatal.to_string()),
             }
         }
         .boxed()
-    }
-}
-
-/// What Raft reports about a proposed entry.
-pub(super) enum EntryResult {
-    /// The entry is committed, and this node's state machine has given this reply.
-    Applied(Reply),
-    /// Raft refused the entry before appending it, so it is in no node's log.
-    NotAppended,
-    /// The entry may be in another node's log, from which a later leader can commit it.
-    Unknown(String),
-}
-
-impl EntryResult {
-    pub(super) fn new(written: Result<WriteResult<TypeConfig>, Fatal<TypeConfig>>) -> Self {
-        match written {
-            Ok(Ok(written)) => Self::Applied(written.response),
-            Ok(Err(ClientWriteError::ForwardToLeader(_))) => Self::NotAppended,
-            Ok(Err(error)) => Self::Unknown(error.to_string()),
-            Err(fatal) => Self::Unknown(fatal.to_string()),
-        }
     }
 }

@@ -11,7 +11,6 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::review::ReviewStatus;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
 use tracing::warn;
 
 use super::Cluster;
@@ -34,12 +33,10 @@ pub async fn run(cluster: &Cluster) {
     let mut recorded = BTreeSet::new();
     loop {
         ticks.tick().await;
-        let view = cluster.views.load();
-        if !cluster.consensus.is_leader() || view.state.cluster_version < ClusterVersion::V3 {
+        if !cluster.consensus.is_leader() {
             continue;
         }
-        let open = large_open_reviews(&view.state);
-        drop(view);
+        let open = large_open_reviews(&cluster.views.load().state);
 
         recorded.retain(|review| open.contains(review));
         for review in open {

@@ -1,17 +1,22 @@
 //! The cluster version: this node's build, the builds of the other members, and upgrades.
 //!
-//! `admission` keeps incompatible nodes out, `plan` decides whether the version can be raised, and
-//! `upgrade` raises it.
+//! `admission` keeps incompatible nodes out, and `raise` brings older data to a version that this
+//! build can write. For any later version, `plan` decides whether all members support it, and
+//! `upgrade` raises it at an operator's request.
 
 mod admission;
 mod plan;
+pub mod raise;
 mod upgrade;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bailiwick_policy::command::Actor;
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_rpc::api::{Build, ClusterVersion, MemberVersion, VersionRange, VersionReport};
-use bailiwick_rpc::peer::{PeerClient, PeerFaultCode};
+use bailiwick_rpc::peer::PeerClient;
 use bailiwick_storage::{View, Views};
 use bytes::Bytes;
 use futures::future::join_all;
@@ -21,7 +26,7 @@ pub use upgrade::{UPGRADE_TOPIC, Upgrader};
 
 use super::consensus::Consensus;
 use super::peers::{PeerError, Purpose};
-use super::{Cluster, wire};
+use super::wire;
 
 /// The topic on which a node reports its [`MemberVersion`].
 pub const TOPIC: &str = "versions";
@@ -65,11 +70,6 @@ pub async fn report(consensus: &Consensus, views: &Views) -> VersionReport {
     VersionReport { nodes }
 }
 
-/// The newest version that all reachable members support.
-pub async fn common_max(cluster: &Cluster) -> ClusterVersion {
-    report(&cluster.consensus, &cluster.views).await.common_max().unwrap_or_default()
-}
-
 /// Waits until the cluster version is newer than a peer supports. That happens if the peer returned
 /// to an older build after it had confirmed an upgrade.
 pub async fn raised_beyond(views: &Views, supports: VersionRange) {
@@ -103,36 +103,11 @@ fn parse_reply(id: u64, reply: Result<Bytes, PeerError>) -> MemberVersion {
     match reply.map(|bytes| wire::decode::<MemberVersion>(&bytes)) {
         Ok(Ok(member)) => MemberVersion { id, ..member },
         Ok(Err(error)) => failed(error.to_string()),
-        Err(error) if is_unknown_topic(&error) => MemberVersion {
-            id,
-            name: None,
-            build: Some(Build::UNVERSIONED),
-            cluster_version: Some(ClusterVersion::V1),
-            error: None,
-        },
         Err(error) => failed(error.to_string()),
     }
 }
 
-/// Whether this is how a build without cluster versions answers the topics of this module.
-fn is_unknown_topic(error: &PeerError) -> bool {
-    matches!(error, PeerError::Fault(fault) if fault.code == PeerFaultCode::MALFORMED)
-}
-
-#[cfg(test)]
-mod tests {
-    use bailiwick_rpc::peer::PeerFault;
-
-    use super::*;
-
-    #[test]
-    fn a_node_that_does_not_know_the_topic_is_old_rather_than_unreachable() {
-        let fault = |code| Err(PeerError::Fault(PeerFault::new(code, "why")));
-        let old = parse_reply(3, fault(PeerFaultCode::MALFORMED));
-        assert_eq!((old.build, old.error), (Some(Build::UNVERSIONED), None));
-        for reply in [fault(PeerFaultCode::NOT_MEMBER), Err(PeerError::Timeout), Ok(Bytes::new())] {
-            let silent = parse_reply(3, reply);
-            assert!(silent.id == 3 && silent.build.is_none() && silent.error.is_some());
-        }
-    }
+/// The audit entry of a raise to version `to`.
+fn upgrade_event(actor: Actor, to: ClusterVersion, reason: Option<&str>, at: Tick) -> ClusterEvent {
+    Consensus::event(actor, &format!("cluster upgrade to version {to}"), reason, at)
 }

@@ -21,7 +21,6 @@ use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::mutation::{Mutation, Urgency};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 use bailiwick_rpc::peer::ForwardRequest;
@@ -34,6 +33,7 @@ use super::disk_space::DiskSpaceMonitor;
 use super::peers::Purpose;
 use super::planner::{Request, preview_outdated};
 use super::propose::Proposed;
+use super::versions::raise::Unwritable;
 use super::watchdog::DiskWatch;
 use super::{Write, WriteResult, erasure, wire};
 
@@ -46,7 +46,7 @@ const COMMAND_BYTES_MAX: usize = FRAME_BYTES_MAX - 64 * 1024;
 // limits.md: requests
 const ORG_COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// A larger command counts as growth on a full disk.
-pub(super) const SMALL_COMMAND_BYTES: usize = 64 * 1024;
+const SMALL_COMMAND_BYTES: usize = 64 * 1024;
 /// A command up to this size is decoded and encoded in place, in less than a millisecond.
 const INLINE_COMMAND_BYTES: usize = 4 * 1024;
 /// How often a node that has forwarded a change checks whether the leader is still the same.
@@ -77,6 +77,13 @@ impl Writer {
                 self.consensus.id,
                 time.as_secs()
             )));
+        }
+
+        // The preparation reads the state, and that of an erasure depends on the cluster version.
+        match self.consensus.wait_until_writable(write.time_left()?).await {
+            Ok(()) => {}
+            Err(Unwritable::NotLeader) => return Ok((WriteResult::NotLeader, 0)),
+            Err(Unwritable::Raising(error)) => return Err(error),
         }
 
         let (mut envelope, summary) = self.prepare(&write).await?;
@@ -245,8 +252,7 @@ impl Writer {
         Ok(Some(Box::new(redactor)))
     }
 
-    /// Enforces the size limit, and hands the command to the planner. At cluster version 1, the
-    /// command itself is logged instead.
+    /// Enforces the size limit, and hands the command to the planner.
     async fn replicate(
         &self,
         write: Write<'_>,
@@ -255,10 +261,6 @@ impl Writer {
         bytes_max: usize,
         is_revocation: bool,
     ) -> Result<Proposed, ApiError> {
-        if self.consensus.cluster_version() == ClusterVersion::V1 {
-            return self.log_command(write, envelope, bytes_max, is_revocation).await;
-        }
-
         if write.size > SMALL_COMMAND_BYTES {
             // The limit applies to the usual encoding. A client can send a far more compact one.
             let measured = envelope.clone();
@@ -291,7 +293,7 @@ impl Writer {
     }
 
     /// Runs work that is proportional to `bytes`: in place if that is small, else on the pool.
-    pub(super) async fn run_sized<T: Send + 'static>(
+    async fn run_sized<T: Send + 'static>(
         &self,
         bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
@@ -326,14 +328,14 @@ impl Summary {
 
 impl Write<'_> {
     /// The time until the deadline. Fails if there is none, before anything is proposed.
-    pub(super) fn time_left(&self) -> Result<Duration, ApiError> {
+    fn time_left(&self) -> Result<Duration, ApiError> {
         let left = self.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() { Err(retry_later("this node is overloaded")) } else { Ok(left) }
     }
 }
 
 /// Rejects a command that exceeds its size limit.
-pub(super) fn ensure_size(bytes: usize, bytes_max: usize) -> Result<(), ApiError> {
+fn ensure_size(bytes: usize, bytes_max: usize) -> Result<(), ApiError> {
     if bytes <= bytes_max {
         return Ok(());
     }

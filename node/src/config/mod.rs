@@ -115,9 +115,8 @@ pub struct Config {
     /// every node. Once the cluster has formed, the Raft log determines membership, but a member
     /// whose entry has an `id` is also contacted at the address in this list.
     pub initial_members: Vec<InitialMember>,
-    /// Cluster version at which a new cluster starts. Use the same value on every node. If unset,
-    /// a new cluster starts at the newest version. This setting has no effect once the cluster has
-    /// formed.
+    /// Has no effect: a new cluster starts at version 5. The node logs a warning if the value is
+    /// lower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial_version: Option<u32>,
     /// Maximum staleness, in milliseconds. A node that has not confirmed within this time that it
@@ -251,6 +250,12 @@ impl Config {
             table.insert("quotas".to_owned(), quotas.into());
         }
         toml::to_string_pretty(&table)
+    }
+
+    /// The keys that are set, but do not have the effect that they ask for.
+    pub fn obsolete_keys(&self) -> impl Iterator<Item = &'static str> {
+        let older = self.initial_version.filter(|version| *version < ClusterVersion::V5.0);
+        older.map(|_| "initial_version").into_iter().chain(self.shares.obsolete_keys())
     }
 
     /// The staleness above which checks are indeterminate.

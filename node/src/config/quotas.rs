@@ -60,7 +60,7 @@ impl Shares {
     }
 
     /// The keys that are set but have no effect.
-    pub fn obsolete_keys(&self) -> impl Iterator<Item = &'static str> {
+    pub(super) fn obsolete_keys(&self) -> impl Iterator<Item = &'static str> {
         let keys = [
             ("quotas.large_mib_per_s", self.large_mib_per_s),
             ("quotas.throttled_percent", self.throttled_percent),

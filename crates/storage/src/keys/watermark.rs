@@ -59,7 +59,7 @@ struct Record {
     audit_floor: Revision,
     #[serde(with = "serde_bytes")]
     audit_floor_head: Head,
-    // Both are absent at cluster version 1, so that a node can return to a build without them.
+    // Both are absent at cluster version 1, whose format predates them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cluster_version: Option<ClusterVersion>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

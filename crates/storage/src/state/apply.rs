@@ -205,14 +205,11 @@ impl Applier {
         }
 
         let executed = execute(&mut self.state, envelope);
-        let cost_bytes = executed.row.map_or(0, |row| self.add_revision(row, write_set));
-        self.add_requests(executed.recorded.zip(executed.record), executed.evicted, write_set);
-        Reply::Applied {
-            outcome: executed.outcome,
-            revision: self.state.revision,
-            repeated: executed.repeated,
-            cost_bytes,
+        if let Some(row) = executed.row {
+            self.add_revision(row, write_set);
         }
+        self.add_requests(executed.recorded.zip(executed.record), executed.evicted, write_set);
+        Reply::Command { revision: self.state.revision }
     }
 
     /// Chains and queues a new revision's audit row, and updates the decision index. Returns the

@@ -99,7 +99,10 @@ impl History {
             job: None,
             command,
         };
-        let payload = offline::payload_for(&before.state, &envelope).unwrap();
+        let payload = match before.state.cluster_version {
+            ClusterVersion::V1 => encode_envelope(&envelope),
+            _ => offline::payload_for(&before.state, &envelope).unwrap(),
+        };
         self.commit(EntryPayload::Normal(payload)).await;
         let after = view(&self.store);
         assert!(after.revision > before.revision, "{:?}", after.state.requests[&request(index)]);

@@ -9,7 +9,6 @@ use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::plan::ClusterEvent;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, MemberChange};
 use bailiwick_storage::{EntryPayload, LogId, PeerNode, TypeConfig};
 use openraft::ChangeMembers;
@@ -156,17 +155,13 @@ impl Membership {
     }
 
     /// Writes the audit entry of a change, once however often the change is retried. It comes
-    /// first, so that no change lacks one. Cluster version 1 cannot store such entries.
+    /// first, so that no change lacks one.
     pub(super) async fn write_audit_entry(
         &self,
         description: &str,
         operation: &Operation,
         deadline: Instant,
     ) -> Result<(), ChangeResult> {
-        if self.consensus.cluster_version() == ClusterVersion::V1 {
-            return Ok(());
-        }
-
         let actor = Actor::Credential(operation.credential.clone());
         let reason = operation.request.reason.as_deref();
         let event = ClusterEvent {

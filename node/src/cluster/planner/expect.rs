@@ -211,52 +211,6 @@ fn scope_of(state: &State, envelope: &Envelope) -> Scope {
     own.cloned().or_else(|| without_key(&envelope.command).org().cloned())
 }
 
-/// Compares a command with its preview at cluster version 1, where no planner holds changes back.
-/// Starts again if a change that matters was applied meanwhile, but cannot see changes in flight.
-pub async fn compare_with_applied(
-    pool: &BackgroundPool,
-    applied: impl Fn() -> State,
-    envelope: &Arc<Envelope>,
-    expected: &str,
-    is_revocation: bool,
-) -> Result<Verdict, ApiError> {
-    let mut restarts = Restarts::default();
-    loop {
-        let state = applied();
-        // A retry of an applied change gets the recorded outcome, whatever has happened since.
-        if state.requests.contains_key(&envelope.request_id) {
-            return Ok(Verdict::Matches);
-        }
-
-        let compare = {
-            let state = state.clone();
-            let envelope = envelope.clone();
-            let expected = expected.to_owned();
-            move || compare_preview(&state, &envelope, &expected)
-        };
-        let verdict = pool.run_comparison(is_revocation, compare).await?;
-        if is_unchanged(&scope_of(&state, envelope), &state, &applied()) {
-            return Ok(verdict);
-        }
-        restarts.record()?;
-    }
-}
-
-/// Whether two states agree in everything that a comparison in this scope depends on.
-fn is_unchanged(scope: &Scope, old: &State, new: &State) -> bool {
-    if old.revision == new.revision {
-        return true;
-    }
-    let Some(org) = scope else { return false };
-
-    let old_credentials = old.credentials.values().filter(|it| it.kind.org() == Some(org));
-    let new_credentials = new.credentials.values().filter(|it| it.kind.org() == Some(org));
-    old.clock == new.clock
-        && Arc::ptr_eq(&old.platform, &new.platform)
-        && old.orgs.get(org).map(Arc::as_ptr) == new.orgs.get(org).map(Arc::as_ptr)
-        && (old.credentials.ptr_eq(&new.credentials) || old_credentials.eq(new_credentials))
-}
-
 /// Previews a command on a state, and compares the digest with the expected one.
 pub fn compare_preview(state: &State, envelope: &Envelope, expected: &str) -> Verdict {
     let command = without_key(&envelope.command);

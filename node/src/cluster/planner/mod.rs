@@ -1,5 +1,4 @@
-//! The planner: from cluster version 2 on, the leader plans each request once, and the Raft log
-//! carries the resulting objects.
+//! The planner: the leader plans each request once, and the Raft log carries the resulting objects.
 //!
 //! The planner owns the *tip*: the applied state plus its own entries in flight. It plans all
 //! waiting requests on the tip, and proposes them as one entry. Each entry names the entry that it
@@ -33,8 +32,8 @@ use futures::future::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 
 #[cfg(test)]
-pub use expect::compare_preview;
-pub use expect::{Verdict, compare_with_applied, preview_outdated};
+pub use expect::{Verdict, compare_preview};
+pub use expect::preview_outdated;
 pub use progress::Unanswered;
 
 use super::propose::Proposed;

@@ -14,7 +14,7 @@ use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_storage::codec::{Logged, STEP_BYTES_MAX, decode_payload};
-use bailiwick_storage::offline;
+use bailiwick_storage::{encode_envelope, offline};
 use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -48,9 +48,9 @@ fn envelope(command: Command) -> Envelope {
     }
 }
 
-/// A cluster at version 2 with the organisations `acme` and `rival`.
+/// A cluster with the organisations `acme` and `rival`.
 fn initial_state() -> State {
-    let mut state = State { cluster_version: ClusterVersion::V2, ..State::default() };
+    let mut state = State { cluster_version: ClusterVersion::V5, ..State::default() };
     let operator = Secret::CertificateFingerprint([7; 32]);
     execute(&mut state, &envelope(Command::InitCluster { cluster: "c1".into(), operator }));
     for org in ["acme", "rival"] {
@@ -602,15 +602,15 @@ async fn the_upgrade_and_membership_changes_are_audited_once() {
         };
         let upgrades = [0, 1].map(|_| {
             let event = Some(event("upgrade"));
-            fixture.request(Request::RaiseVersion { to: ClusterVersion::V2, event })
+            fixture.request(Request::RaiseVersion { to: ClusterVersion::V5, event })
         });
         sleep(MS).await;
         // A command of version 1, with a later timestamp, is ahead of the upgrade in the log.
-        fixture.commit_elsewhere(create_store("acme", "a"));
-        fixture.log.0.lock().state.tick.0 += 1;
+        let command = Envelope { proposed_at: Tick(NOW.0 + 1), ..envelope(create_store("acme", "a")) };
+        offline::replay(&mut fixture.log.0.lock().state, &encode_envelope(&command)).unwrap();
         fixture.commit_all().await;
         let state = fixture.log.applied();
-        assert_eq!((state.cluster_version, state.revision.0), (ClusterVersion::V2, 7));
+        assert_eq!((state.cluster_version, state.revision.0), (ClusterVersion::V5, 7));
         assert_eq!(state.tick.0, NOW.0 + 1);
         for upgrade in upgrades {
             assert_eq!(answer(upgrade).await, "revision 7");
@@ -672,24 +672,4 @@ fn a_change_whose_preview_was_rejected_cannot_take_effect() {
     let (answer, _) =
         plan_between(|batch, envelope| batch.add_command(envelope, Verdict::Rejected).0);
     assert_eq!(answer, RejectionCode::Conflict.as_str());
-}
-
-#[tokio::test]
-async fn at_version_1_a_change_that_is_applied_during_a_comparison_restarts_it() {
-    let (before, command) = state_and_lockout(&["a", "b"]);
-    let expected = digest(&before, &command);
-    let confirmation = Arc::new(envelope(command));
-    let pool = BackgroundPool::new(Handle::current());
-
-    for (concurrent, verdict) in
-        [(suspend("a"), Verdict::Differs), (create_group("Unrelated"), Verdict::Matches)]
-    {
-        let mut after = before.clone();
-        execute(&mut after, &envelope(concurrent));
-        let state = Mutex::new(before.clone());
-        let applied = || std::mem::replace(&mut *state.lock(), after.clone());
-
-        let compared = compare_with_applied(&pool, applied, &confirmation, &expected, false).await;
-        assert_eq!(compared.unwrap(), verdict);
-    }
 }

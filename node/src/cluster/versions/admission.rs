@@ -104,7 +104,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_refused_node_is_logged_at_intervals_and_raises_an_alarm_while_it_retries() {
         let (admission, own) =
-            (PeerAdmission::new(1), PeerVersions::of_state(Some(ClusterVersion::V2)));
+            (PeerAdmission::new(1), PeerVersions::of_state(Some(ClusterVersion::V5)));
         let refusal = admission.check(own, 3, RULES, None).unwrap_err();
         assert_eq!(admission.alarms(), [format!("incompatible build: {refusal}")]);
         advance(LOG_INTERVAL / 2).await;

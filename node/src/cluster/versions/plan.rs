@@ -2,22 +2,8 @@
 
 use bailiwick_rpc::api::{ApiError, ClusterVersion, UpgradeReply, VersionReport};
 
-/// What each version enables, as the preview of an upgrade lists it.
-const FEATURES: &[(ClusterVersion, &str)] = &[
-    (ClusterVersion::V2, "later builds can change validation rules in a rolling upgrade"),
-    (ClusterVersion::V2, "approving a proposal keeps the changes that were made after it"),
-    (ClusterVersion::V2, "the audit log records membership changes"),
-    (ClusterVersion::V3, "followers, conditions, exclusions and custom modules"),
-    (ClusterVersion::V3, "access requests, audit retention, moving and copying users, `transfer`"),
-    (
-        ClusterVersion::V3,
-        "a deferred change keeps its meaning, and is authorized for its approver too",
-    ),
-    (ClusterVersion::V3, "the provider session of a revoked sign-in cannot start another one"),
-    (ClusterVersion::V3, "the ID of an erased user cannot be reused"),
-    (ClusterVersion::V4, "rules, opening hours, memberships at places and `may-assign`"),
-    (ClusterVersion::V5, "a rule stores its local limits, so edits and schedules keep them"),
-];
+/// What each version after `WRITABLE_MIN` enables, as the preview of an upgrade lists it.
+const FEATURES: &[(ClusterVersion, &str)] = &[];
 
 /// Plans an upgrade to the newest version that every member confirms, but not beyond `up_to`.
 ///
@@ -78,6 +64,7 @@ mod tests {
     use bailiwick_rpc::api::{Build, MemberVersion, VersionRange};
 
     use super::*;
+    use crate::cluster::versions::raise::WRITABLE_MIN;
 
     /// A cluster whose members support versions up to these. 0 stands for an unreachable member.
     fn cluster(version: u32, maxima: &[u32]) -> VersionReport {
@@ -86,7 +73,7 @@ mod tests {
                 return MemberVersion { id, error: Some("timed out".into()), ..Default::default() };
             }
             let supports = VersionRange { min: ClusterVersion::V1, max: ClusterVersion(*max) };
-            let build = Some(Build { supports, ..Build::UNVERSIONED });
+            let build = Some(Build { supports, ..crate::cluster::build() });
             MemberVersion {
                 id,
                 name: None,
@@ -104,45 +91,37 @@ mod tests {
 
     #[test]
     fn the_target_is_the_newest_version_that_all_members_support() {
-        assert_eq!(target(1, &[2, 2, 2], None), 2);
-        assert_eq!(target(1, &[4, 3, 4], None), 3);
-        assert_eq!(target(1, &[3, 3, 3], Some(2)), 2, "the operator confirmed version 2");
-        assert_eq!(target(1, &[2, 2, 2], Some(9)), 2);
-        assert_eq!(plan(cluster(1, &[2]), None).unwrap().enables.len(), 3);
+        assert_eq!(target(5, &[6, 6, 6], None), 6);
+        assert_eq!(target(5, &[8, 7, 8], None), 7);
+        assert_eq!(target(5, &[7, 7, 7], Some(6)), 6, "the operator confirmed version 6");
+        assert_eq!(target(5, &[6, 6, 6], Some(9)), 6);
     }
 
     #[test]
     fn a_cluster_at_the_newest_version_has_nothing_to_do() {
-        assert_eq!(target(2, &[2, 2, 0], None), 2, "even with an unreachable member");
-        assert_eq!(target(2, &[3, 3, 3], Some(1)), 2, "the version is never lowered");
-        assert_eq!(plan(cluster(2, &[2]), None).unwrap().enables, [""; 0]);
+        assert_eq!(target(5, &[5, 5, 0], None), 5, "even with an unreachable member");
+        assert_eq!(target(6, &[7, 7, 7], Some(5)), 6, "the version is never lowered");
+        assert_eq!(plan(cluster(5, &[5]), None).unwrap().enables, [""; 0]);
     }
 
     #[test]
     fn a_refusal_names_each_member_that_is_unreachable_or_too_old() {
-        let error = plan(cluster(1, &[2, 1, 0, 1]), None).unwrap_err();
+        let error = plan(cluster(5, &[6, 5, 0, 5]), None).unwrap_err();
         assert_eq!(error.code, ApiError::VERSION_UNSUPPORTED);
         for part in ["node 2 supports only", "node 3 is unreachable (timed out)", "node 4 supports"]
         {
             assert!(error.message.contains(part), "{error}");
         }
         assert!(!error.message.contains("node 1"), "{error}");
-        let error = plan(cluster(1, &[2, 2, 0]), None).unwrap_err();
+        let error = plan(cluster(5, &[6, 6, 0]), None).unwrap_err();
         assert_eq!(error.code, ApiError::NODE_UNREACHABLE);
     }
 
     #[test]
-    fn an_upgrade_to_version_3_lists_followers_and_conditions() {
-        let enables = plan(cluster(2, &[3]), None).unwrap().enables.join("; ");
-        for feature in ["followers", "conditions"] {
-            assert!(enables.contains(feature), "{enables}");
-        }
-    }
-
-    #[test]
-    fn every_supported_version_lists_what_it_enables() {
-        for version in 2..=VersionRange::SUPPORTED.max.0 {
-            assert!(FEATURES.iter().any(|(listed, _)| listed.0 == version), "{version}");
+    fn exactly_the_versions_that_an_operator_raises_list_what_they_enable() {
+        for version in (1..=VersionRange::SUPPORTED.max.0).map(ClusterVersion) {
+            let is_listed = FEATURES.iter().any(|(listed, _)| *listed == version);
+            assert_eq!(is_listed, version > WRITABLE_MIN, "{version}");
         }
     }
 }

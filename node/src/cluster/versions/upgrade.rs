@@ -11,14 +11,14 @@ use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_rpc::api::{ApiError, UpgradeReply, UpgradeRequest};
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
-use bailiwick_storage::{PeerNode, Planted, Views};
+use bailiwick_storage::{PeerNode, Views};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::info;
 
 use super::plan::plan;
-use super::{is_unknown_topic, report};
+use super::{report, upgrade_event};
 use crate::cluster::clock::Clock;
 use crate::cluster::consensus::Consensus;
 use crate::cluster::membership::Membership;
@@ -173,11 +173,6 @@ impl Upgrader {
             Err(error) => error,
         };
 
-        if is_unknown_topic(&error) {
-            // The leader is too old to refuse the upgrade, so this node explains why.
-            self.plan(request).await?;
-        }
-
         let reason = format!("the leader (node {leader}) did not respond: {error}");
         Err(if error.nothing_proposed() {
             Failure::Retry(reason)
@@ -199,12 +194,18 @@ impl Upgrader {
             return Err(refuse(ApiError::FORBIDDEN, message));
         }
 
+        let wait = deadline.saturating_duration_since(Instant::now());
+        if self.consensus.wait_until_writable(wait).await.is_err() {
+            return Err(Failure::Retry("the leader cannot write yet".to_owned()));
+        }
+
         // Every member must confirm the version, so the members must not change meanwhile.
         let Ok(_changing) = timeout_at(deadline, self.membership.lock_changes()).await else {
             return Err(Failure::Retry("a membership change is in progress".to_owned()));
         };
         let term = self.term_as_leader().ok_or_else(leadership_moved)?;
-        let planned = self.plan(request).await?;
+        let report = report(&self.consensus, &self.views).await;
+        let planned = plan(report, request.up_to).map_err(Failure::Refused)?;
         if request.dry_run || planned.to == planned.from {
             return Ok(planned);
         }
@@ -217,20 +218,11 @@ impl Upgrader {
             return Err(leadership_moved());
         }
 
-        let description = format!("cluster upgrade to version {}", planned.to);
         let actor = Actor::Credential(credential.clone());
-        let event = Consensus::event(actor, &description, request.reason.as_deref(), at);
+        let event = upgrade_event(actor, planned.to, request.reason.as_deref(), at);
         let wait = deadline.saturating_duration_since(Instant::now());
         let proposed = self.consensus.raise_version(planned.to, Some(event), wait).await;
         complete_reply(planned, proposed, credential)
-    }
-
-    async fn plan(&self, request: &UpgradeRequest) -> Attempt {
-        let mut report = report(&self.consensus, &self.views).await;
-        if Planted::UnconfirmedUpgrade.is_active() {
-            report.nodes.retain(|node| node.error.is_none());
-        }
-        plan(report, request.up_to).map_err(Failure::Refused)
     }
 
     fn term_as_leader(&self) -> Option<u64> {

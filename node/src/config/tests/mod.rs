@@ -112,8 +112,13 @@ fn a_written_file_uses_the_documented_names() {
 fn obsolete_keys_are_accepted_and_reported() {
     let shares = "[shares]\nlarge_mib_per_s = 16\nthrottled_percent = 1\n[tls]";
     let config = load(&GOOD.replace("[tls]", shares)).expect("valid");
-    assert_eq!(config.shares.obsolete_keys().count(), 2);
-    assert_eq!(load(GOOD).expect("valid").shares.obsolete_keys().count(), 0);
+    assert_eq!(config.obsolete_keys().count(), 2);
+    assert_eq!(load(GOOD).expect("valid").obsolete_keys().count(), 0);
+
+    for (version, reported) in [(1, true), (4, true), (5, false)] {
+        let config = load(&format!("initial_version = {version}\n{GOOD}")).expect("valid");
+        assert_eq!(config.obsolete_keys().eq(["initial_version"]), reported, "{version}");
+    }
 }
 
 #[test]
