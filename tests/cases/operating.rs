@@ -41,7 +41,7 @@ async fn settings_are_checked_reloaded_and_reported() {
     shell.output(&format!("sed '1i serve_stale_ms = 1' good.toml >n1.toml; {reload}"));
     until_printed(&shell, "grep -c 'keeping the old one' n1.log", "1").await;
     shell.output(&format!(
-        "(printf 'log = \"debug\"\\nrequest_threads = 1\\n'; sed '/^.shares/a changes_per_s = 77' good.toml) \
+        "(printf 'log = \"debug\"\\nrequest_threads = 1\\n'; sed '/^.quotas/a changes_per_s = 77' good.toml) \
          >n1.toml; {reload}"
     ));
     until_printed(&shell, "grep 'only after a restart' n1.log | grep -c request_threads", "1")

@@ -1,5 +1,5 @@
-//! The file `confirmation`, from which a restarted node learns how old its state is. Older builds
-//! ignore the file, and a node works without it.
+//! The file `confirmation`, from which a restarted node learns how old its state is. A node works
+//! without it.
 
 use std::path::Path;
 use std::time::Duration;

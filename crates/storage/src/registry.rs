@@ -36,15 +36,13 @@ struct DirectoryVersion {
 }
 
 impl DirectoryVersion {
-    /// Parses `ID.STARTS.NONCES`, where the nonces are in hex and separated by `-`. Older builds
-    /// send no nonces.
+    /// Parses `ID.STARTS.NONCES`, where the nonces are in hex and separated by `-`.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('.');
         let id = parts.next()?.to_owned();
         let starts = parts.next()?.parse().ok()?;
         let numbers = parts
-            .next()
-            .unwrap_or_default()
+            .next()?
             .split('-')
             .filter(|number| !number.is_empty())
             .map(|number| u32::from_str_radix(number, 16).ok())
@@ -68,7 +66,7 @@ impl DirectoryVersion {
 
         match (known.numbers.last(), self.numbers.iter().rev().nth(starts_since)) {
             (Some(expected), Some(reported)) => expected == reported,
-            // The peer is an older build, or no longer keeps the nonce of that start.
+            // The record predates nonces, or the peer no longer keeps the nonce of that start.
             (None, _) | (_, None) => true,
         }
     }

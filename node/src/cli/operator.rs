@@ -97,14 +97,6 @@ fn save_token(mut file: File, path: &Path, token: &str) -> Result<(), BoxError> 
 
 async fn request_token(config: &Config, options: &Options) -> Result<String, BoxError> {
     let connected = connect_to_local_node(config).await?;
-
-    // An older node would ignore the lifetime, and create a credential that never expires.
-    if options.lasts.is_some() && connected.hello.versions.is_none() {
-        return Err(
-            "--ttl requires cluster version 2, but the running node is older: omit it".into()
-        );
-    }
-
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();
     let token = Token::generate();
     let request = OperatorRequest {

@@ -31,7 +31,7 @@ use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
 use super::versions::{self, Upgrader};
 use super::{
-    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover, new_request_id,
+    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover,
     snapshot_fetch, wire,
 };
 
@@ -251,8 +251,7 @@ impl PeerConnection {
         let change: ForwardedChange = wire::decode(request).map_err(malformed)?;
         let credential: CredentialId = change.credential.parse().map_err(malformed)?;
         let deadline = Instant::now() + Duration::from_millis(change.within_ms).min(DEADLINE_MAX);
-        let id = change.id.unwrap_or_else(|| new_request_id(self.cluster.clock.now()));
-        let operation = Operation { id, credential, request: change.request };
+        let operation = Operation { id: change.id, credential, request: change.request };
 
         // A separate task lets the change continue if the forwarding node disconnects.
         let cluster = self.cluster.clone();

@@ -85,7 +85,7 @@ async fn failure(cluster: &Cluster, id: u64, address: &str) -> Option<PeerFailur
     })
 }
 
-/// Asks for the peer's clock, the cheapest request that every release answers.
+/// Asks for the peer's clock, which is the cheapest request.
 async fn probe(peers: &Peers, id: u64, address: &str) -> Result<(), String> {
     let ask = || {
         peers.call((id, address), Purpose::History, PROBE_WAIT, |client, ctx| async move {

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::VersionRange;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::compatibility::PeerVersions;
@@ -427,7 +426,8 @@ impl Peers {
 
         let connected = match connect_to_peer(&**net, addr, tls.peers(), Some(node), &hello).await {
             Err(ConnectError::Refused { refusal, .. }) => {
-                return Err(refused(self.handle_refusal(node, &hello, versions, refusal)));
+                self.note_refusal(node, &refusal);
+                return Err(refused(refusal));
             }
             connected => connected?,
         };
@@ -448,24 +448,14 @@ impl Peers {
         Ok(PeerLink::start(connected, node, addr, supports))
     }
 
-    /// Records that a peer has refused this node, and returns the refusal to report.
-    fn handle_refusal(
-        &self,
-        node: u64,
-        hello: &ClientHello,
-        versions: PeerVersions,
-        refusal: Refusal,
-    ) -> Refusal {
+    /// Records that a peer has refused this node.
+    fn note_refusal(&self, node: u64, refusal: &Refusal) {
         if refusal.code == RefusalCode::FORGOT {
             // This makes the node exit: see `Cluster::failed`.
             self.0.outdated.send_replace(Some(refusal.message.clone()));
-        } else if refusal.code == RefusalCode::RULES && hello.rules != RULES {
-            // Release 4a0de200 advises stopping all nodes, which does not help.
-            return self.admission().check(versions, node, RULES, None).err().unwrap_or(refusal);
         } else if refusal.code.is_incompatibility() {
-            self.admission().record_refusal(node, &refusal);
+            self.admission().record_refusal(node, refusal);
         }
-        refusal
     }
 }
 

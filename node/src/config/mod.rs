@@ -59,9 +59,6 @@ struct Alias {
 
 /// The contents of the configuration file. The doc comments of the fields are the settings
 /// reference.
-///
-/// A renamed key is serialised under its alias, which released nodes accept too.
-/// [`Config::to_toml`] writes the documented names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
@@ -153,7 +150,7 @@ pub struct Config {
     pub raft: RaftTiming,
     /// Per-organisation quotas on this node. A single credential can use half of each quota.
     /// Platform operators are exempt. `[shares]` is accepted as an alias.
-    #[serde(default, rename(deserialize = "quotas"), alias = "shares")]
+    #[serde(default, rename = "quotas", alias = "shares")]
     pub shares: Shares,
     /// Decision logging. If this table is absent, decisions are not logged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -240,16 +237,9 @@ fn freshness_interval_ms() -> u64 {
 }
 
 impl Config {
-    /// Formats the configuration as a file, using the documented name of each key.
+    /// Formats the configuration as a file.
     pub fn to_toml(&self) -> Result<String, toml::ser::Error> {
-        let mut table = toml::Table::try_from(self)?;
-        if let Some(toml::Value::Table(mut quotas)) = table.remove("shares") {
-            if let Some(queries) = quotas.remove("questions") {
-                quotas.insert("queries".to_owned(), queries);
-            }
-            table.insert("quotas".to_owned(), quotas.into());
-        }
-        toml::to_string_pretty(&table)
+        toml::to_string_pretty(&toml::Table::try_from(self)?)
     }
 
     /// The keys that are set, but do not have the effect that they ask for.

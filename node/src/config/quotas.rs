@@ -13,8 +13,8 @@ pub struct Shares {
     /// Concurrent queries per organisation, such as reports, previews and audit log searches.
     /// Lists and previews of revocations share a separate quota of the same size. Minimum: 2.
     /// `questions` is accepted as an alias.
-    #[serde(rename(deserialize = "queries"), alias = "questions")]
-    pub questions: u32,
+    #[serde(alias = "questions")]
+    pub queries: u32,
     /// Changes per second per organisation, enforced while this node is the leader. Each 64 KiB of
     /// a change counts as one additional change. Minimum: 2.
     pub changes_per_s: u32,
@@ -37,7 +37,7 @@ impl Default for Shares {
     fn default() -> Self {
         Self {
             memory_mib: 64,
-            questions: 4,
+            queries: 4,
             changes_per_s: 200,
             requests_per_s: 2_000,
             checks_per_s: None,
@@ -52,7 +52,7 @@ impl Shares {
     pub fn quotas(&self) -> Quotas {
         Quotas {
             memory_mib: self.memory_mib,
-            queries: self.questions,
+            queries: self.queries,
             writes_per_s: self.changes_per_s,
             requests_per_s: self.requests_per_s,
             checks_per_s: self.checks_per_s,
@@ -72,7 +72,7 @@ impl Shares {
         // A credential's half must hold the largest request, and allow one request at a time.
         let minimums = [
             ("memory_mib", Some(self.memory_mib), 32),
-            ("queries", Some(self.questions), 2),
+            ("queries", Some(self.queries), 2),
             ("changes_per_s", Some(self.changes_per_s), 2),
             ("requests_per_s", Some(self.requests_per_s), 2),
             ("checks_per_s", self.checks_per_s, 2),

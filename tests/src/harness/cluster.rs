@@ -517,11 +517,10 @@ impl Cluster {
         };
         let path = directory.join(format!("{stem}.toml"));
         let mut table = toml::Table::try_from(&config).expect("a configuration is TOML");
-        // Settings at their default are left out, so that released nodes accept the file too, and
-        // each build uses its own defaults.
+        // Settings at their default are left out, so that each build uses its own defaults.
         let shares = toml::Table::try_from(Shares::default()).expect("quotas are TOML");
         let raft = toml::Table::try_from(RaftTiming::default()).expect("Raft settings are TOML");
-        for (name, defaults) in [("shares", shares), ("raft", raft)] {
+        for (name, defaults) in [("quotas", shares), ("raft", raft)] {
             let section = table[name].as_table_mut().expect("a table");
             section.retain(|key, value| defaults.get(key) != Some(value));
         }

@@ -55,7 +55,7 @@ pub(super) async fn start(
     Ok(())
 }
 
-/// Returns `false` if the cluster rejects the followers, as one that an older build formed does.
+/// Returns `false` if the cluster rejects the followers, as it does if their stores were removed.
 async fn enrol(calls: &Calls, directory: &Path) -> Result<bool, BoxError> {
     create_directory(directory)?;
     let new_key = |id: &str| -> Result<(CredentialId, Secret), BoxError> {

@@ -364,8 +364,7 @@ impl Running {
                     .arg(&self.state),
             };
             let child = command
-                // No load balancer is watching. An older build would reject this as a key in the
-                // file.
+                // No load balancer is watching.
                 .env("BAILIWICK_SHUTDOWN_DELAY_MS", "0")
                 .envs(crate::cli::logging::child_environment())
                 .stdin(Stdio::null())

@@ -1,5 +1,5 @@
 //! The time of the last successful backup, kept in a file of its own in the data directory. The
-//! file is not replicated state, and earlier releases ignore it.
+//! file is not replicated state.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};

@@ -46,9 +46,8 @@ pub struct ForwardedChange {
     pub request: MemberChangeRequest,
     /// The leader's time limit.
     pub within_ms: u64,
-    /// The ID of the operation. Nodes of release 4a0de200 do not send one.
-    #[serde(default)]
-    pub id: Option<RequestId>,
+    /// The ID of the operation.
+    pub id: RequestId,
 }
 
 /// A change that an authenticated client has requested.
@@ -138,7 +137,7 @@ impl Membership {
             credential: operation.credential.to_string(),
             request: operation.request.clone(),
             within_ms: millis(within.saturating_sub(REPLY_MARGIN)),
-            id: Some(operation.id),
+            id: operation.id,
         };
         let encoded = match wire::encode(&change) {
             Ok(encoded) => encoded,

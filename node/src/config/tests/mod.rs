@@ -78,7 +78,7 @@ fn omitted_election_timeouts_fit_the_other_settings() {
 fn aliases_load_the_same_configuration() {
     let text = |config: Config| config.to_toml().expect("TOML");
     let expected = load_with("[quotas]\nqueries = 9\nmemory_mib = 48").expect("valid");
-    assert_eq!((expected.shares.questions, expected.shares.memory_mib), (9, 48));
+    assert_eq!((expected.shares.queries, expected.shares.memory_mib), (9, 48));
     let expected = text(expected);
     for (table, key) in [("shares", "questions"), ("shares", "queries"), ("quotas", "questions")] {
         let config = load_with(&format!("[{table}]\n{key} = 9\nmemory_mib = 48"));
@@ -105,7 +105,7 @@ fn a_written_file_uses_the_documented_names() {
     let config = load_with("[shares]\nquestions = 9").expect("valid");
     let text = config.to_toml().expect("TOML");
     assert!(text.contains("[quotas]") && text.contains("queries = 9"), "{text}");
-    assert_eq!(load(&text).expect("valid").shares.questions, 9);
+    assert_eq!(load(&text).expect("valid").shares.queries, 9);
 }
 
 #[test]

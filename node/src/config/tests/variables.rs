@@ -151,7 +151,7 @@ fn flags_override_variables_which_override_the_file() {
     let file = format!("staleness_bound_ms = 6000\n{GOOD}\n[shares]\nquestions = 9");
     let variables = [("BAILIWICK_STALENESS_BOUND_MS", "2000"), ("BAILIWICK_QUOTAS_QUERIES", "7")];
     let config = resolve(Some(&file), &variables).unwrap();
-    assert_eq!((config.staleness_bound_ms, config.shares.questions), (2_000, 7));
+    assert_eq!((config.staleness_bound_ms, config.shares.queries), (2_000, 7));
     assert_eq!(config.raft.election_ms_min, 300, "derived from the variable");
     let flags = Overrides { staleness_bound_ms: Some(8_000), ..Overrides::default() };
     assert_eq!(resolve_with(Some(&file), &variables, &flags).unwrap().staleness_bound_ms, 8_000);

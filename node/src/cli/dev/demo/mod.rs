@@ -19,7 +19,6 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::object::ApplicationType;
-use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::AdminClient;
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -71,10 +70,7 @@ pub async fn load(calls: &Calls, org: &OrgCode) -> Result<(), BoxError> {
 }
 
 async fn run_step(client: AdminClient, step: &Step, is_resuming: bool) -> Result<(), BoxError> {
-    let unsupported = [RejectionCode::WrongKind.as_str(), RejectionCode::VersionRequired.as_str()];
     match submit(&client, &step.command, &step.reason).await? {
-        // A cluster that an older build formed gets the demo without the newer features.
-        Some(rejection) if unsupported.contains(&rejection.code.as_str()) => Ok(()),
         // An interrupted load has already created some of the objects.
         Some(rejection) if !is_resuming => {
             Err(format!("{}: {rejection}", step.command.name()).into())
