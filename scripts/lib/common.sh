@@ -186,6 +186,11 @@ build_with_tools() {
 
 release_cache="$CARGO_TARGET_DIR/compat"
 
+# Prints the commit of the release that can share a cluster with the current build.
+preceding_release() {
+    sed -n 's/^pub const NEWEST_RELEASE: &str = "\(.*\)";$/\1/p' tests/src/compat/mod.rs
+}
+
 # need_release COMMIT: provides the two binaries of a release in $release_cache/COMMIT.
 need_release() {
     with_lock "$release_cache/lock" build_release "$1"

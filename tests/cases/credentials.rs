@@ -117,22 +117,6 @@ async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_version_1_refuses_what_it_cannot_store() {
-    let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
-    let config = cluster.config(1);
-    let rescue = ["operator", "x", "--lasts", "1h", "--config", config.to_str().expect("UTF-8")];
-    let mut refusals = vec![cluster.node_cli().expect(1, &rescue)];
-    for arguments in ["backup x", "operator x --lasts 1h", "operator x --with-name CN:x"] {
-        let args: Vec<&str> =
-            ["credential", "create"].into_iter().chain(arguments.split(' ')).collect();
-        refusals.push(cluster.cli(ORG).expect(1, &args));
-    }
-    for refusal in refusals {
-        assert!(refusal.stderr.contains("requires cluster version 2"), "{refusal}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn limited_credentials_do_one_task_and_expire() {
     let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;

@@ -41,9 +41,9 @@ fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
 test_each! {
     run_scenario for scenario_names() =>
     allocator_randomness covered_snapshot deaf_leader failed_transfer false_alarm follower_erasure
-    follower_faults follower_offline freed_disk hung_disk interrupted_removal killed_leader
-    killed_leader_of_five late_member majority_lost schedules shorter_log slow_disks slow_failover
-    uncommitted_promotion unreachable_node
+    follower_faults follower_offline freed_disk hung_disk interrupted_raise interrupted_removal
+    killed_leader killed_leader_of_five late_member majority_lost schedules shorter_log slow_disks
+    slow_failover uncommitted_promotion unreachable_node
 }
 
 async fn run_scenario(name: &str) {
@@ -114,7 +114,6 @@ mod slow {
             Planted::SkipReadQuorum,
             Planted::LateFreshness,
             Planted::ScheduleStaysPending,
-            Planted::UnconfirmedUpgrade,
             Planted::PurgeBeforeFlush,
             Planted::ApplyBeforeSync,
         ] {

@@ -65,8 +65,7 @@ impl Consensus {
         let (planner, planning) = Planner::start(raft_log, pool)?;
 
         let leader_changes = Arc::default();
-        let consensus =
-            Self { id: config.node, raft, peers, views, planner, leader_changes };
+        let consensus = Self { id: config.node, raft, peers, views, planner, leader_changes };
         Ok((consensus, planning.boxed()))
     }
 

@@ -31,8 +31,7 @@ use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
 use super::versions::{self, Upgrader};
 use super::{
-    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover,
-    snapshot_fetch, wire,
+    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover, snapshot_fetch, wire,
 };
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.

@@ -81,7 +81,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_members_form_no_second_cluster() {
     let progress = Progress::begin();
-    let mut pods = Pods::prepare("initial_version = 1");
+    let mut pods = Pods::prepare("");
     pods.start(&[0, 1, 2]).await;
     pods.change();
     pods.verify(&[("pod-0", 1), ("pod-1", 2), ("pod-2", 3)]).await;

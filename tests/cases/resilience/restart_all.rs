@@ -69,7 +69,7 @@ async fn all_nodes_come_back_as_they_were() {
 async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
     let progress = Progress::begin();
     progress.phase("establish");
-    let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
+    let cluster = Cluster::start(settings()).await;
     let stores = seed::codes(16);
     let base = seed::retailer(&cluster.node(1).caller, "acme", stores.len()).await;
     cluster.reached(base).await;

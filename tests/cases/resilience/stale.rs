@@ -86,7 +86,7 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
         web.send(method, CUSTOMER, &forged, "").await.map(|reply| (reply.status, reply.text()))
     };
     let cli = cluster.cli(ORG);
-    let ask = ["check", "--subject", TILL, "--action", "GET", "--resource", CUSTOMER];
+    let ask = ["check", TILL, "GET", CUSTOMER];
     let ask_json = [&ask[..], &["--json"]].concat();
     let unmarked = async || {
         until("an unmarked permit", BOUND, async || match call("GET").await? {

@@ -3,13 +3,12 @@
 use std::time::{Duration, Instant};
 
 use bailiwick_node::config::RaftTiming;
-use bailiwick_policy::command::Command;
-use bailiwick_policy::stored::Delta;
-use bailiwick_rpc::api::SubmitRequest;
+use bailiwick_policy::command::{Command, EndpointRow, PutMode};
+use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::stream::write;
 use bailiwick_tests::harness::*;
-use serde_bytes::ByteBuf;
 
 use crate::support::settings;
 
@@ -96,32 +95,23 @@ async fn a_large_change_holds_up_no_others() {
         election_ms_max: 9_000,
         ..RaftTiming::default()
     };
-    // Only cluster version 1 logs a command that is rejected.
-    let settings = Settings { raft, initial_version: Some(1), ..settings() };
-    let cluster = Cluster::start_in(namespaces, settings).await;
-    seed::retailer(&cluster.node(1).caller, ORG, 4).await;
+    let cluster = Cluster::start_in(namespaces, Settings { raft, ..settings() }).await;
+    let base = seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    progress.phase("a change of 7 MB in the log, which is then rejected");
-    let leader = cluster.leader().await;
-    let large = Command::Apply {
-        org: code(ORG),
-        changes: vec![Delta { before: None, after: None }; 450_000],
+    progress.phase("a change of 6 MB, which compresses badly");
+    let random_path = || {
+        let noise: String = (0..120).map(|_| RequestId(rand::random()).to_string()).collect();
+        format!("/x{noise}")
     };
-    // Structs are encoded as lists. Nodes accept that too, and it takes a fifth of the bytes.
-    let command = ByteBuf::from(rmp_serde::to_vec(&large).expect("a command"));
-    let logged =
-        async || cluster.node(leader).caller.status(false).await.expect("a status").last_log;
-    let before = logged().await;
-    let sent = cluster
-        .node(leader)
-        .caller
-        .submit(SubmitRequest { command, ..request(new_id(), &seed::default(ORG, None)) })
-        .await;
-    assert!(logged().await > before, "it was to reach the log: {sent:?}");
+    let rows = (0..IMPORT_ROWS_MAX).map(|_| EndpointRow::new("GET", random_path())).collect();
+    let large = Command::PutEndpoints { org: code(ORG), mode: PutMode::Import, rows };
+    let leader = &cluster.node(cluster.leader().await).caller;
+    let answer = leader.submit(request(new_id(), &large)).await;
 
     progress.phase("a small one after it");
     let sent = Instant::now();
-    write(&Route::Client(cluster.client()), ORG, "s1", Some("Instore")).await;
+    let small = write(&Route::Client(cluster.client()), ORG, "s1", Some("Instore")).await;
     progress.note(&format!("made after {:?}", sent.elapsed()));
+    assert_eq!(small.revision.0, base.0 + 2, "the large change comes first: {answer:?}");
     cluster.equal().await;
 }

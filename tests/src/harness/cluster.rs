@@ -50,7 +50,7 @@ pub struct Settings {
     pub disks: Option<u64>,
     /// Whether a test can delay each node's syncs.
     pub slow_syncs: bool,
-    /// The cluster version at which the cluster starts. If absent, it is the build's newest one.
+    /// The cluster version at which the preceding release forms the cluster. If absent, it is 5.
     pub initial_version: Option<u32>,
     /// Environment variables of single nodes: the node's ID, the name and the value.
     pub env: Vec<(u64, &'static str, &'static str)>,
@@ -180,6 +180,12 @@ impl Cluster {
         cluster.node_cli().expect(0, &["backup", "restore", &backup, &config, &operator]);
 
         Self::started(cluster).await
+    }
+
+    /// Writes the certificates and configurations, so that a test can fill the data directories
+    /// before it starts the nodes.
+    pub fn stopped(settings: Settings) -> Self {
+        Self::prepare(settings, None)
     }
 
     async fn started(cluster: Self) -> Self {

@@ -18,7 +18,7 @@
 //!   and `power_loss` damages what they have not covered.
 //! - `scim` provisions as a directory does.
 //! - `script` runs both programs from a shell.
-//! - `upgrade` raises the cluster version.
+//! - `old_log` writes the log of an older cluster version, and `upgrade` waits for its raise.
 //! - `seed` and `ask` have constructors for commands and checks.
 //! - `restored` sends a state by snapshot without a cluster.
 //! - `stats` computes percentiles.
@@ -39,6 +39,7 @@ mod keys;
 mod link;
 pub mod namespaces;
 pub mod nginx;
+pub mod old_log;
 mod picture;
 pub mod ports;
 pub mod power_loss;

@@ -1,29 +1,21 @@
-//! Reads and raises the cluster version through the command line.
+//! Observes the cluster version.
 
-use serde_json::Value;
+use bailiwick_policy::version::ClusterVersion;
 
-use super::cli::Cli;
+use super::cluster::Cluster;
 use super::wait::{BOUND, until};
 
-/// The arguments that raise the cluster version.
-pub const UPGRADE: &[&str] = &["cluster", "upgrade", "--yes"];
-/// The command text of the resulting audit entry.
+/// The command text of the audit entry of the raise to version 5.
 pub const UPGRADE_EVENT: &str = "cluster upgrade to version 5";
 
-/// Returns the cluster version, or `None` if `cluster status` reports none.
-pub fn cluster_version(cli: &Cli) -> Option<u64> {
-    let ran = cli.run(&["cluster", "status", "--json"]);
-    serde_json::from_str::<Value>(&ran.stdout).ok()?["cluster_version"].as_u64()
-}
-
-/// Repeats `cluster upgrade` until it succeeds and `cluster status` reports version 5.
-pub async fn complete(cli: &Cli) {
-    until("the upgrade to cluster version 5", BOUND, async || {
-        let ran = cli.run(UPGRADE);
-        match (ran.code, cluster_version(cli)) {
-            (0, Some(5)) => Ok(()),
-            (_, version) => Err(format!("version {version:?} after {ran}")),
-        }
+/// Waits until every node reports this cluster version.
+pub async fn all_at(cluster: &Cluster, version: ClusterVersion) {
+    let client = cluster.client();
+    until(&format!("all nodes at version {version}"), BOUND, async || {
+        let report = client.version_report().await.map_err(|error| error.to_string())?;
+        let is_reached = report.nodes.len() == cluster.nodes().len()
+            && report.nodes.iter().all(|node| node.cluster_version == Some(version));
+        if is_reached { Ok(()) } else { Err(format!("{report:?}")) }
     })
     .await;
 }

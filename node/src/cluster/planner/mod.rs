@@ -31,9 +31,9 @@ use bailiwick_storage::Payload;
 use futures::future::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 
+pub use expect::preview_outdated;
 #[cfg(test)]
 pub use expect::{Verdict, compare_preview};
-pub use expect::preview_outdated;
 pub use progress::Unanswered;
 
 use super::propose::Proposed;

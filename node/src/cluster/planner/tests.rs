@@ -606,7 +606,8 @@ async fn the_upgrade_and_membership_changes_are_audited_once() {
         });
         sleep(MS).await;
         // A command of version 1, with a later timestamp, is ahead of the upgrade in the log.
-        let command = Envelope { proposed_at: Tick(NOW.0 + 1), ..envelope(create_store("acme", "a")) };
+        let command =
+            Envelope { proposed_at: Tick(NOW.0 + 1), ..envelope(create_store("acme", "a")) };
         offline::replay(&mut fixture.log.0.lock().state, &encode_envelope(&command)).unwrap();
         fixture.commit_all().await;
         let state = fixture.log.applied();

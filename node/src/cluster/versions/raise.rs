@@ -88,7 +88,9 @@ async fn propose(cluster: &Cluster) {
     // A new cluster has had no other version, so its audit log has nothing to record.
     let event = is_formed.then(|| upgrade_event(Actor::System, WRITABLE_MIN, None, at));
     match cluster.consensus.raise_version(WRITABLE_MIN, event, RAISE_WAIT).await {
-        Proposed::Applied { outcome: Outcome::Committed { changed: true, .. }, .. } if is_formed => {
+        Proposed::Applied { outcome: Outcome::Committed { changed: true, .. }, .. }
+            if is_formed =>
+        {
             info!(%from, to = %WRITABLE_MIN, "cluster version raised");
         }
         Proposed::Applied { .. } | Proposed::NotLeader | Proposed::PreviewOutdated => {}

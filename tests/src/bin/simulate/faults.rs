@@ -47,7 +47,6 @@ pub enum Fault {
     /// The wall clock jumps by this many milliseconds, and back when the fault ends.
     ClockJump(usize, i64),
     Transfer(usize),
-    Upgrade,
 }
 
 impl Fault {
@@ -63,13 +62,6 @@ impl Fault {
             _ => vec![one],
         };
         let millis = |choices: &[u64]| Duration::from_millis(pick(choices));
-        // An upgrade is most at risk while a node is down.
-        let is_one_down = all.iter().filter(|it| world.run(**it).is_none()).count() == 1;
-        if world.newest_view().is_some_and(|view| operator::can_upgrade(&view))
-            && random_ratio(1, if is_one_down { 3 } else { 30 })
-        {
-            return Self::Upgrade;
-        }
         match random_range(0..25) {
             0 | 1 => Self::Kill(some),
             2..=4 => Self::PowerLoss(some),
@@ -117,7 +109,7 @@ impl Fault {
     }
 
     pub async fn end(&self, world: &'static World) {
-        if !matches!(self, Self::Transfer(_) | Self::Upgrade) {
+        if !matches!(self, Self::Transfer(_)) {
             trace::event(format_args!("end of {self:?}"));
         }
         self.set(world, false).await;
@@ -184,8 +176,7 @@ impl Fault {
                 let to = world.node(*machine).map(|node| node.config.node);
                 spawn_local(operator::change_members(world, MemberChange::Transfer { to }));
             }
-            Self::Upgrade if is_on => drop(spawn_local(operator::upgrade(world))),
-            Self::Transfer(_) | Self::Upgrade => {}
+            Self::Transfer(_) => {}
         }
     }
 }

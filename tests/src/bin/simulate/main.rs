@@ -113,7 +113,11 @@ fn simulate(seed: u64, options: &Options, directory: &Path) -> ExitCode {
     tasks.block_on(&runtime.expect("a runtime"), async {
         let settings = options.scenario.map_or_else(random::settings, Scenario::settings);
         trace::event(format_args!("{settings:?}"));
-        let world = World::start(settings).await;
+        let world = World::new(settings);
+        match options.scenario {
+            Some(Scenario::InterruptedRaise) => scenarios::raise::form_cluster(world).await,
+            Some(_) | None => world.form_cluster().await,
+        }
         let workload = Workload::create(world).await;
         match options.scenario {
             Some(scenario) => scenario.run(world, workload).await,

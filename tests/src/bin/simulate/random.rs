@@ -42,7 +42,7 @@ pub fn settings() -> Settings {
     }
 
     let nodes = if random_ratio(1, 3) { 5 } else { 3 };
-    Settings { nodes, late_nodes: 0, version: random_range(1..=4), config }
+    Settings { nodes, late_nodes: 0, config }
 }
 
 pub async fn run(world: &'static World, workload: &'static Workload) {

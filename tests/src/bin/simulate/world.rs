@@ -36,8 +36,6 @@ pub struct Settings {
     pub nodes: usize,
     /// How many of the initial members are left for the run to install.
     pub late_nodes: usize,
-    /// The cluster version at the start.
-    pub version: u32,
     /// More lines for each node's configuration file, in which `{machine}` is its machine's index.
     pub config: String,
 }
@@ -86,8 +84,8 @@ pub async fn eventually<T>(what: &str, mut condition: impl AsyncFnMut() -> Resul
 }
 
 impl World {
-    /// Starts a cluster in the current directory, and waits until it has formed.
-    pub async fn start(settings: Settings) -> &'static Self {
+    /// Creates the machines and the CA in the current directory. Installs no node.
+    pub fn new(settings: Settings) -> &'static Self {
         let authority = Authority::create(CLUSTER).expect("a CA");
         authority.write(Path::new(".")).expect("the CA's files");
         let issued = authority.issue_operator("operator").expect("a certificate");
@@ -105,11 +103,15 @@ impl World {
             settings,
         }));
         spawn_local(network::time_out_connections());
-        for machine in 1..=world.settings.nodes - world.settings.late_nodes {
-            world.install(machine);
-        }
-        world.converge().await;
         world
+    }
+
+    /// Starts the initial members on empty disks, and waits until the cluster has formed.
+    pub async fn form_cluster(&'static self) {
+        for machine in 1..=self.settings.nodes - self.settings.late_nodes {
+            self.install(machine);
+        }
+        self.converge().await;
     }
 
     pub fn machine(&self, index: usize) -> &'static Machine {
@@ -162,13 +164,19 @@ impl World {
 
     /// Starts a node with an empty disk and an unused ID, and returns the ID.
     pub fn install(&'static self, machine: usize) -> u64 {
+        let id = self.install_stopped(machine);
+        self.start_node(machine);
+        id
+    }
+
+    /// Like [`Self::install`], without starting the node.
+    pub fn install_stopped(&self, machine: usize) -> u64 {
         let id = self.last_id.replace(self.last_id.get() + 1) + 1;
         let issued = self.authority.issue_node(id, &[&format!("machine-{machine}")]);
         let name = format!("node-{id}");
         issued.and_then(|issued| issued.write(Path::new("."), &name)).expect("a certificate");
         let node = Node::new(self.machine(machine), self.config(machine, id));
         self.nodes.borrow_mut().insert(machine, node);
-        self.start_node(machine);
         id
     }
 
@@ -183,7 +191,6 @@ impl World {
         let Some(mut node) = self.node(machine).filter(|node| node.run.is_none()) else { return };
         let id = node.config.node;
         trace::event(format_args!("node {id} starts on machine {machine}"));
-        self.history.borrow_mut().started(id);
         let run = node.start();
         spawn_local(self.observe(id, run.clone()));
         spawn_local(self.reap(machine, run));
@@ -193,10 +200,8 @@ impl World {
         let Some(mut node) = self.node(machine) else { return };
         let Some(run) = node.run.clone() else { return };
         node.crash(crash);
-        let mut history = self.history.borrow_mut();
-        history.stopped(node.config.node);
         if let Some(storage) = run.storage() {
-            history.applied(node.config.node, &storage.views.load(), true);
+            self.history.borrow_mut().applied(node.config.node, &storage.views.load(), true);
         }
     }
 
@@ -260,7 +265,7 @@ impl World {
     }
 
     fn config(&self, machine: usize, id: u64) -> Config {
-        let Settings { nodes, version, config, .. } = &self.settings;
+        let Settings { nodes, config, .. } = &self.settings;
         let member = |index| {
             let (peer, client) = addresses(index);
             format!(r#"{{ peer = "{peer}", client = "{client}" }}"#)
@@ -278,7 +283,6 @@ impl World {
             plain_listen = "machine-{machine}:7430"
             first_operator = "operator.pem"
             initial_members = [{members}]
-            initial_version = {version}
             request_threads = 1
             tls = {{ ca = "ca.pem", certificate = "node-{id}.pem", key = "node-{id}.key" }}
             {config}

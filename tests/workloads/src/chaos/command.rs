@@ -30,8 +30,8 @@ pub struct Options {
     /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=7))]
     nodes: u64,
-    /// Directory with the binaries of release 4a0de200. The cluster starts on that build, mixes it
-    /// with the current one, and is upgraded in the second half of the run
+    /// Directory with the binaries of the preceding release. The cluster starts on that build, and
+    /// mixes it with the current one
     #[arg(long, value_name = "DIR")]
     old: Option<PathBuf>,
 }

@@ -17,13 +17,14 @@ mod summary;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::upgrade::{self, UPGRADE_EVENT};
 use bailiwick_tests::harness::{
     Cluster, Disk, Namespaces, Progress, Route, Settings, Stream, seed,
 };
 
-use builds::{Builds, CAN_PLANT, Phase};
+use builds::{Builds, CAN_PLANT};
 use judge::{Asker, Groups, History};
 use planted::PlantedWriter;
 use round::Rounds;
@@ -37,6 +38,8 @@ const STORES_EACH: usize = 10;
 const DISK_MIB: u64 = 1_024;
 /// The number of changes between two faults, so that the next fault has something to lose.
 const CHANGES_BETWEEN: usize = 20;
+/// The cluster versions at which the preceding release may form the cluster.
+const OLD_VERSIONS: [u32; 3] = [1, 4, 5];
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
@@ -47,7 +50,7 @@ pub struct Plan {
     pub seed: u64,
     /// Nodes of the cluster.
     pub nodes: u64,
-    /// The node binary of a release that supports only cluster version 1. The cluster starts on it.
+    /// The node binary of the preceding release. The cluster starts on it.
     pub old: Option<PathBuf>,
 }
 
@@ -63,18 +66,15 @@ pub fn unsupported() -> Option<String> {
 pub async fn run(plan: Plan, settings: Settings, progress: &Progress) -> Judged {
     let namespaces = Namespaces::create().unwrap_or_else(|why| panic!("{why}"));
     let mut rng = SeededRng::new(plan.seed);
-    let starts_at_version_1 = rng.one_in(2) || plan.old.is_some();
-    let upgrade_after = plan.lasts * (50 + rng.below(25) as u32) / 100;
-    let phase = if starts_at_version_1 { Phase::Version1 } else { Phase::Version2 };
-    let builds = Builds::new(phase, plan.old.clone(), settings.node_program.clone(), plan.seed);
+    let initial_version = plan.old.as_ref().map(|_| OLD_VERSIONS[rng.below(OLD_VERSIONS.len())]);
+    let builds = Builds::new(plan.old.clone(), settings.node_program.clone(), plan.seed);
     let settings = Settings {
         node_program: plan.old.clone().unwrap_or_else(|| settings.node_program.clone()),
         nodes: plan.nodes,
         clocks: true,
         disks: Some(DISK_MIB),
         slow_syncs: true,
-        // The old build has no such setting.
-        initial_version: (starts_at_version_1 && plan.old.is_none()).then_some(1),
+        initial_version,
         ..settings
     };
     let cluster = Cluster::start_in(namespaces, settings).await;
@@ -93,21 +93,18 @@ pub async fn run(plan: Plan, settings: Settings, progress: &Progress) -> Judged 
     let judged = Judged::default();
     let mut rounds = Rounds { cluster: &cluster, writers: &writers, progress, rng, builds, judged };
     let began = Instant::now();
-    // A run at version 1 ends only after at least one attempt to upgrade under faults.
-    while began.elapsed() < plan.lasts || rounds.builds.phase == Phase::Version1 {
-        if rounds.builds.phase == Phase::Version1 && began.elapsed() >= upgrade_after {
-            progress.phase("all nodes change to the current build");
-            rounds.builds.roll_forward(&cluster).await;
-        }
+    while began.elapsed() < plan.lasts {
         writers.acknowledged(CHANGES_BETWEEN).await;
         rounds.run_one().await;
     }
-    let Rounds { builds, mut judged, .. } = rounds;
-    if builds.phase == Phase::Upgrading {
-        upgrade::complete(&cluster.cli(ORG)).await;
-        judged.count("upgrade completed after the last fault", 1);
+
+    let Rounds { mut builds, mut judged, .. } = rounds;
+    if builds.has_old_nodes(&cluster) {
+        progress.phase("all nodes change to the current build");
+        builds.roll_forward(&cluster).await;
         writers.acknowledged(CHANGES_BETWEEN).await;
     }
+    upgrade::all_at(&cluster, ClusterVersion::V5).await;
 
     progress.phase("all is well: judge");
     if let Some(planted) = planted {
@@ -127,7 +124,8 @@ pub async fn run(plan: Plan, settings: Settings, progress: &Progress) -> Judged 
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(&cluster.node(1).caller, base).await;
     let events = log.cluster_events(&cluster.node(1).caller, base, head).await;
-    assert_eq!(events, vec![UPGRADE_EVENT; usize::from(starts_at_version_1)]);
+    let was_raised = initial_version.is_some_and(|version| version < ClusterVersion::V5.0);
+    assert_eq!(events, vec![UPGRADE_EVENT; usize::from(was_raised)]);
     let history = History::from_log(&log, &groups, &stores);
     answers.iter().for_each(|answer| history.judge(answer));
     let checks = answers.iter().map(|answer| answer.permits.len() as u64).sum();

@@ -2,11 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use super::builds::{Builds, Phase};
+use super::builds::Builds;
 use super::faults::Fault;
-use super::{Judged, ORG, WRITERS};
+use super::{Judged, WRITERS};
 use bailiwick_testkit::random::SeededRng;
-use bailiwick_tests::harness::upgrade::UPGRADE;
 use bailiwick_tests::harness::{Cluster, Progress, Stream, promised};
 
 /// The shortest and the longest time that a fault lasts, in milliseconds.
@@ -15,8 +14,6 @@ const LASTS_MS: (usize, usize) = (500, 8_000);
 const PROGRESS_WITHIN: Duration = promised(Duration::from_secs(5));
 /// The limit while a node runs the old build, which is compiled without optimisation.
 const OLD_PROGRESS_WITHIN: Duration = Duration::from_secs(15);
-/// The longest time by which `cluster upgrade` starts before the faults, in milliseconds.
-const UPGRADE_LEAD_MS: usize = 100;
 
 /// The state that the rounds of a run share.
 pub struct Rounds<'a> {
@@ -29,33 +26,15 @@ pub struct Rounds<'a> {
 }
 
 impl Rounds<'_> {
-    /// Runs one round. While the upgrade is due, `cluster upgrade` races with the faults.
+    /// Runs one round.
     pub async fn run_one(&mut self) {
         let faults = self.draw_faults().await;
         let lasts = LASTS_MS.0 + self.rng.below(LASTS_MS.1 - LASTS_MS.0);
         let lasts = Duration::from_millis(lasts as u64);
-        let lead = Duration::from_millis(self.rng.below(UPGRADE_LEAD_MS) as u64);
         self.progress.phase(&format!("{faults:?} for {lasts:?}"));
 
-        let mut upgrade = None;
-        if self.builds.phase == Phase::Upgrading {
-            let cli = self.cluster.cli(ORG);
-            upgrade = Some(tokio::task::spawn_blocking(move || cli.run(UPGRADE)));
-            tokio::time::sleep(lead).await;
-        }
         self.inject(&faults, lasts).await;
         self.repair(&faults).await;
-
-        if let Some(upgrade) = upgrade {
-            let ran = upgrade.await.expect("`cluster upgrade` ends");
-            self.progress.note(&format!("`cluster upgrade` exited with {}", ran.code));
-            if ran.code == 0 {
-                self.builds.phase = Phase::Version2;
-                self.judged.count("upgrade completed in a round of faults", 1);
-            } else {
-                self.judged.count("upgrade failed in a round of faults", 1);
-            }
-        }
     }
 
     async fn draw_faults(&mut self) -> Vec<Fault> {
@@ -83,8 +62,8 @@ impl Rounds<'_> {
             }
         }
         tokio::time::sleep(lasts).await;
-        // Slow disks alone must not stop writes. The old build makes no such promise.
-        if matches!(faults, [Fault::SlowDisks(..)]) && !self.builds.has_old_nodes(cluster) {
+        // Slow disks alone must not stop writes.
+        if matches!(faults, [Fault::SlowDisks(..)]) {
             self.writers.acknowledged(WRITERS).await;
         }
         for (fault, delayed) in begun {

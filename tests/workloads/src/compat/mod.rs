@@ -1,5 +1,5 @@
-//! Tests a release's binaries against the current ones, or records its fixtures. `scripts/compat`
-//! builds the binaries and runs this.
+//! Tests the preceding release's binaries against the current ones, or records a release's
+//! fixtures. `scripts/compat` builds the binaries and runs this.
 
 mod rolling;
 
@@ -7,14 +7,14 @@ use std::path::PathBuf;
 
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_tests::compat::{
-    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, local_limits,
-    mixed, newer_objects, options, requests,
+    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed, options,
+    requests,
 };
 use clap::Args;
 
 use rolling::Shutdown;
 
-/// Test compatibility with a release, or record the release's fixtures
+/// Test compatibility with the preceding release, or record a release's fixtures
 #[derive(Args)]
 pub struct Options {
     /// Released commit, as named in tests/compat
@@ -28,14 +28,33 @@ pub struct Options {
     /// Record the release's fixtures instead of testing.
     #[arg(long, conflicts_with = "new")]
     record: bool,
+    /// Only upgrade running clusters
+    #[arg(long, conflicts_with = "record")]
+    rolling: bool,
+    /// Cluster version at which an upgraded cluster starts; can be repeated
+    #[arg(
+        long,
+        value_name = "N",
+        default_values_t = [1, 4, 5],
+        value_parser = clap::value_parser!(u32).range(1..=5),
+        conflicts_with = "record"
+    )]
+    cluster_version: Vec<u32>,
 }
 
 pub async fn run(options: Options) -> Result<(), String> {
     let release = Release::new(&options.commit);
     let old = Programs::in_directory(&options.old);
-    match options.new {
-        Some(new) => test(&release, &old, &Programs::in_directory(&new)).await,
-        None => record(&release, &old).await,
+    let Some(new) = options.new.as_deref().map(Programs::in_directory) else {
+        record(&release, &old).await;
+        return Ok(());
+    };
+
+    if !options.rolling {
+        test_interfaces(&release, &old, &new).await;
+    }
+    for version in options.cluster_version {
+        test_upgrades(&release, &old, &new, ClusterVersion(version)).await;
     }
     Ok(())
 }
@@ -45,15 +64,12 @@ async fn record(release: &Release, programs: &Programs) {
     options::record(&Sandbox::new(release, programs, 1).await).await.write(directory);
     data::record(release, programs).await;
     requests::record(release, programs).await.write(directory);
-    if !release.is_first() {
-        http::observe(release, programs).await.write(directory);
-    }
-    if release.has(follower::FOLLOWER) {
-        follower::record(release, programs).await;
-    }
+    http::observe(release, programs).await.write(directory);
+    follower::record(release, programs).await;
 }
 
-async fn test(release: &Release, old: &Programs, new: &Programs) {
+/// Mixes the clients, nodes, followers and data of the two builds.
+async fn test_interfaces(release: &Release, old: &Programs, new: &Programs) {
     let stage = |name: &str| eprintln!("== {}: {name}", release.commit);
 
     stage("the old command line against a new node");
@@ -70,39 +86,30 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
     let fresh = Release { directory: scratch.path().to_owned(), ..release.clone() };
     data::record(&fresh, old).await;
     data::check_stopped(&fresh, new).await;
-    if release.is_first() {
-        data::check_migration(&fresh, old, new).await;
-        return;
-    }
     data::check_killed(&fresh, new).await;
     data::check_backup(&fresh, new).await;
 
-    if release.has(follower::FOLLOWER) {
-        stage("an old follower of a new node");
-        follower::check_live(release, new, old).await;
+    stage("an old follower of a new node");
+    follower::check_live(release, new, old).await;
 
-        stage("a new follower of an old node");
-        follower::check_live(release, old, new).await;
-    }
-
-    // The objects of these checks are those of cluster version 4.
-    if release.has(follower::FOLLOWER) && old.cluster_version().await < ClusterVersion::V4 {
-        stage("an old follower and an old CLI beside objects that they do not know");
-        newer_objects::check_follower(release, old, new).await;
-        newer_objects::check_export(release, old, new).await;
-    }
-
-    if release.commit == local_limits::RELEASE {
-        stage("local limits across an upgrade, with an old follower and an old CLI");
-        local_limits::check_upgrade(release, old, new).await;
-    }
+    stage("a new follower of an old node");
+    follower::check_live(release, old, new).await;
 
     stage("every command on a cluster of old and new nodes");
     mixed::check_commands(release, old, new).await;
+}
 
-    stage("a rolling upgrade behind nginx, with clean stops");
-    rolling::check(old, new, Shutdown::Clean).await;
+/// Upgrades running clusters that the old build has formed at `version`.
+async fn test_upgrades(release: &Release, old: &Programs, new: &Programs, version: ClusterVersion) {
+    let stage =
+        |name: &str| eprintln!("== {} at cluster version {version}: {name}", release.commit);
 
-    stage("a rolling upgrade behind nginx, with kill -9");
-    rolling::check(old, new, Shutdown::Kill).await;
+    stage("a rolling upgrade with clean stops");
+    rolling::check_rolling(old, new, version, Shutdown::Clean).await;
+
+    stage("a rolling upgrade with kill -9");
+    rolling::check_rolling(old, new, version, Shutdown::Kill).await;
+
+    stage("an upgrade after kill -9 of all nodes");
+    rolling::check_outage(old, new, version).await;
 }

@@ -7,6 +7,7 @@ mod followers;
 mod lost_data;
 mod openraft;
 mod outages;
+pub mod raise;
 mod schedules;
 
 use bailiwick_client::Change;
@@ -50,6 +51,8 @@ pub enum Scenario {
     DeafLeader,
     /// The leader fails while it removes a voter
     InterruptedRemoval,
+    /// The leader of a cluster at version 1 fails while it raises the version
+    InterruptedRaise,
     /// A promotion that cannot commit is repeated
     UncommittedPromotion,
     /// A follower that loses power among random faults answers truthfully, and never goes back
@@ -77,7 +80,7 @@ impl Scenario {
         let nodes =
             if matches!(self, Self::KilledLeaderOfFive | Self::SlowFailover) { 5 } else { 3 };
         let late_nodes = usize::from(self == Self::LateMember);
-        Settings { nodes, late_nodes, version: 4, config: config.to_owned() }
+        Settings { nodes, late_nodes, config: config.to_owned() }
     }
 
     pub async fn run(self, world: &'static World, workload: &'static Workload) {
@@ -101,6 +104,7 @@ impl Scenario {
             Self::FollowerOffline => followers::offline(world, workload).await,
             Self::FollowerErasure => followers::erasure(world, workload).await,
             Self::InterruptedRemoval => openraft::interrupted_removal(world, workload).await,
+            Self::InterruptedRaise => raise::took_effect_once(world, workload).await,
             Self::UncommittedPromotion => openraft::uncommitted_promotion(world).await,
             Self::DeafLeader => openraft::deaf_leader(world, workload).await,
             Self::AllocatorRandomness => determinism::allocator_randomness(),

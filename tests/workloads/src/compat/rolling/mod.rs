@@ -1,15 +1,17 @@
-//! The rolling upgrade of three nodes behind nginx, under continuous checks and writes.
+//! Upgrades of three nodes behind nginx, under continuous checks and writes.
 //!
 //! - `run` owns the cluster and verifies each stage; `checks` sends requests through nginx.
-//! - `roll` replaces the nodes one by one.
-//! - `upgrade` raises the cluster version.
-//! - `old_build` verifies that the old build is shut out afterwards.
+//! - `roll` replaces the nodes, one by one or all at once.
+//!
+//! Each upgrade prints a summary of its stages. It panics if a check fails while a node is up, an
+//! acknowledged change is lost or applied twice, the nodes differ, or the cluster does not reach
+//! version 5 by itself.
 
 mod checks;
-mod old_build;
 mod roll;
 mod run;
-mod upgrade;
+
+use bailiwick_policy::version::ClusterVersion;
 
 use super::Programs;
 use run::{Build, Run};
@@ -23,48 +25,39 @@ pub enum Shutdown {
     Kill,
 }
 
-/// Rolls a cluster forward, back and forward again, and then raises the cluster version if the new
-/// build has a later one. Prints a summary of each stage.
-///
-/// # Panics
-/// If a check fails, an acknowledged change is lost or applied twice, or the nodes differ.
-pub async fn check(old: &Programs, new: &Programs, shutdown: Shutdown) {
-    let mut run = Run::start(old, new, shutdown).await;
+/// Rolls a cluster forward from `version`. One that starts at version 5 is also rolled back, and
+/// forward again.
+pub async fn check_rolling(
+    old: &Programs,
+    new: &Programs,
+    version: ClusterVersion,
+    shutdown: Shutdown,
+) {
+    let mut run = Run::start(old, new, version, shutdown).await;
 
-    let stage = run.begin("roll forward").await;
-    roll::replace_nodes(&run, &stage, Build::New).await;
-    run.verify(stage).await;
-
-    let stage = run.begin("roll back").await;
-    roll::replace_nodes(&run, &stage, Build::Old).await;
-    run.verify(stage).await;
-
-    let stage = run.begin("roll forward again").await;
-    roll::replace_nodes(&run, &stage, Build::New).await;
-    run.verify(stage).await;
-
-    if run.can_upgrade {
-        let stage = run.begin("cluster upgrade").await;
-        upgrade::raise_version(&run).await;
+    let mut stages = vec![("roll forward", Build::New)];
+    if version == ClusterVersion::V5 {
+        stages.extend([("roll back", Build::Old), ("roll forward again", Build::New)]);
+    }
+    for (name, build) in stages {
+        let stage = run.begin(name).await;
+        roll::replace_nodes(&run, &stage, build).await;
         run.verify(stage).await;
     }
+}
 
-    if shutdown == Shutdown::Kill {
-        let mut stage = run.begin("kill all nodes").await;
-        roll::kill_all(&run, &mut stage).await;
-        run.verify(stage).await;
+/// Kills all nodes of a cluster at `version`, and starts the new build on their directories. One
+/// that starts at version 5 then returns to the old build in the same way.
+pub async fn check_outage(old: &Programs, new: &Programs, version: ClusterVersion) {
+    let mut run = Run::start(old, new, version, Shutdown::Kill).await;
+
+    let mut stages = vec![("kill all, start the new build", Build::New)];
+    if version == ClusterVersion::V5 {
+        stages.push(("kill all, start the old build", Build::Old));
     }
-
-    let stage = run.begin("restart each leader").await;
-    roll::restart_nodes(&run, &stage).await;
-    run.verify(stage).await;
-
-    if run.can_upgrade {
-        let stage = run.begin("refuse the old build").await;
-        old_build::check_data_is_refused(&run).await;
-        old_build::check_empty_node_is_refused(&mut run.cluster).await;
+    for (name, build) in stages {
+        let mut stage = run.begin(name).await;
+        roll::kill_all(&run, &mut stage, build).await;
         run.verify(stage).await;
-
-        upgrade::assert_upgraded_once(&run);
     }
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
 use super::run::{Build, LOAD_MIN, Run, Stage};
-use super::upgrade;
 use bailiwick_tests::harness::{BOUND, enough, until};
 
 /// How long the writers may need to fill the log for two snapshots.
@@ -23,6 +22,8 @@ pub async fn replace_nodes(run: &Run, stage: &Stage, build: Build) {
     let missed = purge_log(run).await;
     rejoin(run, stage, 1, build).await;
     run.cluster.installed_snapshot(1, missed).await;
+    // Until a new node leads, it applies the entries of the cluster's original version.
+    stage.writers.acknowledged(LOAD_MIN).await;
     lead(run, stage, 1).await;
 
     lead(run, stage, 2).await;
@@ -30,15 +31,8 @@ pub async fn replace_nodes(run: &Run, stage: &Stage, build: Build) {
     stage.writers.acknowledged(LOAD_MIN).await;
     rejoin(run, stage, 2, build).await;
     lead(run, stage, 2).await;
-    if build == Build::New && run.can_upgrade {
-        let refusal = upgrade::assert_refused(run).to_lowercase();
-        assert!(refusal.contains("node 3"), "the refusal must name the old node: {refusal}");
-    }
 
     lead(run, stage, 3).await;
-    if build == Build::New && run.can_upgrade {
-        upgrade::assert_refused(run);
-    }
     run.shut_down(3);
     stage.writers.acknowledged(LOAD_MIN).await;
     rejoin(run, stage, 3, build).await;
@@ -52,23 +46,13 @@ async fn rejoin(run: &Run, stage: &Stage, id: u64, build: Build) {
     stage.writers.set_throttled(false);
 }
 
-/// Restarts each node on the new build while it is the leader.
-pub async fn restart_nodes(run: &Run, stage: &Stage) {
-    for id in 1..=3 {
-        lead(run, stage, id).await;
-        run.shut_down(id);
-        stage.writers.acknowledged(LOAD_MIN).await;
-        run.start_node(id, Build::New).await;
-    }
-}
-
-/// Kills all nodes at once, and starts them again. From the kill until they have recovered, nginx
-/// may answer 503 instead of permitting a request.
-pub async fn kill_all(run: &Run, stage: &mut Stage) {
+/// Kills all nodes at once, and starts `build` on them. From the kill until they have recovered,
+/// nginx may answer 503 instead of permitting a request.
+pub async fn kill_all(run: &Run, stage: &mut Stage, build: Build) {
     stage.tally = run.checks.take();
     run.cluster.nodes().iter().for_each(|node| node.process.kill());
     for id in 1..=3 {
-        run.spawn(id, Build::New).await;
+        run.spawn(id, build).await;
     }
     run.cluster.fresh().await;
     run.checks.permitted(LOAD_MIN).await;

@@ -9,13 +9,14 @@ use super::Shutdown;
 use super::checks::{API_KEY, Checks, SUBJECT, Tally};
 use bailiwick_tests::compat::Programs;
 use bailiwick_tests::harness::stream::Log;
+use bailiwick_tests::harness::upgrade::{UPGRADE_EVENT, all_at};
 use bailiwick_tests::harness::{Cluster, Gateway, Nginx, Route, Settings, Stream, seed};
 
-pub const ORG: &str = "acme";
+const ORG: &str = "acme";
 const WRITERS: usize = 4;
 /// Each stage writes to stores of its own, so that every write is a change.
 const STORES_PER_STAGE: usize = 2 * WRITERS;
-const STAGES_MAX: usize = 8;
+const STAGES_MAX: usize = 3;
 /// The checks and the writes that must succeed both before and after the steps of each stage.
 pub const LOAD_MIN: usize = 20;
 
@@ -31,13 +32,9 @@ pub struct Run {
     pub checks: Checks,
     _nginx: Nginx,
     pub cluster: Cluster,
-    pub shutdown: Shutdown,
-    /// The cluster version at the start, which is the newest one of the old build.
-    pub old_version: ClusterVersion,
-    /// Whether the new build supports a later cluster version.
-    pub can_upgrade: bool,
-    /// The audited operations on the cluster in the finished stages.
-    pub events: Vec<String>,
+    shutdown: Shutdown,
+    /// The cluster version at the end of the previous stage.
+    version: ClusterVersion,
     old: Programs,
     new: Programs,
     /// The stores that no stage has used yet.
@@ -60,10 +57,15 @@ pub struct Stage {
 }
 
 impl Run {
-    /// Starts three nodes of the old build, nginx and the checks.
-    pub async fn start(old: &Programs, new: &Programs, shutdown: Shutdown) -> Self {
+    /// Starts three nodes of the old build at `version`, nginx and the checks.
+    pub async fn start(
+        old: &Programs,
+        new: &Programs,
+        version: ClusterVersion,
+        shutdown: Shutdown,
+    ) -> Self {
         let mut settings = Settings::shipped(old.node.clone(), new.cli.clone());
-        settings.slow_syncs = true;
+        settings.initial_version = Some(version.0);
         // A node that is down soon needs a snapshot.
         settings.raft.snapshot_log_bytes = 64 * 1024;
         settings.raft.log_keep_entries = 10;
@@ -76,15 +78,13 @@ impl Run {
         let (key, revision) = Gateway::credential(&cluster.node(1).caller, ORG).await;
         cluster.reached(revision).await;
         let nginx = Nginx::start(&cluster, &key, API_KEY, SUBJECT);
-        let old_version = old.cluster_version().await;
+        all_at(&cluster, version).await;
         Self {
             checks: Checks::start(&nginx.address).await,
             _nginx: nginx,
             cluster,
             shutdown,
-            old_version,
-            can_upgrade: new.cluster_version().await > old_version,
-            events: Vec::new(),
+            version,
             old: old.clone(),
             new: new.clone(),
             stores,
@@ -103,7 +103,8 @@ impl Run {
         Stage { name, began: Instant::now(), writers, tally: Tally::default(), unavailable: 0 }
     }
 
-    /// Ends a stage, prints its summary, and asserts that nothing failed or was lost.
+    /// Ends a stage, prints its summary, and asserts that nothing failed or was lost, and that the
+    /// cluster is at version 5.
     pub async fn verify(&mut self, stage: Stage) {
         let Stage { name, began, writers, mut tally, unavailable } = stage;
         writers.acknowledged(LOAD_MIN).await;
@@ -138,7 +139,11 @@ impl Run {
         // operation on the cluster.
         let events =
             log.cluster_events(&self.cluster.node(1).caller, self.revision, revision).await;
-        self.events.extend(events);
+        let was_raised = self.version < ClusterVersion::V5;
+        assert_eq!(events, vec![UPGRADE_EVENT; usize::from(was_raised)], "{name}");
+        all_at(&self.cluster, ClusterVersion::V5).await;
+
+        self.version = ClusterVersion::V5;
         self.revision = revision;
         self.logs.push(log);
         for log in &self.logs {
